@@ -18,6 +18,12 @@ public sealed record CommitManyRequest([property: Id(0)] Payload Commands)
 
     /// <summary>The principal who wants all of these commands; null for whoever is trusted with everything. As <see cref="ReadRequirement.OnBehalf"/>.</summary>
     [Id(3)] public string? OnBehalf { get; init; }
+
+    /// <summary>
+    /// The newest history of <see cref="Cluster"/> that the sender has seen; none if it has seen none, and from older builds. A hub whose history was
+    /// replaced by it refuses all commands as Unavailable: the restored hub would not have them.
+    /// </summary>
+    [Id(4)] public HistoryId History { get; init; }
 }
 
 /// <param name="Outcomes">One per command, in the order of the request.</param>
