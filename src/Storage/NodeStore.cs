@@ -65,6 +65,7 @@ public sealed class NodeStore : IDisposable
         _database = database;
         Options = options;
         Disk = new(directory.Path, options);
+        Fence = new(directory.Path, () => Progress);
         Pace = new(options.Time, options.StallLimit);
         Waiters = new(options.MaxWaiters);
         Polls = new(options.MaxPolls);
@@ -104,6 +105,9 @@ public sealed class NodeStore : IDisposable
 
     internal WritePace Pace { get; }
 
+    /// <summary>Whether the hub was restored after this store got its data.</summary>
+    internal HistoryFence Fence { get; }
+
     /// <summary>Held by whoever writes the progress row: the applier and the one who cuts the log each add their part to what the other wrote last.</summary>
     internal Lock Writing { get; } = new();
 
@@ -122,6 +126,7 @@ public sealed class NodeStore : IDisposable
             try
             {
                 StoreChecks.CheckTail(store._view, CheckedAtOpen);
+                store.Fence.Load();
                 return store;
             }
             catch
