@@ -53,7 +53,7 @@ groups:
         expr: quicksilver_membership_reachable == 0
         for: 2m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.otel_scope_node }} does not reach its membership store. It serves, but cannot be restarted." }
+        annotations: { summary: "{{ $labels.otel_scope_node }} does not reach its membership store. It serves, but does not learn of new nodes in its region." }
       - alert: QuicksilverCertificateExpires
         expr: quicksilver_certificate_expires_seconds < 14 * 24 * 3600
         labels: { severity: warning }

@@ -39,7 +39,7 @@ public static class ExitCode
     /// <summary>This hub member was taken out of the hub. Started again, it sets its data aside, and joins anew where it is invited.</summary>
     public const int MemberRemoved = 15;
 
-    /// <summary>The other nodes of the region declared this one dead, or its silo failed. It was closed in order, and can be started again.</summary>
+    /// <summary>The Orleans silo of this node failed. The node was closed in order, and can be started again.</summary>
     public const int DeclaredDead = 16;
 
     /// <summary>A port is in use.</summary>

@@ -17,32 +17,37 @@ namespace Quicksilver.Hosting;
 /// </summary>
 internal sealed partial class NodeEngines : IAsyncDisposable
 {
+    /// <summary>How long an empty replica waits to learn of its neighbours.</summary>
+    private static readonly TimeSpan NeighboursLimit = TimeSpan.FromSeconds(2);
+
     private readonly TaskCompletionSource<Exception> _never = new();
     private readonly DataDirectory _directory;
     private readonly NodeRuntime _runtime;
     private readonly PinnedViews _pins;
     private readonly NodeRecorder _recorder;
     private readonly HubEngine? _hub;
-    private readonly HubPeers? _peers;
-    private readonly bool _isShared;
-    private readonly RegionNeighbours _neighbours;
+    private readonly NodeRegistration? _registration;
+    private readonly PeerGate _gate;
     private readonly PeerTransport? _transport;
     private readonly TimeProvider _time;
 
     /// <param name="hub">The hub's engine, running; null on a replica.</param>
-    /// <param name="peers">What the engine asks the rest of the hub by; null where there is none.</param>
+    /// <param name="locator">Null on a replica.</param>
+    /// <param name="registration">Null without a membership store.</param>
     private NodeEngines(
-        NodeSettings settings, DataDirectory directory, NodeStore store, HubEngine? hub, HubPeers? peers, TimeProvider time, ILoggerFactory loggers)
+        NodeSettings settings, DataDirectory directory, NodeStore store, HubEngine? hub, HubLocator? locator, NodeRegistration? registration, TimeProvider time,
+        ILoggerFactory loggers)
     {
         (_transport, _time) = (settings.Transport, time);
-        _peers = peers;
         _directory = directory;
         _hub = hub;
-        _isShared = settings.Membership is not null;
-        _neighbours = new(settings.NodeId, time);
+        _registration = registration;
+        Peers = new(settings, store, registration, hub is null ? null : (hub, locator!), time, loggers);
         _runtime = new(
             settings.ToRuntime(), directory, store, hub is null ? null : new(hub.Clock, () => HubOperations.StateOf(hub), hub.Raft.TermOf, hub),
-            () => RelayTopology.Of(settings.NodeId, _neighbours.Current, settings.Upstreams, settings.Relays, store.Progress.Cluster.IsNone), time, loggers);
+            () => RelayTopology.Of(settings.NodeId, Peers.Directory.Neighbours, settings.Upstreams, settings.Relays, store.Progress.Cluster.IsNone), time, loggers);
+        _gate = new(_runtime.Node, settings.Transport, time);
+        Fault = hub is null ? _never.Task : Task.WhenAny(hub.Fault, ReplacedAsync(store)).Unwrap();
         _pins = new(store, time);
         _recorder = new(_runtime.Node, time);
         if (hub is not null)
@@ -59,40 +64,45 @@ internal sealed partial class NodeEngines : IAsyncDisposable
     /// Completes with the first failure after which the node must stop. A replica has none: it stops applying and goes on
     /// serving what it has.
     /// </summary>
-    public Task<Exception> Fault => _hub?.Fault ?? _never.Task;
+    public Task<Exception> Fault { get; }
+
+    public NodePeers Peers { get; }
+
+    private static async Task<Exception> ReplacedAsync(NodeStore store)
+    {
+        await store.Fence.Replaced;
+        return new MemberRemovedException(
+            "The hub was restored from a backup, and this member has the data from before. After a restart it archives that data and joins the restored hub.");
+    }
 
     /// <summary>Takes the directory, opens the store, and lets a hub member take part in Raft.</summary>
     /// <param name="report">Is told what the node does, or waits for, as <see cref="StartingServer.Report"/>.</param>
     public static async Task<NodeEngines> OpenAsync(
-        NodeSettings settings, TimeProvider time, ILoggerFactory loggers, Action<string> report, CancellationToken cancellation)
+        NodeSettings settings, NodeRegistration? registration, TimeProvider time, ILoggerFactory loggers, Action<string> report, CancellationToken cancellation)
     {
         report("opening its store");
         var directory = DataDirectory.Take(settings.DataDirectory);
-        HubPeers? peers = null;
+        var locator = settings.Role == NodeRole.Hub ? new HubLocator(settings, directory, registration, time) : null;
         NodeStore? store = null;
         HubEngine? hub = null;
         try
         {
-            if (settings is { Role: NodeRole.Hub, Membership: { } membership })
-            {
-                peers = new(settings, directory, membership, time, loggers);
-            }
-
             if (settings.Role == NodeRole.Hub && new BackupRestore(settings, directory, time, RandomBits, loggers.CreateLogger<BackupRestore>()) is { IsWanted: true } restore)
             {
                 report("restoring a backup");
                 await Task.Run(() => restore.Run(cancellation), cancellation);
             }
 
-            (store, hub) = settings.Role == NodeRole.Hub
-                ? await OpenHubAsync(settings, directory, peers, time, loggers, report, cancellation)
+            (store, hub) = locator is not null
+                ? await OpenHubAsync(settings, directory, locator, time, loggers, report, cancellation)
                 : (NodeRuntime.OpenStore(settings.ToRuntime(), directory), null);
-            return new(settings, directory, store, hub, peers, time, loggers);
+            var engines = new NodeEngines(settings, directory, store, hub, locator, registration, time, loggers);
+            engines.Peers.Roster.Load(store.Progress.Cluster);
+            return engines;
         }
         catch
         {
             await (hub?.DisposeAsync() ?? ValueTask.CompletedTask);
-            await (peers?.DisposeAsync() ?? ValueTask.CompletedTask);
             store?.Dispose();
             directory.Dispose();
             throw;
@@ -104,21 +114,34 @@ internal sealed partial class NodeEngines : IAsyncDisposable
     /// joins with nothing. Damage or loss alone is no reason: only the hub's word that the node has no vote, for which it waits.
     /// </summary>
     private static async Task<(NodeStore Store, HubEngine Hub)> OpenHubAsync(
-        NodeSettings settings, DataDirectory directory, HubPeers? peers, TimeProvider time, ILoggerFactory loggers, Action<string> report,
+        NodeSettings settings, DataDirectory directory, HubLocator locator, TimeProvider time, ILoggerFactory loggers, Action<string> report,
         CancellationToken cancellation)
     {
+        var peers = new HubPeers(settings, directory, locator, time, loggers);
         for (var again = true; ; again = false)
         {
             NodeStore? store = null;
             try
             {
                 store = NodeRuntime.OpenStore(settings.ToRuntime(), directory);
-                if (settings.HubMembers is [var alone] && store.Progress.Cluster.IsNone && peers is not null && await peers.FindRunningAsync(cancellation) is { } other)
+                if (!store.Progress.Cluster.IsNone && locator.HasOthers)
+                {
+                    report("asking the other members whether the hub was restored");
+                    await locator.CheckHistoryAsync(store, cancellation);
+                }
+
+                if (store.Fence.IsReplaced)
+                {
+                    await peers.AwaitRestoredHubAsync(store.Progress.Cluster, store.Fence.Newest, report, cancellation);
+                    throw new MemberRemovedException("The hub was restored from a backup.");
+                }
+
+                if (settings.HubMembers is [var alone] && store.Progress.Cluster.IsNone && await peers.FindRunningAsync(cancellation) is { } other)
                 {
                     // It would form a second hub, and clients that prefer its gateway would write there.
                     throw new ConfigurationException(
                         "Quicksilver:Hub:Members", alone.ToString(),
-                        $"the membership table has another node of this hub, at {other}. List all members of the hub, with this one.");
+                        $"the membership table has another node of this hub, at {other}. List all members of the hub, with this one; or remove Quicksilver:Membership if this is another cluster.");
                 }
 
                 var hub = await HubEngine.OpenAsync(
@@ -126,7 +149,7 @@ internal sealed partial class NodeEngines : IAsyncDisposable
                     new()
                     {
                         Self = settings.NodeId, Members = settings.HubMembers, ListenAt = settings.RaftEndpointOf, LogDirectory = directory.RaftPath,
-                        Transport = settings.Transport, Report = report,
+                        Transport = settings.Transport, Report = report, Gateway = settings.OwnGateway,
                     },
                     peers,
                     new() { MaxQueuedCommands = settings.MaxQueuedCommands },
@@ -139,7 +162,7 @@ internal sealed partial class NodeEngines : IAsyncDisposable
             {
                 var own = store?.Progress.Cluster ?? default;
                 store?.Dispose();
-                if (e is not MemberRemovedException && (peers is null || !await peers.AwaitRemovalAsync(e, own, report, cancellation)))
+                if (e is not MemberRemovedException && !await peers.AwaitRemovalAsync(e, own, report, cancellation))
                 {
                     throw;
                 }
@@ -171,33 +194,30 @@ internal sealed partial class NodeEngines : IAsyncDisposable
         services.AddSingleton<INodeMonitor>(Monitor);
         services.AddSingleton<INodeRecorder>(_recorder);
         services.AddSingleton(_runtime.Reports);
-        services.AddSingleton(new HubServices(_hub?.Sequencer, _hub) { IsShared = _isShared, TermOf = index => _hub?.Raft.TermOf(index) });
+        services.AddSingleton(new HubServices(_hub?.Sequencer, _hub) { TermOf = index => _hub?.Raft.TermOf(index) });
         services.AddSingleton<MemberChanges>();
+        services.AddSingleton(_gate);
+        services.AddSingleton(Peers.Roster);
+        services.AddSingleton<IPeerLinks>(Peers.Links);
         if (_hub is { } hub)
         {
             services.AddSingleton<ISequencer>(hub.Sequencer);
-            services.AddSingleton<HubRouter>();
-            services.AddSingleton(provider => _runtime.Answer(provider.GetRequiredService<HubRouter>()));
         }
-        else
-        {
-            services.AddSingleton(_runtime.Answers!);
-        }
-
-        services.AddSingleton(provider => provider.GetRequiredService<NodeAnswers>().Commits);
-        services.AddSingleton(provider => provider.GetRequiredService<NodeAnswers>().Calls);
     }
 
-    /// <summary>Begins to cut the log; a replica begins to pull.</summary>
-    /// <param name="membership">The table of this node's cluster; null where the node is alone in it.</param>
-    public async Task StartWorkAsync(GuardedMembershipTable? membership)
+    /// <summary>What answers the SDK on this node. To be called once.</summary>
+    /// <param name="findPeer">Another hub member, if it can be called now.</param>
+    public NodeAnswers Answer(Func<NodeId, Peer?> findPeer) =>
+        _hub is null ? _runtime.Answers! : _runtime.Answer(new HubRouter(Node, _hub.Sequencer, findPeer, _time));
+
+    /// <summary>Begins to cut the log, and to look after the peers; a replica begins to pull.</summary>
+    public async Task StartWorkAsync(CancellationToken cancellation)
     {
-        if (membership is not null)
+        if (_registration is { } table)
         {
-            membership.Start();
-            Monitor.Notice = () => membership.AwayFor is { } away ? $"its membership store has not answered for {away.TotalSeconds:0} s. It serves, but cannot be restarted" : null;
+            Monitor.Notice = () => table.AwayFor is { } away ? $"its membership store has not answered for {away.TotalSeconds:0} s. It serves and replicates without it" : null;
             _runtime.Meter.CreateObservableGauge(
-                "quicksilver.membership.reachable", () => membership.AwayFor is null ? 1 : 0, description: "1 if the membership store answers.");
+                "quicksilver.membership.reachable", () => table.AwayFor is null ? 1 : 0, description: "1 if the membership store answers.");
         }
 
         if (_transport is not null)
@@ -206,11 +226,13 @@ internal sealed partial class NodeEngines : IAsyncDisposable
                 "quicksilver.certificate.expires", () => (_transport.Current.Expires - _time.GetUtcNow()).TotalSeconds, unit: "s", description: "Time until the node's certificate expires.");
         }
 
-        if (_hub is null && membership is not null)
+        if (_hub is null && _registration is not null && Node.Store.Progress.Cluster.IsNone)
         {
-            await _neighbours.StartAsync(membership);
+            // A neighbour has the state near at hand.
+            await ((Task)_registration.FirstAttempt).WaitAsync(NeighboursLimit, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
+        Peers.Start(() => _runtime.Upstream);
         _runtime.Start();
         _recorder.Start();
     }
@@ -236,16 +258,17 @@ internal sealed partial class NodeEngines : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        // Side by side: a link to a silent peer takes seconds to close, and the store must not wait for that.
+        var closing = Peers.DisposeAsync();
         try
-        {
-            await _neighbours.DisposeAsync();
-        }
-        finally
         {
             await _recorder.DisposeAsync();
             _pins.Dispose();
             await _runtime.DisposeAsync();
-            await (_peers?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+        finally
+        {
+            await closing;
         }
     }
 

@@ -6,12 +6,9 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry.Metrics;
-using Orleans.Configuration;
-using Orleans.Runtime;
 using Quicksilver.Api;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
-using Quicksilver.Grains;
 using Quicksilver.Hosting.Membership;
 using Quicksilver.Model;
 using Quicksilver.Storage;
@@ -19,8 +16,7 @@ using Quicksilver.Storage;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// One running node: engines below, an Orleans silo and an HTTP port above. Storage and Raft start before the silo joins its
-/// cluster and stop after it left.
+/// One running node: engines below, an Orleans silo and an HTTP port above. Storage and Raft start before the silo and stop after it.
 /// </summary>
 public sealed partial class NodeHost : IAsyncDisposable
 {
@@ -33,14 +29,17 @@ public sealed partial class NodeHost : IAsyncDisposable
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
-    private readonly GuardedMembershipTable? _membership;
+    private readonly NodeSilo _silo;
+    private readonly NodeRegistration? _registration;
     private long? _stopping;
 
-    private NodeHost(NodeSettings settings, NodeEngines engines, WebApplication app, TimeProvider time, ILoggerFactory loggers)
+    private NodeHost(
+        NodeSettings settings, NodeEngines engines, NodeSilo silo, WebApplication app, NodeRegistration? registration, TimeProvider time, ILoggerFactory loggers)
     {
         _time = time;
-        _membership = app.Services.GetService<GuardedMembershipTable>();
-        Fault = Task.WhenAny(engines.Fault, app.Services.GetRequiredService<SiloFault>().Fault).Unwrap();
+        _silo = silo;
+        _registration = registration;
+        Fault = Task.WhenAny(engines.Fault, silo.Fault).Unwrap();
         Settings = settings;
         _engines = engines;
         _app = app;
@@ -54,7 +53,7 @@ public sealed partial class NodeHost : IAsyncDisposable
     public Task<Exception> Fault { get; }
 
     /// <summary>The services of the node's silo.</summary>
-    public IServiceProvider Services => _app.Services;
+    public IServiceProvider Services => _silo.Services;
 
     public NodeStatus Status => _engines.Monitor.Status;
 
@@ -84,6 +83,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         NodeEngines? engines = null;
         PeerTransport? transport = null;
         StartingServer? starting = null;
+        NodeRegistration? registration = null;
         try
         {
             await PortCheck.RequireAsync([.. PortsOf(settings)], hasRun, time, loggers.CreateLogger<NodeHost>(), cancellation);
@@ -91,34 +91,47 @@ public sealed partial class NodeHost : IAsyncDisposable
             settings = settings with { Transport = transport };
             var http = new HttpPort(settings, time);
             starting = new(settings, http, time, loggers);
-            if (settings.Membership is { } membership)
+            registration = settings.Membership is { } store ? NewRegistration(settings, store, time, loggers) : null;
+            registration?.Start();
+            if (!hasRun && registration is not null)
             {
+                // A wrong password is a mistake in the settings. A store that is only unreachable stops no node, and neither does anything after the first start.
                 starting.Report("connecting to its membership store");
-                await MembershipStores.PrepareAsync(
-                    membership, ClusterOf(settings), hasRun, time, loggers.CreateLogger<NodeHost>(), cancellation);
+                var attempt = registration.FirstAttempt;
+                await ((Task)attempt).WaitAsync(MembershipStores.AnswerLimit, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                cancellation.ThrowIfCancellationRequested();
+                if (attempt.IsCompleted && await attempt is ConfigurationException refusal)
+                {
+                    throw refusal;
+                }
             }
 
-            engines = await NodeEngines.OpenAsync(settings, time, loggers, starting.Report, cancellation);
-            starting.Report("joining the nodes of its region");
-            var app = Build(settings, engines, http, time, logging);
+            engines = await NodeEngines.OpenAsync(settings, registration, time, loggers, starting.Report, cancellation);
+            starting.Report("opening its gateway");
+            var silo = new NodeSilo(settings, engines, registration, time, loggers);
+            var app = Build(settings, engines, silo, http, time, logging);
             try
             {
-                await StartAsync(app, cancellation);
+                starting.ReleaseGateway();
+                await silo.StartAsync(cancellation);
+                registration?.Register(silo);
+                await app.StartAsync(cancellation);
                 await starting.DisposeAsync();
                 starting = null;
-                var node = new NodeHost(settings, engines, app, time, loggers);
-                await engines.StartWorkAsync(node._membership);
-                return node;
+                await engines.StartWorkAsync(cancellation);
+                return new(settings, engines, silo, app, registration, time, loggers);
             }
             catch
             {
-                await StepAsync("services", 0.5 * StopTime, async _ => await app.DisposeAsync(), time, loggers.CreateLogger<NodeHost>());
+                await (registration?.DisposeAsync() ?? ValueTask.CompletedTask);
+                await StepAsync("services", 0.5 * StopTime, _ => DisposeAsync(silo, app), time, loggers.CreateLogger<NodeHost>());
                 throw;
             }
         }
         catch
         {
             await (starting?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await (registration?.DisposeAsync() ?? ValueTask.CompletedTask);
             if (engines is not null)
             {
                 await engines.DisposeAsync();
@@ -130,20 +143,14 @@ public sealed partial class NodeHost : IAsyncDisposable
         }
     }
 
-    /// <summary>A silo that ends by itself while it starts does not say so to its host, which would wait for minutes.</summary>
-    private static async Task StartAsync(WebApplication app, CancellationToken cancellation)
-    {
-        var fault = app.Services.GetRequiredService<SiloFault>().Fault;
-        var starting = app.StartAsync(cancellation);
-        if (await Task.WhenAny(starting, fault) == fault && !starting.IsCompleted)
-        {
-            throw await fault;
-        }
+    private static NodeRegistration NewRegistration(NodeSettings settings, MembershipStore store, TimeProvider time, ILoggerFactory loggers) => new(
+        stop => MembershipConnection.OpenAsync(store, NodeSilo.ClusterOf(settings), time, stop),
+        new(settings.NodeId, new(settings.Address, settings.Ports.Silo), time),
+        $"{MembershipStores.SettingOf(store)}: {MembershipStores.Describe(store)}", time, loggers.CreateLogger<NodeRegistration>());
 
-        await starting;
-    }
+    private static Task DisposeAsync(NodeSilo silo, WebApplication app) => Task.WhenAll(app.DisposeAsync().AsTask(), silo.DisposeAsync().AsTask());
 
-    private static WebApplication Build(NodeSettings settings, NodeEngines engines, HttpPort http, TimeProvider time, Action<ILoggingBuilder> logging)
+    private static WebApplication Build(NodeSettings settings, NodeEngines engines, NodeSilo silo, HttpPort http, TimeProvider time, Action<ILoggingBuilder> logging)
     {
         // Empty: no configuration files, no watchers (one over the data directory cost 6 % of the processor), no signal handlers.
         var builder = WebApplication.CreateEmptyBuilder(new()
@@ -157,10 +164,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         http.Serve(builder, isNode: true);
         builder.Services.AddRoutingCore();
         builder.Services.AddSingleton(time);
-        builder.Services.AddSingleton<SiloFault>();
-        builder.Services.AddSingleton<IFatalErrorHandler>(services => services.GetRequiredService<SiloFault>());
-        engines.AddTo(builder.Services);
-        builder.Services.AddQuicksilverApi(services => new ApiNode(settings, engines, services.GetRequiredService<NodeCalls>(), time, services.GetRequiredService<ILoggerFactory>()));
+        builder.Services.AddQuicksilverApi(services => new ApiNode(settings, engines, silo.Answers.Calls, time, services.GetRequiredService<ILoggerFactory>()));
         builder.Services.AddOpenTelemetry().WithMetrics(metrics =>
         {
             metrics
@@ -173,8 +177,6 @@ public sealed partial class NodeHost : IAsyncDisposable
                 .AddPrometheusExporter();
             Telemetry.AddMetrics(metrics, builder.Configuration, settings.NodeId.Value);
         });
-        builder.Services.AddSingleton<ILocalSiloDetails>(new SiloDetails(settings, engines.NextGeneration(SiloAddress.AllocateNewGeneration())));
-        builder.UseOrleans(silo => ConfigureSilo(silo, settings, time));
 
         var app = builder.Build();
         app.MapQuicksilverApi();
@@ -185,55 +187,6 @@ public sealed partial class NodeHost : IAsyncDisposable
                 ? await next(call)
                 : Results.Text("Metrics need a certificate of the cluster, or a token with the right operate.\n", statusCode: StatusCodes.Status403Forbidden));
         return app;
-    }
-
-    /// <summary>The cluster id is the region: silos of two regions can never take each other for their own.</summary>
-    private static ClusterOptions ClusterOf(NodeSettings settings) => new() { ServiceId = ServiceId, ClusterId = settings.Region.Value };
-
-    private static void ConfigureSilo(ISiloBuilder silo, NodeSettings settings, TimeProvider time)
-    {
-        silo.Configure<ClusterOptions>(o => (o.ServiceId, o.ClusterId) = (ClusterOf(settings).ServiceId, ClusterOf(settings).ClusterId));
-        silo.Configure<SiloOptions>(o => o.SiloName = settings.NodeId.Value);
-        silo.ConfigureEndpoints(settings.Address, settings.Ports.Silo, settings.Ports.Gateway, listenOnAnyHostAddress: false);
-        silo.Configure<EndpointOptions>(o => (o.SiloListeningEndpoint, o.GatewayListeningEndpoint) =
-            (new(settings.Listening, settings.Ports.Silo), new(settings.Listening, settings.Ports.Gateway)));
-        if (settings.Membership is { } store)
-        {
-            MembershipStores.ConfigureGuarded(silo, store);
-        }
-        else
-        {
-            silo.UseDevelopmentClustering(new IPEndPoint(settings.Address, settings.Ports.Silo));
-        }
-
-        silo.Configure<ClusterMembershipOptions>(o =>
-        {
-            // Probes find out a killed silo within seconds. One that is only cut off takes about 8 s: its connection has to be silent for that long.
-            o.ProbeTimeout = TimeSpan.FromSeconds(1);
-            o.NumMissedProbesLimit = 2;
-            o.TableRefreshTimeout = TimeSpan.FromSeconds(5);
-
-            o.IAmAliveTablePublishTimeout = GuardedMembershipTable.Heartbeat;
-            o.NumMissedTableIAmAliveLimit = (int)(GuardedMembershipTable.SilentAfter / GuardedMembershipTable.Heartbeat);
-        });
-        silo.Configure<SiloMessagingOptions>(o =>
-        {
-            // Grain services have one of their own, of 30 s, as all that silos ask each other.
-            o.ResponseTimeout = o.SystemResponseTimeout = TimeSpan.FromSeconds(5);
-            o.CancelRequestOnTimeout = true;
-            o.MaxMessageBodySize = Limits.MaxMessageBytes;
-            o.MaxMessageHeaderSize = Limits.MaxMessageHeaderBytes;
-        });
-        NodeSecurity.SecureSilo(silo, settings, time);
-        silo.AddIncomingGrainCallFilter<ExternalCallerFilter>();
-        silo.Services.AddSingleton<NodeDirectory>();
-        silo.Services.AddPlacementDirector<NodePlacement, NodePlacementDirector>();
-        silo.AddGrainService<NodeService>();
-        silo.Services.AddSingleton<INodeServiceClient, NodeServiceClient>();
-        silo.Services.AddSingleton<NodeSurvey>();
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, OverviewKeeper>();
-        silo.UseGatewayHello(
-            new(settings.Region.Value, ServiceId, settings.NodeId, settings.Region, settings.Role, settings.GatewayNames), time);
     }
 
     /// <summary>How long a stop takes at most, all of it: supervisors kill what takes longer.</summary>
@@ -251,18 +204,15 @@ public sealed partial class NodeHost : IAsyncDisposable
 
         _stopping = _time.GetTimestamp();
         await StepAsync("writes", 0.4 * StopLimit, _engines.StopTakingAsync);
-
-        // Orleans tries for two minutes to tell the table that it leaves, and closes nothing before. Where the store is away that is in vain, and
-        // callers would go on trying this node: the others find out soon enough that it is gone.
-        var isAway = _membership?.AwayFor is not null;
-        await StepAsync("watch of the membership", 0.05 * StopLimit, async _ => await (_membership?.DisposeAsync() ?? ValueTask.CompletedTask));
-        await StepAsync("silo", (isAway ? 0.1 : 0.3) * StopLimit, _app.StopAsync);
+        await StepAsync("membership table", 0.05 * StopLimit, stop => _registration?.LeaveAsync(stop) ?? Task.CompletedTask);
+        await StepAsync("silo", 0.3 * StopLimit, stop => Task.WhenAll(_app.StopAsync(stop), _silo.StopAsync(stop)));
     }
 
     public async ValueTask DisposeAsync()
     {
         await StopAsync();
-        await StepAsync("services", 0.05 * StopLimit, async _ => await _app.DisposeAsync());
+        await StepAsync(
+            "services", 0.05 * StopLimit, _ => Task.WhenAll(DisposeAsync(_silo, _app), _registration?.DisposeAsync().AsTask() ?? Task.CompletedTask));
 
         // What the steps before left over is for storage, and no less than their limits leave: this machine may have held them up for longer.
         var left = StopLimit - _time.GetElapsedTime(_stopping!.Value);

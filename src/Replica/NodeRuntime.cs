@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
 using Quicksilver.Model;
@@ -95,6 +96,9 @@ internal sealed class NodeRuntime : IAsyncDisposable
 
     /// <summary>What answers the SDK on a replica; null on a hub node, whose silo is needed for it.</summary>
     public NodeAnswers? Answers { get; }
+
+    /// <summary>The session with the node that this one replicates from; null on a hub node, and while there is none.</summary>
+    public LinkSession? Upstream => _link?.Session;
 
     private bool IsEmbedded => _settings.Gateway.Length == 0;
 

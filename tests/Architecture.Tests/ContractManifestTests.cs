@@ -50,11 +50,11 @@ public sealed class ContractManifestTests
         }
     }
 
-    private static IEnumerable<Type> GrainInterfaces() => Assemblies.SelectMany(assembly => assembly.GetExportedTypes())
+    private static IEnumerable<Type> GrainInterfaces() => Assemblies.SelectMany(assembly => assembly.GetTypes())
         .Where(type => type.IsInterface && typeof(IAddressable).IsAssignableFrom(type))
         .OrderBy(type => type.FullName, StringComparer.Ordinal);
 
-    private static IEnumerable<Type> Records() => Assemblies.SelectMany(assembly => assembly.GetExportedTypes())
+    private static IEnumerable<Type> Records() => Assemblies.SelectMany(assembly => assembly.GetTypes())
         .Where(type => type.GetCustomAttribute<GenerateSerializerAttribute>() is not null)
         .OrderBy(type => type.FullName, StringComparer.Ordinal);
 

@@ -109,7 +109,7 @@ tests:
       - alertname: QuicksilverMembershipStoreDown
         eval_time: 1h
         exp_alerts:
-          - { exp_labels: { severity: warning, otel_scope_node: eu-0 }, exp_annotations: { summary: "eu-0 does not reach its membership store. It serves, but cannot be restarted." } }
+          - { exp_labels: { severity: warning, otel_scope_node: eu-0 }, exp_annotations: { summary: "eu-0 does not reach its membership store. It serves, but does not learn of new nodes in its region." } }
       - alertname: QuicksilverCertificateExpires
         eval_time: 1h
         exp_alerts:

@@ -53,17 +53,50 @@ public sealed class DiagnosisTests
         }
     }
 
-    /// <summary>Their nodes have the same names, of which only one was shown.</summary>
     [Fact]
-    public void Two_clusters_with_one_membership_store_are_told_apart()
+    public void Two_clusters_whose_nodes_have_the_same_names_are_told_apart()
     {
         NodeStatus[] all = [.. s_healthy[..3], .. s_healthy[..3].Select(node => node with { Cluster = new(2, 2), Gateway = $"other:{node.Gateway[^1]}" })];
-        var seen = ClusterWalk.WithDoubles(all[..3], all);
-        Assert.Equal(all, seen);
-        Assert.Contains(
-            "hub-0 at 127.0.0.1:0 and hub-0 at other:0 belong to different clusters that share a membership store. Give each its own.", Problems(seen));
-        Assert.Equal(s_healthy, ClusterWalk.WithDoubles(s_healthy, s_healthy));
+        Assert.Contains(Problems(all), problem => problem.StartsWith("hub-0 at 127.0.0.1:0 and hub-0 at other:0 belong to different clusters.", StringComparison.Ordinal));
     }
+
+    [Fact]
+    public void A_hub_from_before_a_restore_is_a_failure_and_not_an_election()
+    {
+        var restored = Hub(0, RaftRole.Leader) with { Members = ["hub-0"], Position = new(LogId.Main, new HistoryId(1, 1).Restored(DateTimeOffset.UnixEpoch, 7), new(3)) };
+        var inspection = new Inspection([restored, Hub(1, RaftRole.Leader) with { Term = new(9) }, Hub(2)], []);
+        Assert.True(inspection.IsDegraded);
+        Assert.Equal(["hub-1", "hub-2"], inspection.Findings.Select(problem => problem.Node?.Value));
+        Assert.All(inspection.Findings, problem => Assert.Equal(HealthLevel.Failed, problem.Level));
+        Assert.All(inspection.Problems, problem => Assert.Contains("from before the hub was restored", problem, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_repair_is_offered_only_for_a_member_that_asks_for_one()
+    {
+        var unreachable = new Inspection(s_healthy[..2], []);
+        Assert.Null(Assert.Single(unreachable.Findings).Command);
+        Assert.DoesNotContain("repair", unreachable.Problems[0], StringComparison.Ordinal);
+
+        Problem Starting(string step) => Assert.Single((unreachable with { Starting = [new(NodeId.Parse("hub-2"), step)] }).Findings);
+        Assert.Null(Starting("copying the data of another hub member").Command);
+        var waiting = Starting("waiting for 'qs hub repair hub-2', because its data was lost or damaged");
+        Assert.Equal("qs hub repair hub-2", waiting.Command);
+        Assert.StartsWith("Hub member hub-2 is starting: waiting for", waiting.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_member_without_a_leader_degrades_the_cluster_and_a_full_disk_does_not()
+    {
+        Assert.False(new Inspection([.. s_healthy.Select(node => node with { FreeBytes = 1 })], []).IsDegraded);
+        Assert.True(new Inspection([Hub(0, RaftRole.Leader), Hub(1), Hub(2, RaftRole.Candidate)], []).IsDegraded);
+    }
+
+    [Theory]
+    [InlineData("a call failed: Exception while sending message: no route ---> System.IO.IOException: x\n   at Orleans.Runtime", "a call failed: Exception while sending message: no route")]
+    [InlineData("Response did not arrive on time in 00:00:06 for message: Request [sys.client/1]->[qs.logsource/hub-0]", "Response did not arrive on time in 00:00:06")]
+    [InlineData("refused\r\n   at Orleans.Runtime", "refused")]
+    public void A_problem_has_no_stack_trace(string message, string expected) => Assert.Equal(expected, Diagnosis.InShort(message));
 
     [Fact]
     public void A_node_is_known_by_values_and_one_of_an_older_build_by_its_sentence()

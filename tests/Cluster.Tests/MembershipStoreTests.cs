@@ -28,6 +28,9 @@ public sealed class MembershipStoreTests
         // Away at eu, emptied at us, and longer than silos take to notice anything.
         var stores = Path.Combine(cluster.Nodes.Data, "membership");
         Directory.Move(Path.Combine(stores, "eu"), Path.Combine(stores, "eu-away"));
+
+        // A file in its place, because a node makes a directory that is missing.
+        await File.WriteAllTextAsync(Path.Combine(stores, "eu"), "", Stop);
         File.Delete(Path.Combine(stores, "us", "membership.json"));
         var processes = ProcessesOf(cluster);
         var start = TimeProvider.System.GetTimestamp();
@@ -43,7 +46,7 @@ public sealed class MembershipStoreTests
         TestContext.Current.TestOutputHelper?.WriteLine($"{count} puts seen at eu and us without their stores");
 
         // The store is back: nodes can be restarted.
-        Assert.False(Directory.Exists(Path.Combine(stores, "eu")));
+        File.Delete(Path.Combine(stores, "eu"));
         Directory.Move(Path.Combine(stores, "eu-away"), Path.Combine(stores, "eu"));
         foreach (var node in new[] { "eu-0", "us-0" })
         {

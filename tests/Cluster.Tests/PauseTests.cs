@@ -26,8 +26,6 @@ public sealed class PauseTests
         var counter = new Counter();
         using var enough = new CancellationTokenSource();
         var clients = cluster.Nodes.Hubs.Select(hub => cluster.Connect(TimeSpan.FromSeconds(60), hub)).ToList();
-        using var end = new CancellationTokenSource();
-        var supervisor = Task.CompletedTask;
         try
         {
             var writer = Task.Run(() => CountAsync(writing, counter, enough.Token), Stop);
@@ -41,9 +39,6 @@ public sealed class PauseTests
             await Progress(counter, 50, writer, readers);
             await Eventually.TrueAsync(() => TimeProvider.System.GetElapsedTime(paused) > TimeSpan.FromSeconds(5), "five seconds of pause", Stop);
             cluster.Nodes.Resume(leader);
-            
-            // The silo directory may have declared it dead: such a process ends itself, and its supervisor starts it again.
-            supervisor = cluster.SuperviseAsync(leader, end.Token);
             await Progress(counter, 100, writer, readers);
             await enough.CancelAsync();
             await writer;
@@ -57,8 +52,6 @@ public sealed class PauseTests
         }
         finally
         {
-            await end.CancelAsync();
-            await supervisor;
             cluster.Nodes.Resume(leader);
             foreach (var client in clients)
             {

@@ -35,10 +35,7 @@ public sealed class LiveCluster : IAsyncDisposable
         var members = names.Select(name => new Sequencing.HubMember(NodeId.Parse(name), new(IPAddress.Loopback, Testing.Ports.Free()))).ToList();
         foreach (var name in names)
         {
-            var settings = Settings(name, "hub", NodeRole.Hub) with
-            {
-                HubMembers = members, Membership = hubs == 1 ? null : MembershipStore.Directory(_directory.Sub("membership")),
-            };
+            var settings = Settings(name, "hub", NodeRole.Hub) with { HubMembers = members };
             if (proxied && hubs > 1)
             {
                 // Regions write through the node that leads, where it says that it is.
@@ -79,6 +76,10 @@ public sealed class LiveCluster : IAsyncDisposable
     /// <summary>Changes the settings of a node that does not run.</summary>
     public void Change(string node, Func<NodeSettings, NodeSettings> change) => _settings[node] = change(_settings[node]);
 
+    /// <summary>Adds the settings of another node to the region of <paramref name="like"/>; it is not started.</summary>
+    public void Add(string node, string like) =>
+        _settings.Add(node, _settings[like] with { NodeId = NodeId.Parse(node), DataDirectory = _directory.Sub(node), Ports = new(Testing.Ports.Free(), Testing.Ports.Free(), Testing.Ports.Free()) });
+
     public IReadOnlyList<string> Hubs { get; }
 
     /// <summary>The hub node that leads, or null.</summary>
@@ -99,7 +100,7 @@ public sealed class LiveCluster : IAsyncDisposable
     {
         var cluster = new LiveCluster(hubs, proxied, change, log);
 
-        // The silos of a hub join each other, so they start together.
+        // A new hub needs all its members, so they start together.
         await Task.WhenAll(cluster.Hubs.Select(name => cluster.StartAsync(name, stop)));
         await cluster.StartAsync("eu", stop);
         await cluster.StartAsync("us", stop);

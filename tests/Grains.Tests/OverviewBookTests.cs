@@ -40,6 +40,39 @@ public sealed class OverviewBookTests
         string.Join("; ", book.Look(default).Regions.Select(region => string.Create(CultureInfo.InvariantCulture, $"{region.Region} {region.State} {region.Age.TotalSeconds:0}")));
 
     [Fact]
+    public void A_region_that_stopped_pulling_is_silent_at_the_first_look_although_its_report_is_not_due()
+    {
+        var hub = NewHub();
+        _time.Advance(TimeSpan.FromSeconds(20));
+        hub.OnReport(Report(Region("eu")));
+        hub.OnReport(Report(Region("us")));
+        _time.Advance(TimeSpan.FromSeconds(20));
+        hub.OnLooked();
+        hub.OnSurvey([Node("hub-0", Hub, 7, new ChildStatus(NodeId.Parse("eu-0"), RegionName.Parse("eu"), "eu-0:30000", new(7)))], []);
+        Assert.Equal("us silent for 20 s 20; eu in sync 20", Said(hub));
+    }
+
+    [Fact]
+    public void A_region_of_the_roster_is_shown_without_any_report_until_its_nodes_are_retired()
+    {
+        RosterEntry[] roster = [new(NodeId.Parse("us-0"), RegionName.Parse("us"), NodeRole.Replica, "us-0:30000", "us-0:30000", 1, IsRetired: false)];
+        var hub = new OverviewBook(Hub, isHub: true, _time) { Roster = () => roster };
+        hub.OnSurvey([Node("hub-0", Hub)], []);
+        Assert.Equal(HealthLevel.Attention, Assert.Single(hub.Look(default).Regions).Level);
+
+        hub.OnReport(Report(Region("us")));
+        _time.Advance(TimeSpan.FromDays(2));
+        var problem = Assert.Single(hub.Look(default).Problems);
+        Assert.Equal(HealthLevel.Silent, problem.Level);
+        Assert.Contains("'qs node retire us-0'", problem.Text, StringComparison.Ordinal);
+
+        hub.OnReport(Report(Region("us")));
+        _time.Advance(TimeSpan.FromMinutes(5));
+        roster = [roster[0] with { IsRetired = true }];
+        Assert.Empty(hub.Look(default).Regions);
+    }
+
+    [Fact]
     public void Reports_are_wanted_often_only_while_somebody_looks()
     {
         var (hub, region) = (NewHub(), new OverviewBook(RegionName.Parse("eu"), isHub: false, _time));

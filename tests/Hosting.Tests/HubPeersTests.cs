@@ -9,7 +9,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Hosting.Tests;
 
 /// <summary>
-/// Goal: a member waits for a copy that is of use, as long as it takes. Method: a membership table without other nodes, on a fake clock; answers of a leader.
+/// Goal: a member waits for a copy that is of use, as long as it takes. Method: a hub without other members, on a fake clock; answers of a leader.
 /// </summary>
 public sealed class HubPeersTests : IDisposable
 {
@@ -24,7 +24,7 @@ public sealed class HubPeersTests : IDisposable
         var settings = new NodeSettings { Role = NodeRole.Hub, NodeId = NodeId.Parse("hub-1"), Region = RegionName.Parse("hub"), DataDirectory = _directory.Sub("data") };
         using var data = DataDirectory.Take(settings.DataDirectory);
         using var store = NodeStore.Open(data, new() { Node = settings.NodeId });
-        await using var peers = new HubPeers(settings, data, MembershipStore.Directory(_directory.Sub("membership")), time, NullLoggerFactory.Instance);
+        var peers = new HubPeers(settings, data, new(settings, data, table: null, time), time, NullLoggerFactory.Instance);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(Stop);
         var filling = peers.FillAsync(store, end.Token);
         await Eventually.TrueAsync(
@@ -53,7 +53,7 @@ public sealed class HubPeersTests : IDisposable
     {
         var settings = new NodeSettings { Role = NodeRole.Hub, NodeId = NodeId.Parse("hub-1"), Region = RegionName.Parse("hub"), DataDirectory = _directory.Sub("data") };
         using var data = DataDirectory.Take(settings.DataDirectory);
-        await using var peers = new HubPeers(settings, data, MembershipStore.Directory(_directory.Sub("membership")), TimeProvider.System, NullLoggerFactory.Instance);
+        var peers = new HubPeers(settings, data, new(settings, data, table: null, TimeProvider.System), TimeProvider.System, NullLoggerFactory.Instance);
         var (own, other) = (new ClusterUuid(1, 2), new ClusterUuid(3, 4));
         HubMembersAnswer Answer(string member, ClusterUuid cluster) => new(HubAnswerStatus.Ok, [new(NodeId.Parse(member), "127.0.0.1:1")], null, default, null, [], cluster);
         Assert.Throws<MemberRemovedException>(() => peers.RequireMember(Answer("hub-0", own), own));

@@ -22,27 +22,23 @@ public sealed class MembershipServerTests
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private static Task PrepareAsync(MembershipKind kind, string text, bool hasRun = true) =>
-        MembershipStores.PrepareAsync(new(kind, text), s_cluster, hasRun, TimeProvider.System, NullLogger.Instance, Stop);
+    private static Task<string?> TryPrepareAsync(MembershipKind kind, string text) => MembershipStores.PrepareAsync(new(kind, text), s_cluster, TimeProvider.System, Stop);
 
-    /// <param name="hasRun">False where a node that has run waits instead.</param>
-    private static async Task RefusedAsync(MembershipKind kind, string text, string expected, bool hasRun = true)
+    private static async Task PrepareAsync(MembershipKind kind, string text) => Assert.Null(await TryPrepareAsync(kind, text));
+
+    private static async Task RefusedAsync(MembershipKind kind, string text, string expected)
     {
-        var e = await Assert.ThrowsAsync<ConfigurationException>(() => PrepareAsync(kind, text, hasRun));
+        var e = await Assert.ThrowsAsync<ConfigurationException>(() => TryPrepareAsync(kind, text));
         Assert.Contains(expected, e.Message, StringComparison.Ordinal);
         Assert.Contains($"Quicksilver:Membership:{kind} is '", e.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>A new node is refused, and one that has run waits until <paramref name="repair"/> is done.</summary>
+    /// <summary>The store is not ready until <paramref name="repair"/> is done.</summary>
     private static async Task WaitedForAsync(MembershipKind kind, string text, string why, Func<Task> repair)
     {
-        await RefusedAsync(kind, text, why, hasRun: false);
-        var log = new LineLogger<GuardedMembershipTable>();
-        var prepared = MembershipStores.PrepareAsync(new(kind, text), s_cluster, hasRun: true, TimeProvider.System, log, Stop);
-        await Eventually.TrueAsync(() => log.Lines.Length > 0, "a line", Stop);
-        Assert.Contains($"is not ready: {why}", log.Lines[0], StringComparison.Ordinal);
+        Assert.StartsWith(why, await TryPrepareAsync(kind, text), StringComparison.Ordinal);
         await repair();
-        await prepared;
+        await Eventually.TrueAsync(async () => await TryPrepareAsync(kind, text) is null, "a store that is ready", Stop);
     }
 
     [Theory(Explicit = true)]
@@ -55,7 +51,6 @@ public sealed class MembershipServerTests
         await using var server = await MembershipServer.StartAsync($"{kind}", Stop);
         await server.KillAsync(Stop);
         await WaitedForAsync(kind, server.Setting.Value, "", () => server.StartAsync(Stop));
-        await PrepareAsync(kind, server.Setting.Value, hasRun: false);
     }
 
     [Fact(Explicit = true)]
@@ -101,8 +96,6 @@ public sealed class MembershipServerTests
         Assert.Equal("theirs", await SqlAsync("SELECT QueryText FROM OrleansQuery WHERE QueryKey = 'WriteToStorageKey'"));
         Assert.NotEqual("SELECT 1 FROM quicksilver_silo", await SqlAsync("SELECT QueryText FROM OrleansQuery WHERE QueryKey = 'GatewaysQueryKey'"));
         await CleanUpAsync(text);
-        await PostgreSqlMembership.RaiseAsync(text, s_cluster, 100, Stop);
-        Assert.Equal(100, await SqlAsync("SELECT version FROM quicksilver_cluster"));
 
         await SqlAsync("ALTER DATABASE quicksilver SET default_transaction_read_only = on");
         NpgsqlConnection.ClearAllPools();

@@ -27,27 +27,23 @@ public sealed partial class MembershipSettingTests
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Theory]
-    [InlineData("Redis", Redis, "Quicksilver:Membership:Redis is '127.0.0.1:PORT': this store cannot be used")]
-    [InlineData("PostgreSql", PostgreSql, "Quicksilver:Membership:PostgreSql is 'Host=127.0.0.1;Port=PORT;Database=d;Username=q': this store cannot be used")]
-    [InlineData("AzureTable", AzureTable, "Quicksilver:Membership:AzureTable is 'http://127.0.0.1:PORT/a': this store cannot be used: Connection refused")]
-    public async Task A_wrong_address_ends_a_new_node_with_the_setting_and_without_its_password(string kind, string text, string expected)
+    [Fact]
+    public async Task A_store_that_refuses_a_new_node_ends_it_with_the_setting()
     {
-        var port = $"{Ports.Free()}";
         using var directory = new TempDirectory();
+        await File.WriteAllTextAsync(directory.Sub("file"), "", Stop);
         using var output = new StringWriter();
         using var errors = new StringWriter();
         var code = await QuicksilverProcess.RunAsync(
             [
                 "--Quicksilver:Role=replica", "--Quicksilver:NodeId=eu-0", "--Quicksilver:Region=eu", $"--Quicksilver:DataDirectory={directory.Sub("data")}",
                 "--Quicksilver:Upstreams=127.0.0.1:9", $"--Quicksilver:Ports:Gateway={Ports.Free()}", $"--Quicksilver:Ports:Silo={Ports.Free()}",
-                $"--Quicksilver:Ports:Http={Ports.Free()}", $"--Quicksilver:Membership:{kind}={text.Replace("PORT", port, StringComparison.Ordinal)}",
+                $"--Quicksilver:Ports:Http={Ports.Free()}", $"--Quicksilver:Membership:Directory={directory.Sub("file")}",
             ],
             output, errors);
         Assert.Equal(ExitCode.Configuration, code);
         var line = Assert.Single(errors.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries));
-        Assert.Contains(expected.Replace("PORT", port, StringComparison.Ordinal), line, StringComparison.Ordinal);
-        Assert.DoesNotContain("secret", line, StringComparison.Ordinal);
+        Assert.Contains($"Quicksilver:Membership:Directory is '{directory.Sub("file")}': this store cannot be used", line, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -88,18 +84,14 @@ public sealed partial class MembershipSettingTests
     [InlineData(MembershipKind.PostgreSql, PostgreSql)]
     [InlineData(MembershipKind.PostgreSql, "Host=127.0.0.1:PORT,localhost:PORT;Username=q;Password=secret;Database=d")]
     [InlineData(MembershipKind.AzureTable, AzureTable)]
-    public async Task A_node_that_has_run_before_waits_for_its_store(MembershipKind kind, string text)
+    public async Task A_store_that_does_not_answer_is_not_a_wrong_setting_and_is_named_without_its_password(MembershipKind kind, string text)
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(Stop);
-        var log = new LineLogger<GuardedMembershipTable>();
-        var prepared = MembershipStores.PrepareAsync(
-            new(kind, text.Replace("PORT", $"{Ports.Free()}", StringComparison.Ordinal)), new() { ClusterId = "eu", ServiceId = "quicksilver" }, hasRun: true, TimeProvider.System, log, stop.Token);
-        await Eventually.TrueAsync(() => log.Lines.Length > 0, "a line", Stop);
-        Assert.Contains("is not ready", log.Lines[0], StringComparison.Ordinal);
-        Assert.DoesNotContain("secret", log.Lines[0], StringComparison.Ordinal);
-        Assert.False(prepared.IsCompleted);
-        await stop.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => prepared);
+        var port = $"{Ports.Free()}";
+        var store = new MembershipStore(kind, text.Replace("PORT", port, StringComparison.Ordinal));
+        var why = await MembershipStores.PrepareAsync(store, new() { ClusterId = "eu", ServiceId = "quicksilver" }, TimeProvider.System, Stop);
+        Assert.NotNull(why);
+        Assert.Contains(port, MembershipStores.Describe(store), StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", why + MembershipStores.Describe(store), StringComparison.Ordinal);
     }
 
     /// <summary>No test asks for an identity: whoever runs it may have one.</summary>
@@ -127,7 +119,7 @@ public sealed partial class MembershipSettingTests
         server.Start();
         var prepared = MembershipStores.PrepareAsync(
             new(MembershipKind.PostgreSql, $"Host=127.0.0.1;Port={((IPEndPoint)server.LocalEndpoint).Port};Username=q;SSL Mode=VerifyFull;{option.Replace("FILE", directory.Sub("file"), StringComparison.Ordinal)}"),
-            new() { ClusterId = "eu" }, hasRun: false, TimeProvider.System, new LineLogger<GuardedMembershipTable>(), Stop);
+            new() { ClusterId = "eu" }, TimeProvider.System, Stop);
         using (var client = await server.AcceptTcpClientAsync(Stop))
         {
             await client.GetStream().ReadExactlyAsync(new byte[8], Stop);
@@ -145,7 +137,7 @@ public sealed partial class MembershipSettingTests
         using var directory = new TempDirectory();
         await File.WriteAllTextAsync(directory.Sub("file"), "", Stop);
         var e = await Assert.ThrowsAsync<ConfigurationException>(() => MembershipStores.PrepareAsync(
-            MembershipStore.Directory(Path.Combine(directory.Sub("file"), "below")), new(), hasRun: true, TimeProvider.System, new LineLogger<GuardedMembershipTable>(), Stop));
+            MembershipStore.Directory(Path.Combine(directory.Sub("file"), "below")), new(), TimeProvider.System, Stop));
         Assert.Contains("Quicksilver:Membership:Directory is '", e.Message, StringComparison.Ordinal);
     }
 
@@ -157,7 +149,7 @@ public sealed partial class MembershipSettingTests
         using var directory = new TempDirectory();
         await File.WriteAllTextAsync(directory.Sub("membership.json"), table, Stop);
         var e = await Assert.ThrowsAsync<ConfigurationException>(() => MembershipStores.PrepareAsync(
-            MembershipStore.Directory(directory.Path), new() { ClusterId = "eu" }, hasRun: true, TimeProvider.System, new LineLogger<GuardedMembershipTable>(), Stop));
+            MembershipStore.Directory(directory.Path), new() { ClusterId = "eu" }, TimeProvider.System, Stop));
         Assert.Contains($"Quicksilver:Membership:Directory is '{directory.Path}': this store cannot be used", e.Message, StringComparison.Ordinal);
         Assert.Contains(expected, e.Message, StringComparison.Ordinal);
         Assert.Equal(table, await File.ReadAllTextAsync(directory.Sub("membership.json"), Stop));

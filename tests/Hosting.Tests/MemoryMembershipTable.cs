@@ -44,17 +44,6 @@ internal sealed class MemoryMembershipTable : IMembershipTable
         ProxyPort = port, SuspectTimes = [], StartTime = DateTime.UnixEpoch, IAmAliveTime = DateTime.UnixEpoch,
     };
 
-    /// <summary>As the real stores do it: makes a table, and never lowers a version.</summary>
-    public async Task RaiseAsync(int version, CancellationToken stop)
-    {
-        await Before();
-        stop.ThrowIfCancellationRequested();
-        lock (_lock)
-        {
-            _table = (Math.Max(version, _table?.Version ?? 0), _table?.Rows ?? []);
-        }
-    }
-
     public async Task<MembershipTableData> ReadAll()
     {
         await Before();
@@ -89,13 +78,27 @@ internal sealed class MemoryMembershipTable : IMembershipTable
         }
     }
 
-    public Task UpdateIAmAlive(MembershipEntry entry) => Before();
+    public async Task UpdateIAmAlive(MembershipEntry entry)
+    {
+        await Before();
+        lock (_lock)
+        {
+            _table?.Rows.SingleOrDefault(row => row.SiloAddress.Equals(entry.SiloAddress))?.IAmAliveTime = entry.IAmAliveTime;
+        }
+    }
 
-    public Task InitializeMembershipTable(bool tryInitTableVersion) => RaiseAsync(0, CancellationToken.None);
+    public async Task InitializeMembershipTable(bool tryInitTableVersion)
+    {
+        await Before();
+        lock (_lock)
+        {
+            _table ??= (0, []);
+        }
+    }
 
     public Task<MembershipTableData> ReadRow(SiloAddress key) => throw new NotSupportedException();
 
-    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => throw new NotSupportedException();
+    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => Before();
 
     public Task DeleteMembershipTableEntries(string clusterId) => throw new NotSupportedException();
 }

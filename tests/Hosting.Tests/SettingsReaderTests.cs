@@ -244,7 +244,7 @@ public sealed class SettingsReaderTests
         AssertRefused("Hub:Members", HubOfThree, ("Hub:Members:2", "hub-0=127.0.0.1:32002"));
         AssertRefused("Hub:Members", HubOfThree, ("Hub:Members:2", "hub-2=127.0.0.1:32000"));
         AssertRefused("Hub:Members", HubOfThree, ("NodeId", "hub-9"));
-        AssertRefused("Membership:Directory", HubOfThree, ("Membership:Directory", null));
+        Assert.Equal(3, Node(HubOfThree, ("Membership:Directory", null)).HubMembers.Count);
     }
 
     [Fact]

@@ -1,10 +1,12 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans;
 using Orleans.Configuration;
 using Orleans.Runtime;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Hosting.Membership;
 using Quicksilver.Model;
@@ -15,7 +17,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Hosting.Tests;
 
 /// <summary>
-/// Goal: a node closes its store and ends in time, whatever its silo or the membership store does, and starts again. Method: a hub of one in this process,
+/// Goal: a node starts, serves, and ends in time, whatever its membership store says or does. Method: a hub of one in this process,
 /// whose membership table nobody can write, says that the node is dead, or has a row of the future.
 /// </summary>
 public sealed class SiloEndTests : IDisposable
@@ -26,38 +28,64 @@ public sealed class SiloEndTests : IDisposable
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private Task<NodeHost> StartAsync(TimeProvider? time = null, CancellationToken? stop = null) => NodeHost.StartAsync(
+    private Task<NodeHost> StartAsync(TimeProvider? time = null) => NodeHost.StartAsync(
         new()
         {
             Role = NodeRole.Hub, NodeId = NodeId.Parse("hub"), Region = RegionName.Parse("hub"), DataDirectory = _directory.Sub("data"),
             Ports = _ports, HubMembers = [new(NodeId.Parse("hub"), _raft)],
             Membership = MembershipStore.Directory(_directory.Sub("membership")),
         },
-        time ?? TimeProvider.System, logging => logging.SetMinimumLevel(LogLevel.None), stop ?? Stop);
+        time ?? TimeProvider.System, logging => logging.SetMinimumLevel(LogLevel.None), Stop);
 
-    [Fact(Explicit = true)]
-    public async Task A_node_whose_membership_store_goes_away_while_it_starts_waits_for_it_and_can_be_stopped()
+    private async Task ServesAsync(NodeHost node)
+    {
+        await using var client = new QuicksilverClient(
+            new() { Gateways = { node.Settings.GatewayText }, Deadline = Eventually.Deadline }, TimeProvider.System, NullLoggerFactory.Instance);
+        await client.Catalog.CreateAsync("flags", cancellation: Stop);
+        Assert.NotNull(await client.Catalog.FindAsync("flags", ReadOptions.Linearizable, Stop));
+        Assert.False(node.Fault.IsCompleted);
+    }
+
+    [Fact]
+    public async Task A_node_starts_and_serves_while_its_membership_store_cannot_be_used_and_registers_when_it_can()
     {
         await (await StartAsync()).DisposeAsync();
-        Task<NodeHost> starting;
+        Directory.Delete(_directory.Sub("membership"), recursive: true);
+        await File.WriteAllTextAsync(_directory.Sub("membership"), "", Stop);
 
-        // It is read before the silo starts, and cannot be written then.
-        using (await TakeLockAsync())
-        {
-            starting = StartAsync();
-            await Assert.ThrowsAsync<TimeoutException>(() => starting.WaitAsync(2 * GuardedMembershipTable.AnswerLimit, Stop));
-        }
+        await using var node = await StartAsync();
+        await ServesAsync(node);
+        await Eventually.TrueAsync(() => node.Status.Notice is not null, "a notice", Stop);
+        Assert.Null(node.NotReady);
 
-        await (await starting).DisposeAsync();
-        using (await TakeLockAsync())
-        {
-            using var stop = CancellationTokenSource.CreateLinkedTokenSource(Stop);
-            starting = StartAsync(stop: stop.Token);
-            await Assert.ThrowsAsync<TimeoutException>(() => starting.WaitAsync(GuardedMembershipTable.AnswerLimit, Stop));
-            await stop.CancelAsync();
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting.WaitAsync(Eventually.Deadline, Stop));
-            await OpenDataAsync();
-        }
+        File.Delete(_directory.Sub("membership"));
+        await RowAsync(_ => true);
+        await Eventually.TrueAsync(() => node.Status.Notice is null, "no notice", Stop);
+    }
+
+    private FileMembershipTable OpenTable() => new(
+        Options.Create(new FileMembershipOptions { Directory = _directory.Sub("membership") }), Options.Create(new ClusterOptions { ClusterId = "hub" }), TimeProvider.System);
+
+    /// <summary>Waits for an active row of the node.</summary>
+    private async Task<MembershipEntry> RowAsync(Func<MembershipEntry, bool> isWanted)
+    {
+        using var table = OpenTable();
+        MembershipEntry? found = null;
+        await Eventually.TrueAsync(
+            async () => File.Exists(Path.Combine(_directory.Sub("membership"), "membership.json"))
+                && (found = (await table.ReadAll()).Members.Select(row => row.Item1).FirstOrDefault(row => row is { SiloName: "hub", Status: SiloStatus.Active } && isWanted(row))) is not null,
+            "an active row of the node", Stop);
+        return found!;
+    }
+
+    /// <summary>The node writes the table as well: a write that is based on an older read is made again.</summary>
+    private async Task WriteAsync(MembershipEntry row)
+    {
+        using var table = OpenTable();
+        await Eventually.TrueAsync(
+            async () => await table.ReadAll() is var read
+                && await (read.TryGet(row.SiloAddress) is var (_, etag) ? table.UpdateRow(row, etag, read.Version.Next()) : table.InsertRow(row, read.Version.Next())),
+            "a write to the table", Stop);
     }
 
     [Fact]
@@ -67,7 +95,6 @@ public sealed class SiloEndTests : IDisposable
         node.StopLimit = TimeSpan.FromSeconds(2);
         using (await TakeLockAsync())
         {
-            // Orleans alone takes two minutes.
             await node.DisposeAsync().AsTask().WaitAsync(Eventually.Deadline, Stop);
             await OpenDataAsync();
         }
@@ -137,25 +164,27 @@ public sealed class SiloEndTests : IDisposable
         return taken!;
     }
 
-    [Fact]
-    public async Task A_node_that_was_declared_dead_ends_in_order_with_an_exit_code_of_its_own()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_node_that_was_declared_dead_serves_and_rejoins_within_its_process(bool hasOlderSilo)
     {
         await using var node = await StartAsync();
-        using var table = new FileMembershipTable(
-            Options.Create(new FileMembershipOptions { Directory = _directory.Sub("membership") }), Options.Create(new ClusterOptions { ClusterId = "hub" }), TimeProvider.System);
-        await Eventually.TrueAsync(
-            async () =>
-            {
-                // The node writes the table as well: who has read it before that begins again.
-                var read = await ((IMembershipTable)table).ReadAllAsync(Stop);
-                var (row, etag) = Assert.Single(read.Members);
-                row.Status = SiloStatus.Dead;
-                return await table.UpdateRow(row, etag, read.Version.Next());
-            },
-            "the row of a node that is dead", Stop);
-        var fault = await node.Fault.WaitAsync(TimeSpan.FromSeconds(60), Stop);
-        Assert.Contains("declared this node dead", fault.Message, StringComparison.Ordinal);
-        Assert.Equal(ExitCode.DeclaredDead, ExitCode.For(fault));
+        var row = await RowAsync(_ => true);
+        if (hasOlderSilo)
+        {
+            // It does not answer, which would keep an ordinary silo from becoming active.
+            await WriteAsync(MemoryMembershipTable.Row(Ports.Free()));
+        }
+
+        row.Status = SiloStatus.Dead;
+        await WriteAsync(row);
+
+        // An older silo never talks to a dead one again, so this one needs another address.
+        var again = await RowAsync(_ => true);
+        Assert.Equal(hasOlderSilo, again.SiloAddress.Generation > row.SiloAddress.Generation);
+        Assert.Equal(again.SiloAddress, node.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress);
+        await ServesAsync(node);
     }
 
     [Fact]
@@ -164,7 +193,7 @@ public sealed class SiloEndTests : IDisposable
         int generation;
         await using (var node = await StartAsync())
         {
-            generation = node.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress.Generation;
+            generation = (await RowAsync(_ => true)).SiloAddress.Generation;
             File.Copy(Path.Combine(_directory.Sub("membership"), "membership.json"), Path.Combine(_directory.Sub("membership"), "killed"));
         }
 

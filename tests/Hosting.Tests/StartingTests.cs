@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -23,7 +24,6 @@ public sealed class StartingTests : IDisposable
         Role = NodeRole.Hub, NodeId = NodeId.Parse("hub-0"), Region = RegionName.Parse("hub"), DataDirectory = _directory.Sub("data"),
         Ports = new(Ports.Free(), Ports.Free(), Ports.Free()), HotRows = 1_000,
         HubMembers = [.. Enumerable.Range(0, members).Select(i => new Sequencing.HubMember(NodeId.Parse($"hub-{i}"), new(IPAddress.Loopback, Ports.Free())))],
-        Membership = members == 1 ? null : MembershipStore.Directory(_directory.Sub("membership")),
     };
 
     private async Task<(HttpStatusCode Status, string Text)> AskAsync(NodeSettings node, string path)
@@ -60,10 +60,23 @@ public sealed class StartingTests : IDisposable
         Assert.Equal((HttpStatusCode.OK, "live\n"), await AskAsync(settings, "/healthz/live"));
         Assert.Equal((HttpStatusCode.ServiceUnavailable, "This node is starting.\n"), await AskAsync(settings, "/metrics"));
 
+        // Its gateway says the same. A client of version 0.1 gets no answer: it would take any other than the hello for a wrong port.
+        var probe = await GatewayProbe.AskAsync("127.0.0.1", settings.Ports.Gateway, Eventually.Deadline, TimeProvider.System, Stop);
+        Assert.Equal((ProbeResult.Silent, "starting: waiting for the other members of a new hub"), (probe.Result, probe.Detail));
+        using (var older = new TcpClient())
+        {
+            await older.ConnectAsync(IPAddress.Loopback, settings.Ports.Gateway, Stop);
+            var stream = older.GetStream();
+            await stream.WriteAsync("QSHELLO1\r\n\r\n"u8.ToArray(), Stop);
+            older.Client.Shutdown(SocketShutdown.Send);
+            Assert.Equal(0, await stream.ReadAsync(new byte[1], Stop));
+        }
+
         // Nothing is left of a start that was given up.
         await end.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting);
         Assert.True(IsRefused(await Assert.ThrowsAsync<HttpRequestException>(() => AskAsync(settings, "/healthz/live"))));
+        Assert.Equal(ProbeResult.Refused, (await GatewayProbe.AskAsync("127.0.0.1", settings.Ports.Gateway, Eventually.Deadline, TimeProvider.System, Stop)).Result);
     }
 
     [Fact]

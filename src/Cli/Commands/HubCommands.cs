@@ -164,9 +164,9 @@ internal static class HubCommands
             return ExitCodes.Ok;
         });
 
-    private static NodeId Parse(string text) => NodeId.TryParse(text, out var node) ? node : throw new FormatException($"'{text}' is not the name of a node.");
+    internal static NodeId Parse(string text) => NodeId.TryParse(text, out var node) ? node : throw new FormatException($"'{text}' is not the name of a node.");
 
-    private static async Task<int> RefuseAsync(Invocation run, string refusal)
+    internal static async Task<int> RefuseAsync(Invocation run, string refusal)
     {
         await run.Errors.WriteLineAsync($"qs: {refusal}");
         return ExitCodes.Error;
@@ -182,7 +182,7 @@ internal static class HubCommands
     /// <summary>A leader that is to be removed hands over first, which takes an election.</summary>
     private static TimeSpan Longer(TimeSpan deadline) => deadline > TimeSpan.FromSeconds(20) ? deadline : TimeSpan.FromSeconds(20);
 
-    private static void Say(Invocation run, NodeId node, string step, string text)
+    internal static void Say(Invocation run, NodeId node, string step, string text)
     {
         if (run.Json)
         {

@@ -37,7 +37,7 @@ internal static class StatusCommand
                 await run.Errors.WriteLineAsync($"qs: {silent.Address}: {silent.Why}");
             }
 
-            return inspection.Unreachable.Count == 0 ? ExitCodes.Ok : ExitCodes.Unavailable;
+            return inspection.IsDegraded ? ExitCodes.Unavailable : ExitCodes.Ok;
         });
 
     private static void WriteTable(Invocation run, IReadOnlyList<NodeStatus> nodes)

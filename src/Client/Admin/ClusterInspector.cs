@@ -15,10 +15,17 @@ public sealed record Inspection(IReadOnlyList<NodeStatus> Nodes, IReadOnlyList<U
     public IReadOnlyList<string> Problems => [.. Findings.Select(problem => problem.Text)];
 
     /// <summary>As <see cref="Problems"/>, with the command that helps and the page of the manual.</summary>
-    public IReadOnlyList<Problem> Findings => [.. Diagnosis.Of(Nodes), .. Silent];
+    public IReadOnlyList<Problem> Findings => [.. Diagnosis.Of(Nodes, Starting), .. Silent];
 
     /// <summary>Regions that have reported to the hub, and cannot be reached.</summary>
     internal IReadOnlyList<Problem> Silent { get; init; } = [];
+
+    /// <summary>Nodes that run and have not finished their start.</summary>
+    internal IReadOnlyList<StartingNode> Starting { get; init; } = [];
+
+    /// <summary>True if a node or region is missing, a hub member has no leader, or a hub from before a restore runs.</summary>
+    internal bool IsDegraded =>
+        Unreachable.Count > 0 || Silent.Count > 0 || Nodes.Any(node => node.RaftRole == RaftRole.Candidate) || Diagnosis.Replaced(Nodes).Count > 0;
 }
 
 /// <summary>How one node compares.</summary>
@@ -62,6 +69,46 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         return visit.ToInspection();
     }
 
+    /// <summary>
+    /// Says that a node of a region is gone for good, so that it is not reported as missing any more. Returns null when that is done, or why not. A retired node
+    /// that runs again is expected again. Throws <see cref="QuicksilverException"/> (Unavailable) if no node could be told.
+    /// </summary>
+    internal async Task<string?> RetireAsync(NodeId node, CancellationToken cancellation)
+    {
+        await using var links = new GatewayLinks(ClientCertificate.Load(Certificate, time, loggers), time, loggers);
+        var visit = await VisitAsync(links, new(FewRegions, time), cancellation).ConfigureAwait(false);
+        var entry = visit.Roster.FirstOrDefault(entry => entry.Node == node);
+        if (entry?.Role == NodeRole.Hub || visit.Nodes.Any(found => found.Members.Contains(node.Value)))
+        {
+            return $"'{node}' is a node of the hub. Use 'qs hub remove {node}'.";
+        }
+
+        if (visit.Nodes.Any(found => found.Node == node))
+        {
+            return $"'{node}' is running. Stop it first.";
+        }
+
+        if (entry is null)
+        {
+            return $"No node '{node}' is known. 'qs status' names the nodes that are missing.";
+        }
+
+        // One would do, because rosters are exchanged. But a region may be partitioned from the hub, and the next 'qs status' should be right.
+        var failures = await Task.WhenAll(visit.Sessions.Select(asked => AskAsync(() => TellAsync(asked.Session, asked.Cluster), problem => problem))).ConfigureAwait(false);
+        return failures.Contains(null) ? null : throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"No node took the change: {Diagnosis.InShort(failures[0]!)}");
+
+        async Task<string?> TellAsync(LinkSession session, ClusterUuid cluster)
+        {
+            if (session.FindRoster() is not { } roster)
+            {
+                return $"{session.Hello.Node} runs version 0.1.";
+            }
+
+            await roster.Exchange(cluster, [entry with { IsRetired = true }]).WaitOrAbandonAsync(session).ConfigureAwait(false);
+            return null;
+        }
+    }
+
     /// <summary>As <see cref="StatusAsync"/>, again and again over the same connections, until it is cancelled.</summary>
     /// <param name="every">Time between two.</param>
     public async IAsyncEnumerable<Inspection> WatchStatusAsync(TimeSpan every, [EnumeratorCancellation] CancellationToken cancellation)
@@ -86,7 +133,7 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         var visit = await VisitAsync(links, null, cancellation).ConfigureAwait(false);
         var pins = await Task.WhenAll(visit.Nodes.Select(async node => (
             Node: node,
-            Answer: await AskAsync(() => visit.GrainOf(node.Node).Pin().AsTask(), problem => new PinAnswer(0, default, default, problem)).ConfigureAwait(false))))
+            Answer: await AskAsync(() => visit.GrainOf(node).Pin().AsTask(), problem => new PinAnswer(0, default, default, problem)).ConfigureAwait(false))))
             .ConfigureAwait(false);
         var at = new Revision(pins.Where(pin => pin.Answer.Problem is null).Select(pin => pin.Answer.Position.Revision.Value).DefaultIfEmpty().Max());
         var leader = visit.Nodes.FirstOrDefault(node => node.RaftRole == RaftRole.Leader)?.Node;
@@ -129,7 +176,7 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         ClusterWalk visit, NodeStatus node, PinAnswer pin, Revision at, string[]? keyspaces, bool keepPin, CancellationToken cancellation) => pin.Problem is { } problem
         ? new(default, default, default, 0, problem)
         : await AskAsync(
-            () => visit.GrainOf(node.Node).StateHash(pin.Pin, at, keyspaces, keepPin, cancellation),
+            () => visit.GrainOf(node).StateHash(pin.Pin, at, keyspaces, keepPin, cancellation),
             problem => new(default, default, default, 0, problem)).ConfigureAwait(false);
 
     private static async Task<TAnswer> AskAsync<TAnswer>(Func<Task<TAnswer>> ask, Func<string, TAnswer> onProblem)

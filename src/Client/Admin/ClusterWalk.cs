@@ -14,10 +14,16 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
     /// <summary>How long a gateway may take to answer.</summary>
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long a node may take to tell of the others: it waits some seconds for those that are silent.</summary>
+    public static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(10);
+
     /// <summary>Gateways that are tried beside each other.</summary>
     public const int MaxAtOnce = 32;
 
-    private readonly Dictionary<NodeId, IGrainFactory> _grains = [];
+    /// <summary>By name and gateway: after a restore, and in two clusters, two nodes can have one name.</summary>
+    private readonly Dictionary<(NodeId Node, string Gateway), IGrainFactory> _grains = [];
+    private readonly AbsentNodes _absent = new();
+    private readonly List<(LinkSession Session, ClusterUuid Cluster)> _sessions = [];
     private readonly HashSet<string> _known = [];
 
     /// <summary>Regions that the hub has told of.</summary>
@@ -36,14 +42,23 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
     private sealed record Place(string Gateway, string Group, bool IsReported = false);
 
     /// <summary>What a gateway said. Without a status it did not, and the exception says why.</summary>
-    private sealed record Answer(Place Place, LinkSession? Session, ClusterStatus? Status, Overview? Overview, Exception? Failure, TimeSpan Connecting = default);
+    private sealed record Answer(Place Place, LinkSession? Session, ClusterStatus? Status, Overview? Overview, Exception? Failure, TimeSpan Connecting = default)
+    {
+        public RosterEntry[] Roster { get; init; } = [];
+    }
 
     /// <summary>Hub first.</summary>
     public IReadOnlyList<NodeStatus> Nodes => _nodes;
 
-    public IReadOnlyList<Unreachable> Unreachable => _unreachable;
+    public IReadOnlyList<Unreachable> Unreachable => [.. _unreachable, .. _absent.Describe(_nodes)];
 
-    public INodeGrain GrainOf(NodeId node) => _grains[node].GetGrain<INodeGrain>(node.Value);
+    /// <summary>The nodes that have been there, as the gateways that were asked know them.</summary>
+    public IReadOnlyCollection<RosterEntry> Roster => _absent.Roster;
+
+    /// <summary>The gateways that were asked, each with the cluster of its node.</summary>
+    public IReadOnlyList<(LinkSession Session, ClusterUuid Cluster)> Sessions => _sessions;
+
+    public INodeGrain GrainOf(NodeStatus node) => _grains[(node.Node, node.Gateway)].GetGrain<INodeGrain>(node.Node.Value);
 
     /// <summary>Looks, once. Throws <see cref="QuicksilverException"/> where not one gateway answers.</summary>
     /// <param name="gateways">To begin with.</param>
@@ -53,6 +68,7 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
         var given = new Queue<string>(gateways);
         var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         var named = new List<Place>();
+        var hasSearched = false;
         while (true)
         {
             named.RemoveAll(place => _known.Contains(place.Gateway) || _told.Contains(place.Group));
@@ -60,18 +76,27 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
             named.RemoveAll(next.Contains);
             if (next.Count == 0)
             {
-                if (!given.TryDequeue(out var gateway))
+                if (given.TryDequeue(out var gateway))
                 {
-                    break;
-                }
+                    if (_known.Contains(gateway) || !seen.Add(gateway))
+                    {
+                        continue;
+                    }
 
-                if (_known.Contains(gateway) || !seen.Add(gateway))
+                    BeginOthers(given);
+                    next.Add(new(gateway, ""));
+                }
+                else
                 {
-                    continue;
+                    // Last of all, and once: a node that no other one names may run, and only be partitioned from them.
+                    next.AddRange(from missing in hasSearched ? [] : _absent.GatewaysToTry(_nodes).Where(seen.Add).Take(MaxAtOnce)
+                                  select new Place(missing, "", IsReported: true));
+                    hasSearched = true;
+                    if (next.Count == 0)
+                    {
+                        break;
+                    }
                 }
-
-                BeginOthers(given);
-                next.Add(new(gateway, ""));
             }
 
             var answers = await Task.WhenAll(next.Select(place => AskAsync(place, cancellation))).ConfigureAwait(false);
@@ -119,8 +144,9 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
             var session = await links.ConnectAsync(place.Gateway, limit, cancellation).ConfigureAwait(false);
             var connecting = time.GetElapsedTime(begun);
             var overview = LookAsync(session);
+            var roster = ListAsync(session);
             var status = await session.Grains.GetGrain<IClusterGrain>(0).Status().WaitOrAbandonAsync(session).ConfigureAwait(false);
-            return new(place, session, status, await overview.ConfigureAwait(false), null, connecting);
+            return new(place, session, status, await overview.ConfigureAwait(false), null, connecting) { Roster = await roster.ConfigureAwait(false) };
         }
         catch (Exception e) when (e is not OutOfMemoryException && (e is QuicksilverException || !cancellation.IsCancellationRequested))
         {
@@ -154,6 +180,20 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
         }
     }
 
+    /// <summary>The roster of a node; empty from older builds.</summary>
+    private static async Task<RosterEntry[]> ListAsync(LinkSession session)
+    {
+        try
+        {
+            return session.FindRoster() is { } roster ? await roster.List().AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false) : [];
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The question for the status fails as well, and says why.
+            return [];
+        }
+    }
+
     /// <summary>Takes what regions have reported of their nodes, but for those that were asked themselves.</summary>
     private void Add(IReadOnlyCollection<RegionOverview> regions)
     {
@@ -163,19 +203,8 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
             var added = region.Details!.Where(node => known.Add(node.Node)).ToList();
             _nodes.AddRange(added);
             _known.UnionWith(added.Select(node => node.Gateway));
-            _unreachable.AddRange(region.Silent!.Select(NotResponding));
+            _absent.AddSilent(region.Silent!, [], $"region {region.Region}");
         }
-    }
-
-    private static Unreachable NotResponding(string node) => new(node, "a member of its cluster that does not respond");
-
-    /// <summary>
-    /// New nodes of an answer, and those that have the name of one and belong to another cluster: two clusters were given the same membership store.
-    /// </summary>
-    internal static List<NodeStatus> WithDoubles(IReadOnlyList<NodeStatus> added, IReadOnlyList<NodeStatus> all)
-    {
-        var clusters = added.Where(node => !node.Cluster.IsNone).ToDictionary(node => node.Node, node => node.Cluster);
-        return [.. added, .. all.Where(node => !node.Cluster.IsNone && clusters.TryGetValue(node.Node, out var cluster) && cluster != node.Cluster)];
     }
 
     /// <summary>Takes what a gateway said; returns the gateways that it named.</summary>
@@ -189,7 +218,7 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
             if (!answer.Place.IsReported || gateways.Contains(gateway))
             {
                 _unreachable.Add(new(
-                    gateway, answer.Failure is QuicksilverException ? ClusterInspector.WhyNot(gateway, links.Begin(gateway).Trouble) : answer.Failure!.Message));
+                    gateway, answer.Failure is QuicksilverException ? ClusterInspector.WhyNot(gateway, links.Begin(gateway).Trouble) : Diagnosis.InShort(answer.Failure!.Message)));
             }
 
             return [];
@@ -198,10 +227,12 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
         _overview ??= answer.Overview;
         var patient = LimitOfOthers(answer.Connecting, timeout);
         _limit = patient > _limit ? patient : _limit;
-        var added = WithDoubles([.. status.Nodes.Where(node => _grains.TryAdd(node.Node, answer.Session!.Grains))], status.Nodes);
+        var added = status.Nodes.Where(node => _grains.TryAdd((node.Node, node.Gateway), answer.Session!.Grains)).ToList();
         _nodes.AddRange(added);
         _known.UnionWith(added.Select(node => node.Gateway));
-        _unreachable.AddRange(status.Silent.Select(NotResponding));
+        _sessions.Add((answer.Session!, status.Context.Cluster));
+        _absent.AddSilent(status.Silent, status.Starting ?? [], answer.Session!.Hello.Node.Value);
+        _absent.AddRoster(answer.Roster);
 
         // A replica in an application's process has no gateway.
         return
@@ -218,15 +249,16 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
     public Inspection ToInspection()
     {
         var found = _nodes.Select(node => node.Region).ToHashSet();
-        return new(_nodes, _unreachable)
+        return new(_nodes, Unreachable)
         {
+            Starting = _absent.Starting,
             Silent =
             [
                 .. from region in _overview?.Regions ?? []
-                   where !found.Contains(region.Region)
+                   where !found.Contains(region.Region) && !_absent.IsRetired(region.Region)
+                   let reported = region.Nodes > 0 ? $" It last reported {OverviewSummary.Duration(region.Age)} ago." : ""
                    select region.Problems.FirstOrDefault(problem => problem.Level == HealthLevel.Silent) ?? new(
-                       HealthLevel.Silent, $"Region {region.Region} does not respond. It last reported {OverviewSummary.Duration(region.Age)} ago.", null, region.Region, null,
-                       "troubleshooting.md#quicksilvernodedown"),
+                       HealthLevel.Silent, $"Region {region.Region} does not respond.{reported}", null, region.Region, null, "troubleshooting.md#quicksilvernodedown"),
             ],
         };
     }

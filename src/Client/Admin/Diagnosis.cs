@@ -20,13 +20,42 @@ internal static class Diagnosis
     private const string Manual = "troubleshooting.md#";
 
     /// <summary>Of all nodes that could be reached, the most urgent first.</summary>
-    public static IReadOnlyList<Problem> Of(IReadOnlyList<NodeStatus> nodes) =>
-        [.. OfHub([.. nodes.Where(node => node.Role == NodeRole.Hub)]), .. OfNodes(nodes)];
+    /// <param name="starting">Nodes that run and have not finished their start.</param>
+    public static IReadOnlyList<Problem> Of(IReadOnlyList<NodeStatus> nodes, IReadOnlyList<StartingNode>? starting = null) =>
+        [.. OfHub([.. nodes.Where(node => node.Role == NodeRole.Hub)], starting), .. OfNodes(nodes)];
+
+    /// <summary>What to do about a node of a region that does not respond.</summary>
+    public static string IfGone(string node) => $"If {node} is gone for good, run 'qs node retire {node}'.";
+
+    /// <summary>The cause in a message, without the stack trace and the dump of the call that Orleans puts behind it.</summary>
+    public static string InShort(string message)
+    {
+        const int MaxLength = 300;
+        var line = message.AsSpan().Trim();
+        line = line.IndexOfAny('\r', '\n') is var end and >= 0 ? line[..end] : line;
+        foreach (var dump in (string[])[" ---> ", " for message:", " The rejected message is", " Msg is:"])
+        {
+            line = line.IndexOf(dump, StringComparison.Ordinal) is var at and > 0 ? line[..at] : line;
+        }
+
+        return line.Length <= MaxLength ? line.ToString() : $"{line[..MaxLength]}...";
+    }
+
+    /// <summary>The hub nodes whose data is from before a restore that another node has.</summary>
+    public static List<NodeStatus> Replaced(IReadOnlyList<NodeStatus> nodes)
+    {
+        var restored = nodes.Where(node => node.Position.History.IsRestored).DistinctBy(node => node.Position.History).ToList();
+        return [.. nodes.Where(node => node.Role == NodeRole.Hub
+            && restored.Exists(other => other.Cluster == node.Cluster && other.Position.History.Replaces(node.Position.History)))];
+    }
 
     /// <summary>What is wrong with the hub as a whole.</summary>
-    /// <param name="hubs">Its nodes that could be reached.</param>
-    public static IEnumerable<Problem> OfHub(IReadOnlyList<NodeStatus> hubs)
+    /// <param name="reached">Its nodes that could be reached.</param>
+    /// <param name="starting">Nodes that run and have not finished their start.</param>
+    public static IEnumerable<Problem> OfHub(IReadOnlyList<NodeStatus> reached, IReadOnlyList<StartingNode>? starting = null)
     {
+        // Those are another hub: their leader and their members say nothing of this one.
+        var hubs = reached.Except(Replaced(reached)).ToList();
         var region = hubs.Count > 0 ? hubs[0].Region : (RegionName?)null;
         Problem Say(HealthLevel level, string text, string help, NodeId? node = null, string? command = null) => new(level, text, command, region, node, Manual + help);
         var leaders = hubs.Where(node => node.RaftRole == RaftRole.Leader).OrderByDescending(node => node.Term).ToList();
@@ -37,7 +66,8 @@ internal static class Diagnosis
         else if (leaders.Count == 0)
         {
             yield return Say(
-                HealthLevel.Failed, "The hub has no leader: writes fail. Regions still serve reads. Start the hub members that are down.", "quicksilvernoleader");
+                HealthLevel.Failed, "The hub has no leader: writes fail. Regions still serve reads. A majority of the members must run and reach each other.",
+                "quicksilvernoleader");
         }
 
         if (leaders.Count > 1)
@@ -58,10 +88,19 @@ internal static class Diagnosis
         var members = (leaders.FirstOrDefault() ?? (hubs.Count > 0 ? hubs[0] : null))?.Members ?? [];
         foreach (var member in members.Where(member => !hubs.Any(node => node.Node.Value == member)))
         {
-            yield return Say(
-                HealthLevel.Attention,
-                $"Hub member {member} is not reachable. The hub needs {(members.Length / 2) + 1} of {members.Length} members. Start it, or replace it ('qs hub remove', 'qs hub add').",
-                "quicksilverhubdegraded", NodeId.TryParse(member, out var missing) ? missing : null, $"qs hub repair {member}");
+            var name = NodeId.TryParse(member, out var missing) ? missing : (NodeId?)null;
+            var needs = $"The hub needs {(members.Length / 2) + 1} of {members.Length} members.";
+
+            // A repair discards the member's data. Only the member knows that it needs one: from here, a lost disk looks like a network fault.
+            var repair = $"qs hub repair {member}";
+            yield return starting?.FirstOrDefault(node => node.Node == name) is { Step: var step }
+                ? Say(
+                    HealthLevel.Attention, $"Hub member {member} is starting: {step}. {needs}", "quicksilverhubdegraded", name,
+                    step.Contains(repair, StringComparison.Ordinal) ? repair : null)
+                : Say(
+                    HealthLevel.Attention,
+                    $"Hub member {member} is not reachable. {needs} Check its process and its network. If its machine is gone for good, replace it ('qs hub remove', 'qs hub add').",
+                    "quicksilverhubdegraded", name);
         }
 
         foreach (var node in hubs.Where(node => members.Length > 0 && !members.Contains(node.Node.Value)))
@@ -78,7 +117,13 @@ internal static class Diagnosis
 
     /// <summary>What is wrong with some nodes, the most urgent first, and within each kind by node.</summary>
     public static IReadOnlyList<Problem> OfNodes(IReadOnlyList<NodeStatus> nodes) =>
-        [.. nodes.SelectMany(node => Of(node, nodes)).OrderBy(problem => problem.Rank).Select(problem => problem.Problem)];
+    [
+        .. Replaced(nodes).Select(node => new Problem(
+            HealthLevel.Failed,
+            $"{node.Node} at {node.Gateway} has the data from before the hub was restored. Writes that it takes are lost. Stop it, and empty its data directory.",
+            null, node.Region, node.Node, "maintenance.md#restore")),
+        .. nodes.SelectMany(node => Of(node, nodes)).OrderBy(problem => problem.Rank).Select(problem => problem.Problem),
+    ];
 
     /// <summary>What is wrong with one node, with its urgency: 0 comes first.</summary>
     private static IEnumerable<(int Rank, Problem Problem)> Of(NodeStatus node, IReadOnlyList<NodeStatus> nodes)
@@ -140,7 +185,7 @@ internal static class Diagnosis
                 0,
                 node.Node != foreigner.Node
                     ? $"{node.Node} and {foreigner.Node} belong to different clusters."
-                    : $"{node.Node} at {node.Gateway} and {foreigner.Node} at {foreigner.Gateway} belong to different clusters that share a membership store. Give each its own.",
+                    : $"{node.Node} at {node.Gateway} and {foreigner.Node} at {foreigner.Gateway} belong to different clusters. Check the gateways, and give each cluster of version 0.1 its own membership store.",
                 "quicksilverdisconnected");
         }
     }

@@ -18,7 +18,7 @@ internal sealed class GatewayLinks(PeerTransport? transport, TimeProvider time, 
     {
         if (!_links.TryGetValue(gateway, out var link))
         {
-            link = new(new() { Gateways = [gateway], Transport = transport }, time, loggers);
+            link = new(new() { Gateways = [gateway], Transport = transport, ResponseTimeout = ClusterWalk.AnswerTimeout }, time, loggers);
             _links.Add(gateway, link);
             link.Start();
         }

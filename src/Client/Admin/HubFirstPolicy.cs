@@ -2,32 +2,65 @@ using Quicksilver.Contracts;
 
 namespace Quicksilver.Client;
 
-/// <summary>Goes to a hub node where one can be reached, else to whoever answers, and comes back to the hub.</summary>
+/// <summary>
+/// Goes to a hub node if one can be reached, else to any node that answers, and comes back to the hub. It leaves a hub node without a leader for one that has
+/// a leader: a member that is partitioned from the others knows nothing of the hub but that.
+/// </summary>
 internal sealed class HubFirstPolicy : GatewayPolicy
 {
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
+
     private readonly KnownGateways _known;
-    private bool _isAtHub;
+    private readonly HealthQuestion _health;
+    private LinkSession? _current;
 
     /// <param name="gateways">Those that are configured.</param>
     public HubFirstPolicy(IReadOnlyList<string> gateways, KnownGateways known, TimeProvider time)
-        : base(() => [.. known.Hub, .. gateways, .. known.Regions], time) => _known = known;
+        : base(() => [.. known.Hub, .. gateways, .. known.Regions], time)
+    {
+        _known = known;
+        _health = new(static session => session.Grains.GetGrain<IClusterGrain>(0).Health().AsTask(), static session => session.Node.PingAsync().AsTask(), time);
+    }
 
     /// <inheritdoc/>
-    public override TimeSpan? Period => TimeSpan.FromSeconds(5);
+    public override TimeSpan? Period => TimeSpan.FromSeconds(2);
 
     /// <inheritdoc/>
     public override TimeSpan DrainFor => TimeSpan.FromSeconds(10);
 
+    private bool IsAtHub => _current?.Hello.Role == NodeRole.Hub;
+
     /// <inheritdoc/>
     public override void OnConnected(LinkSession session, bool isReturn)
     {
-        _isAtHub = session.Hello.Role == NodeRole.Hub;
+        _current = session;
         base.OnConnected(session, isReturn);
     }
 
     /// <inheritdoc/>
-    public override IReadOnlyList<string> TakeProbes(bool isFit) => _isAtHub ? [] : _known.Hub;
+    public override async Task<bool> IsFitAsync(LinkSession session, bool isUsed, CancellationToken stop) =>
+        !IsAtHub || await IsReadyAsync(session, stop).ConfigureAwait(false) != false;
 
     /// <inheritdoc/>
-    public override Task<bool> IsBetterAsync(LinkSession other, CancellationToken stop) => Task.FromResult(other.Hello.Role == NodeRole.Hub);
+    public override IReadOnlyList<string> TakeProbes(bool isFit) =>
+        !IsAtHub ? _known.Hub
+        : isFit ? []
+        : [.. Gateways.Where(gateway => gateway != _current!.Gateway && !_known.IsOfRegion(gateway))];
+
+    /// <inheritdoc/>
+    public override async Task<bool> IsBetterAsync(LinkSession other, CancellationToken stop) =>
+        other.Hello.Role == NodeRole.Hub && (!IsAtHub || await IsReadyAsync(other, stop).ConfigureAwait(false) == true);
+
+    /// <summary>Null if the node does not say.</summary>
+    private async Task<bool?> IsReadyAsync(LinkSession session, CancellationToken stop)
+    {
+        try
+        {
+            return (await _health.AskAsync(session).WaitOrAbandonAsync(AskTimeout, Time, stop).ConfigureAwait(false)).NotReady is null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
 }

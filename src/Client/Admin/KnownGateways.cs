@@ -10,19 +10,24 @@ internal sealed class KnownGateways
 
     private volatile string[] _hub = [];
     private volatile string[] _regions = [];
+    private volatile HashSet<string> _ofRegions = [];
 
     public IReadOnlyList<string> Hub => _hub;
 
     /// <summary>One of each of some regions that were heard of lately.</summary>
     public IReadOnlyList<string> Regions => _regions;
 
+    public bool IsOfRegion(string gateway) => _ofRegions.Contains(gateway);
+
     public void Learn(Overview overview)
     {
         if (overview.Hub is { } hub)
         {
-            _hub = [.. hub.Gateways.Where(IsGateway)];
+            // The members that one without a leader cannot reach may be the hub.
+            _hub = [.. hub.Gateways.Where(IsGateway).Union(hub.Leader is null ? _hub : [])];
         }
 
+        _ofRegions = [.. overview.Regions.SelectMany(region => region.Gateways)];
         _regions = [.. overview.Regions.OrderBy(region => region.Age).SelectMany(region => region.Gateways.Where(IsGateway).Take(1)).Take(MaxRegions)];
     }
 

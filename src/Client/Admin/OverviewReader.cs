@@ -12,7 +12,7 @@ namespace Quicksilver.Client;
 public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider time, ILoggerFactory loggers) : IAsyncDisposable
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CallTimeout = ClusterWalk.AnswerTimeout;
 
     /// <summary>Age at which a region counts as silent of which only the hub knew, and the hub is gone: three times that of figures that nobody looks at.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(3);
@@ -152,7 +152,7 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
             if (_link is null)
             {
                 _transport = ClientCertificate.Load(Certificate, time, loggers);
-                var options = GatewayLink.Checked(new() { Gateways = gateways, Transport = _transport }, time, loggers);
+                var options = GatewayLink.Checked(new() { Gateways = gateways, Transport = _transport, ResponseTimeout = CallTimeout }, time, loggers);
                 _regions = new(_transport, time, loggers);
                 _link = new(options, new HubFirstPolicy(gateways, _known, time), new GatewayDialer(options, time, loggers), time, loggers);
                 _link.Start();
@@ -170,7 +170,7 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
         }
         catch (Exception e) when (e is not (OutOfMemoryException or QuicksilverException) && !cancellation.IsCancellationRequested)
         {
-            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"{session.Gateway} did not answer: {e.Message}", WriteOutcome.NotAWrite, e);
+            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"{session.Gateway} did not answer: {Diagnosis.InShort(e.Message)}", WriteOutcome.NotAWrite, e);
         }
     }
 

@@ -43,11 +43,11 @@ internal static class OverviewSummary
     }
 
     /// <param name="nodes">Of the hub, at least one.</param>
-    public static HubOverview OfHub(IReadOnlyList<NodeStatus> nodes, double writesPerSecond)
+    public static HubOverview OfHub(IReadOnlyList<NodeStatus> nodes, double writesPerSecond, IReadOnlyList<StartingNode>? starting = null)
     {
         var leader = nodes.Where(node => node.RaftRole == RaftRole.Leader).MaxBy(node => node.Term.Value);
         var best = leader ?? nodes.MaxBy(node => node.Term.Value)!;
-        Problem[] problems = [.. Diagnosis.OfHub(nodes).Concat(Diagnosis.OfNodes(nodes)).OrderByDescending(problem => problem.Level)];
+        Problem[] problems = [.. Diagnosis.OfHub(nodes, starting).Concat(Diagnosis.OfNodes(nodes)).OrderByDescending(problem => problem.Level)];
 
         // A member that fails is no failure of the hub, as long as there is a leader.
         var level = leader is null ? HealthLevel.Failed : problems.Length > 0 ? HealthLevel.Attention : HealthLevel.Ok;
@@ -62,7 +62,7 @@ internal static class OverviewSummary
     {
         var problems = silent
             .Select(node => new Problem(
-                HealthLevel.Attention, $"{node} is a member of region {region} and does not respond.", null, region, NodeId.TryParse(node, out var id) ? id : null,
+                HealthLevel.Attention, $"{node} is a member of region {region} and does not respond. {Diagnosis.IfGone(node)}", null, region, NodeId.TryParse(node, out var id) ? id : null,
                 "troubleshooting.md#quicksilvernodedown"))
             .Concat(Diagnosis.OfNodes(nodes)).OrderByDescending(problem => problem.Level).ToList();
         var isFailed = nodes.All(node => node.GetLevel() == HealthLevel.Failed);
@@ -114,6 +114,21 @@ internal static class OverviewSummary
                     region.Gateways is [var gateway, ..] ? $"qs status --gateway {gateway}" : null, region.Region, null, "troubleshooting.md#quicksilverdisconnected"),
             ],
         };
+    }
+
+    /// <summary>A region that has been there, and of which the hub has no report.</summary>
+    /// <param name="nodes">At least one.</param>
+    /// <param name="waited">For how long the hub has been asking for reports.</param>
+    /// <param name="isOverdue">False if the report may still be on its way.</param>
+    public static RegionOverview Unheard(RegionName region, IReadOnlyList<RosterEntry> nodes, TimeSpan waited, bool isOverdue)
+    {
+        var level = isOverdue ? HealthLevel.Silent : HealthLevel.Attention;
+        var text = isOverdue
+            ? $"Region {region} does not report. It may still serve reads. {Diagnosis.IfGone(nodes[0].Node.Value)}"
+            : $"Region {region} has not reported yet.";
+        return new(
+            region, level, "no report", null, 0, nodes.Count, default, null, null, 0, [.. nodes.Select(node => node.Gateway).Take(MaxGateways)],
+            [new(level, text, $"qs status --gateway {nodes[0].Gateway}", region, null, "troubleshooting.md#quicksilvernodedown")], waited);
     }
 
     /// <summary>A hub that a region has not heard of for too long.</summary>

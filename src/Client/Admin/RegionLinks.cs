@@ -39,7 +39,7 @@ internal sealed class RegionLinks(PeerTransport? transport, TimeProvider time, I
                     Close(_links.MinBy(link => link.Value.UsedAt).Key);
                 }
 
-                kept = new(new(new() { Gateways = gateways, Transport = transport }, time, loggers), gateways, 0);
+                kept = new(new(new() { Gateways = gateways, Transport = transport, ResponseTimeout = ClusterWalk.AnswerTimeout }, time, loggers), gateways, 0);
                 kept.Link.Start();
             }
 

@@ -36,6 +36,7 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
         {
             ProbeResult.SomethingElse => $"{gateways[i]} is not a Quicksilver gateway ({probe.Detail})",
             ProbeResult.Closed => $"{gateways[i]} is secured: {probe.Detail}",
+            _ when probe.Starting is { } step => $"{gateways[i]} is starting: {step}",
             _ => $"{gateways[i]} does not respond ({probe.Detail})",
         });
         return new(

@@ -33,6 +33,9 @@ public sealed record Probe(ProbeResult Result, GatewayHello? Hello, string Detai
 {
     /// <summary>Whether it was asked over TLS.</summary>
     internal bool IsSecured { get; init; }
+
+    /// <summary>What the node does or waits for, if it runs and has not finished its start; else null.</summary>
+    internal string? Starting { get; init; }
 }
 
 /// <summary>
@@ -123,8 +126,7 @@ public static class GatewayProbe
             var stream = await PeerStream.ConnectAsync(client.Client, transport, peer => JudgeGateway(name = peer), stop).ConfigureAwait(false);
             await using var closing = stream.ConfigureAwait(false);
 
-            // The line ends make text protocols answer at once instead of waiting for more.
-            await stream.WriteAsync((byte[])[.. GatewayHello.Request, .. "\r\n\r\n"u8], stop).ConfigureAwait(false);
+            await stream.WriteAsync(GatewayStarting.Request.ToArray(), stop).ConfigureAwait(false);
             var answer = await ReadAnswerAsync(stream, transport is not null, stop).ConfigureAwait(false);
             if (name is not null && answer.Hello is { } hello && (hello.Node, hello.Region) != (name.Name, name.Region))
             {
@@ -180,6 +182,13 @@ public static class GatewayProbe
                     return new(ProbeResult.Quicksilver, hello, "");
                 case OperationStatus.InvalidData when buffer.AsSpan(0, length).StartsWith(PeerStream.Closed):
                     return new(ProbeResult.Closed, null, "it takes only clients with a certificate of its cluster. Set the option Certificate");
+                case OperationStatus.InvalidData when GatewayStarting.TryDecode(buffer.AsSpan(0, length), out var step):
+                    if (step is not null)
+                    {
+                        return new(ProbeResult.Silent, null, $"starting: {step}") { Starting = step };
+                    }
+
+                    break;
                 case OperationStatus.InvalidData:
                     return new(ProbeResult.SomethingElse, null, "it uses another protocol");
             }

@@ -163,11 +163,20 @@ public sealed record NodeStatus(
 public sealed record ClusterStatus(
     [property: Id(0)] AnswerContext Context,
     [property: Id(1)] NodeStatus[] Nodes,
-    [property: Id(2)] string[] Silent);
+    [property: Id(2)] string[] Silent)
+{
+    /// <summary>Those of <see cref="Silent"/> that run and have not finished their start. Null from older nodes.</summary>
+    [Id(3)] internal StartingNode[]? Starting { get; init; }
+}
+
+/// <summary>A node that runs and does not serve yet.</summary>
+/// <param name="Step">What it does or waits for, as its readiness over HTTP says it.</param>
+[GenerateSerializer, Immutable, Alias("qs.StartingNode")]
+internal sealed record StartingNode([property: Id(0)] NodeId Node, [property: Id(1)] string Step);
 
 /// <summary>Whether a node should be asked at all.</summary>
 /// <param name="Context">As <see cref="IClusterGrain.Ping"/> says it.</param>
-/// <param name="NotReady">Why the node should get no traffic, as its readiness over HTTP says it; null where it may.</param>
+/// <param name="NotReady">Why the node should get no traffic, as its readiness over HTTP says it, or that it is a hub member without a leader; null if it may.</param>
 [GenerateSerializer, Immutable, Alias("qs.NodeHealth")]
 public sealed record NodeHealth([property: Id(0)] AnswerContext Context, [property: Id(1)] string? NotReady);
 

@@ -11,12 +11,12 @@ public sealed class ClusterGrain(NodeContext node, INodeMonitor monitor, NodeSur
     public ValueTask<AnswerContext> Ping() => new(node.Answer(node.Store.Progress));
 
     /// <inheritdoc/>
-    public ValueTask<NodeHealth> Health() => new(new NodeHealth(node.Answer(node.Store.Progress), monitor.NotReady));
+    public ValueTask<NodeHealth> Health() => new(new NodeHealth(node.Answer(node.Store.Progress), monitor.NotPreferred));
 
     /// <inheritdoc/>
     public async Task<ClusterStatus> Status()
     {
         var (nodes, silent) = await survey.AskAsync();
-        return new(node.Answer(node.Store.Progress), nodes, silent);
+        return new(node.Answer(node.Store.Progress), nodes, silent) { Starting = survey.StartingOf(silent) };
     }
 }

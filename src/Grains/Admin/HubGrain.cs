@@ -13,14 +13,14 @@ public sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices 
     /// <inheritdoc/>
     public async Task<HubMembersAnswer> Members()
     {
-        if (FindLeader() is not { } leader)
+        if (await FindLeaderAsync() is not { } leader)
         {
             return new(HubAnswerStatus.Unavailable, [], null, default, NoLeader, []);
         }
 
         try
         {
-            return await leader.Members().WaitAsync(Patience);
+            return await leader.Service.Members().WaitAsync(Patience, leader.Lost);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -67,18 +67,21 @@ public sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices 
         });
     }
 
-    private string NoLeader => node.Role == NodeRole.Hub ? "the hub has no leader" : "this is not a hub node; use a gateway of the hub";
+    private string NoLeader =>
+        node.Role != NodeRole.Hub ? "this is not a hub node; use a gateway of the hub"
+        : hub.Sequencer?.Leadership.Leader is { } leader ? $"'{node.Node}' cannot reach the gateway port of the leader '{leader}'"
+        : "the hub has no leader";
 
     private async Task<HubChangeAnswer> ChangeAsync(Func<INodeService, Task<HubChangeAnswer>> change)
     {
-        if (FindLeader() is not { } leader)
+        if (await FindLeaderAsync() is not { } leader)
         {
             return new(HubAnswerStatus.Unavailable, NoLeader);
         }
 
         try
         {
-            return await change(leader).WaitAsync(Patience);
+            return await change(leader.Service).WaitAsync(Patience, leader.Lost);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -87,6 +90,5 @@ public sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices 
         }
     }
 
-    private INodeService? FindLeader() =>
-        hub.Sequencer?.Leadership.Leader is { } leader && nodes.Find(leader) is { } silo ? services.On(silo) : null;
+    private async Task<Peer?> FindLeaderAsync() => hub.Sequencer?.Leadership.Leader is { } leader ? await nodes.ConnectAsync(leader, services) : null;
 }

@@ -82,9 +82,7 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
             return new(HubAnswerStatus.Refused, $"'{newcomer.Endpoint}' is not a Raft endpoint. Use HOST:PORT.");
         }
 
-        return hub.IsShared
-            ? Answer(await membership.InviteAsync(member, cancellation))
-            : new(HubAnswerStatus.Refused, $"'{node.Node}' has no shared membership table, so other nodes cannot find it. Set Quicksilver:Membership on it, restart it, and repeat this command.");
+        return Answer(await membership.InviteAsync(member, cancellation));
     });
 
     /// <param name="supportedLevel">Highest feature level that the newcomer's build can apply.</param>
@@ -172,14 +170,14 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
 
     private async Task AskToStandAsideAsync(NodeId other)
     {
-        if (nodes.Find(other) is not { } silo)
+        if (await nodes.ConnectAsync(other, services) is not { } peer)
         {
             return;
         }
 
         try
         {
-            await services.On(silo).StandAside().WaitAsync(DescribeTimeout, time);
+            await peer.Service.StandAside().WaitAsync(DescribeTimeout, time);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -224,14 +222,14 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
 
     private async Task<NodeStatus?> DescribeAsync(NodeId other)
     {
-        if (nodes.Find(other) is not { } silo)
+        if (await nodes.ConnectAsync(other, services) is not { } peer)
         {
             return null;
         }
 
         try
         {
-            return await services.On(silo).Describe().WaitAsync(DescribeTimeout, time);
+            return await peer.Service.Describe().WaitAsync(DescribeTimeout, time);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

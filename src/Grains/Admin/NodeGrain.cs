@@ -7,7 +7,8 @@ namespace Quicksilver.Grains;
 
 /// <summary>Status and comparison of the node it lives on.</summary>
 [PlaceOnNode, Reentrant, GrainType("qs.node")]
-public sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecorder recorder, PinnedViews pins, TimeProvider time) : Grain, INodeGrain
+public sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecorder recorder, PinnedViews pins, TimeProvider time)
+    : Grain, INodeGrain, IIncomingGrainCallFilter
 {
     private static readonly TimeSpan CatchUp = TimeSpan.FromSeconds(10);
 
@@ -55,4 +56,6 @@ public sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecor
     }
 
     private StateHashAnswer Problem(string problem) => new(node.Store.Progress.Position, default, default, 0, problem);
+
+    Task IIncomingGrainCallFilter.Invoke(IIncomingGrainCallContext context) => NodeForwarding.InvokeAsync(context, node.Node);
 }

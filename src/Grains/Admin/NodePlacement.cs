@@ -5,9 +5,25 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Grains;
 
-/// <summary>Finds the silos of this cluster by node name.</summary>
+/// <summary>
+/// Finds the nodes of this hub or region by name. This node and those of version 0.1 are silos of one Orleans cluster; all others are reached over links.
+/// </summary>
 public sealed class NodeDirectory(IClusterMembershipService membership)
 {
+    /// <summary>Null if there are only silos.</summary>
+    internal IPeerLinks? Links { get; init; }
+
+    /// <summary>All nodes that should answer, this one included, by name.</summary>
+    internal IReadOnlyList<NodeId> Expected() => [.. Active().Select(silo => silo.Node).Union(Links?.Expected ?? []).OrderBy(node => node.Value, StringComparer.Ordinal)];
+
+    /// <summary>A node that can be called without waiting for a connection, or null.</summary>
+    internal Peer? Current(NodeId node, INodeServiceClient services) =>
+        Links?.Current(node) ?? (Find(node) is { } silo ? new(node, services.On(silo)) : null);
+
+    /// <summary>As <see cref="Current"/>, but waits for one attempt to connect.</summary>
+    internal async Task<Peer?> ConnectAsync(NodeId node, INodeServiceClient services) =>
+        Current(node, services) ?? (Links is null ? null : await Links.ConnectAsync(node));
+
     /// <summary>The silo of a node. One that has just restarted may be listed twice; the newer one counts.</summary>
     public SiloAddress? Find(NodeId node) => Active().Where(silo => silo.Node == node).Select(silo => silo.Address).LastOrDefault();
 
@@ -21,7 +37,7 @@ public sealed class NodeDirectory(IClusterMembershipService membership)
     ];
 }
 
-/// <summary>Places a grain on the silo whose node id is the grain's key.</summary>
+/// <summary>Places a grain on the node whose name is the grain's key. See <see cref="NodeForwarding"/> for nodes that are not silos of this cluster.</summary>
 [GenerateSerializer, Alias("qs.NodePlacement")]
 public sealed class NodePlacement : PlacementStrategy;
 
@@ -35,14 +51,22 @@ public sealed class NodePlacementDirector(NodeDirectory nodes) : IPlacementDirec
     public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
     {
         var name = target.GrainIdentity.Key.ToString()!;
-        if (NodeId.TryParse(name, out var node) && nodes.Find(node) is { } silo && context.GetCompatibleSilos(target).Contains(silo))
+        if (NodeId.TryParse(name, out var node))
         {
-            return Task.FromResult(silo);
+            if (nodes.Links?.Current(node) is null && nodes.Find(node) is { } silo && context.GetCompatibleSilos(target).Contains(silo))
+            {
+                return Task.FromResult(silo);
+            }
+
+            if (nodes.Links?.Expected.Contains(node) == true)
+            {
+                return Task.FromResult(context.LocalSilo);
+            }
         }
 
         throw new QuicksilverException(
             QuicksilverErrorCode.Unavailable,
-            $"Node '{name}' is not active in this cluster. Active: {string.Join(", ", nodes.Active().Select(n => n.Node))}.",
+            $"Node '{name}' is not active in this cluster. Active: {string.Join(", ", nodes.Expected())}.",
             WriteOutcome.NotCommitted);
     }
 }

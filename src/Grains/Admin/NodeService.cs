@@ -10,8 +10,8 @@ using Quicksilver.Sequencing;
 namespace Quicksilver.Grains;
 
 /// <summary>
-/// One per silo, addressed by silo and so without the grain directory: how the nodes of one cluster talk to each other, first of
-/// all a follower to the leader.
+/// One per silo, addressed by silo and so without the grain directory: how the nodes of one hub or region talk to each other, first of
+/// all a follower to the leader. Peers call it through the gateway once <see cref="PeerGate"/> has admitted them; nodes of version 0.1 over the silo port.
 /// </summary>
 [Alias("qs.INodeService")]
 public interface INodeService : IGrainService
@@ -74,7 +74,7 @@ public interface INodeService : IGrainService
 /// <summary>What only hub nodes have: the way into the order, and who votes on it.</summary>
 public sealed record HubServices(ISequencer? Sequencer, IHubMembership? Membership)
 {
-    /// <summary>True where the silos of this node's cluster share a membership table, so that another node can find it.</summary>
+    /// <summary>Has no effect: members find each other without a membership table.</summary>
     public bool IsShared { get; init; }
 
     /// <summary>Term of a Raft entry; null where the member does not know it any more, or this is no member.</summary>
@@ -100,6 +100,11 @@ public sealed class NodeService(
             return new(commands.OutcomesWith(hub.Sequencer is null ? CommitOutcome.Unavailable : CommitOutcome.Unknown), node.Answer(node.Store.Progress));
         }
 
+        if (node.Store.Fence.IsReplaced)
+        {
+            return new(commands.OutcomesWith(CommitOutcome.Unavailable), node.Answer(node.Store.Progress));
+        }
+
         var outcomes = commands.Good.Count == 0 ? [] : await hub.Sequencer.CommitAsync(commands.Good, CancellationToken.None);
         var context = node.Answer(node.Store.Progress);
         return new(commands.OutcomesWith(outcomes), hub.Sequencer.Leadership.IsLeader ? context with { WriteGateway = node.Gateway } : context);
@@ -107,7 +112,7 @@ public sealed class NodeService(
 
     /// <inheritdoc/>
     public async Task<Revision?> ReadBarrier() =>
-        hub.Sequencer is { } sequencer ? await sequencer.ReadBarrierAsync(CancellationToken.None) : null;
+        hub.Sequencer is { } sequencer && !node.Store.Fence.IsReplaced ? await sequencer.ReadBarrierAsync(CancellationToken.None) : null;
 
     /// <inheritdoc/>
     public Task<NodeStatus> Describe() => Task.FromResult(monitor.Status);

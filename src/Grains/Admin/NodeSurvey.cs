@@ -1,27 +1,38 @@
 using Quicksilver.Contracts;
+using Quicksilver.Model;
 
 namespace Quicksilver.Grains;
 
-/// <summary>Asks all nodes of this Orleans cluster how they are.</summary>
+/// <summary>Asks all nodes of this hub or region how they are.</summary>
 public sealed class NodeSurvey(NodeDirectory nodes, INodeServiceClient services, TimeProvider time)
 {
-    /// <summary>One silent silo must not hold up the answer.</summary>
+    /// <summary>One silent node must not hold up the answer.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     /// <summary>What each node says, and the names of those that said nothing.</summary>
     public async Task<(NodeStatus[] Nodes, string[] Silent)> AskAsync()
     {
-        var answers = await Task.WhenAll(nodes.Active().Select(async silo => (silo.Node, Status: await DescribeAsync(silo.Address))));
+        var answers = await Task.WhenAll(nodes.Expected().Select(async node => (Node: node, Status: await DescribeAsync(node))));
         return (
             [.. answers.Where(answer => answer.Status is not null).Select(answer => answer.Status!)],
             [.. answers.Where(answer => answer.Status is null).Select(answer => answer.Node.Value)]);
     }
 
-    private async Task<NodeStatus?> DescribeAsync(Orleans.Runtime.SiloAddress silo)
+    /// <summary>Those of the silent nodes that run and have not finished their start.</summary>
+    internal StartingNode[] StartingOf(IEnumerable<string> silent) =>
+    [
+        .. from name in silent
+           let node = NodeId.Parse(name)
+           let step = nodes.Links?.StartingStepOf(node)
+           where step is not null
+           select new StartingNode(node, step),
+    ];
+
+    private async Task<NodeStatus?> DescribeAsync(NodeId node)
     {
         try
         {
-            return await services.On(silo).Describe().WaitAsync(Patience, time);
+            return await nodes.ConnectAsync(node, services) is { } peer ? await peer.Service.Describe().WaitAsync(Patience, time, peer.Lost) : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.Runtime;
 using Quicksilver.Contracts;
@@ -6,8 +7,9 @@ using Quicksilver.Model;
 namespace Quicksilver.Grains;
 
 /// <summary>
-/// Asks the nodes of its cluster and reports to the cluster above, when <see cref="OverviewBook"/> says so. What it knows is lost with its silo; the next
-/// activation has it again after a few seconds, because all below ask for it.
+/// Asks the nodes of its hub or region and reports to the one above, when <see cref="OverviewBook"/> says so. Every node has one, but only that of the first
+/// node by name does this work: the others pass their calls on to it. What it knows is lost with its node; the next one has it again after a few seconds,
+/// because it asks all below to report.
 /// </summary>
 [Reentrant, GrainType(IOverviewGrain.Type)]
 public sealed class OverviewGrain(
@@ -19,9 +21,21 @@ public sealed class OverviewGrain(
     /// <summary>How long another node may take to send a report.</summary>
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly OverviewBook _book = new(node.Region, node.Role == NodeRole.Hub, time);
+    /// <summary>How long the first node may take to answer before this one answers by itself.</summary>
+    private static readonly TimeSpan PassTimeout = TimeSpan.FromSeconds(4);
+
+    private OverviewBook? _book;
     private IGrainTimer? _timer;
     private Task? _surveying;
+
+    /// <summary>Which peers were expected and connected at the last survey.</summary>
+    private (NodeId Node, bool IsUp)[] _surveyed = [];
+
+    /// <summary>Begun when this node starts to do the work.</summary>
+    private OverviewBook Book => _book ??= new(node.Region, node.Role == NodeRole.Hub, time)
+    {
+        Roster = () => ServiceProvider.GetService<NodeRoster>()?.Entries ?? [],
+    };
 
     /// <inheritdoc/>
     public override Task OnActivateAsync(CancellationToken cancellationToken)
@@ -33,21 +47,33 @@ public sealed class OverviewGrain(
     /// <inheritdoc/>
     public async ValueTask<Overview> Look()
     {
-        await BeginLookAsync(_book.OnLooked);
-        return _book.Look(node.Answer(node.Store.Progress));
+        if (await PassOnAsync(first => first.Look()) is { } passed)
+        {
+            return passed;
+        }
+
+        var book = Book;
+        await BeginLookAsync(book, book.OnLooked);
+        return book.Look(node.Answer(node.Store.Progress));
     }
 
     /// <inheritdoc/>
     public async ValueTask<Overview> LookAtNodes(RegionName[] except)
     {
-        await BeginLookAsync(_book.OnNodesWanted);
+        if (await PassOnAsync(first => first.LookAtNodes(except)) is { } passed)
+        {
+            return passed;
+        }
+
+        var book = Book;
+        await BeginLookAsync(book, book.OnNodesWanted);
         var known = except.ToHashSet();
-        return _book.Look(node.Answer(node.Store.Progress), region => !known.Contains(region));
+        return book.Look(node.Answer(node.Store.Progress), region => !known.Contains(region));
     }
 
-    private async Task BeginLookAsync(Action say)
+    private async Task BeginLookAsync(OverviewBook book, Action say)
     {
-        var wasWatched = _book.IsWatched;
+        var wasWatched = book.IsWatched;
         say();
         if (!wasWatched)
         {
@@ -55,73 +81,126 @@ public sealed class OverviewGrain(
             _timer!.Change(TimeSpan.Zero, OverviewBook.Soon);
         }
 
-        if (_book.IsStale)
+        // More than once if the survey that was under way was for an earlier book.
+        while (book.IsStale)
         {
-            await AskNodesAsync();
+            await AskNodesAsync(book);
         }
     }
 
     /// <inheritdoc/>
-    public ValueTask<ReportAnswer> Report(RegionReport report)
+    public async ValueTask<ReportAnswer> Report(RegionReport report)
     {
-        var own = node.Store.Progress.Cluster;
-        if (report.Regions is [not null, ..] && nodes.Find(report.To) is not null && (report.Cluster.IsNone || own.IsNone || report.Cluster == own) && reports.IsAdmitted(report))
+        if (await PassOnAsync(first => first.Report(report)) is { } passed)
         {
-            _book.OnReport(report);
+            return passed;
         }
 
-        return new(_book.Answer());
+        var own = node.Store.Progress.Cluster;
+        if (report.Regions is [not null, ..] && nodes.Expected().Contains(report.To) && (report.Cluster.IsNone || own.IsNone || report.Cluster == own) && reports.IsAdmitted(report))
+        {
+            Book.OnReport(report);
+        }
+
+        return Book.Answer();
     }
 
     /// <inheritdoc/>
-    public ValueTask<ReportAnswer> Wanted() => new(_book.Answer());
+    public async ValueTask<ReportAnswer> Wanted() => await PassOnAsync(first => first.Wanted()) ?? Book.Answer();
+
+    /// <summary>The answer of the first node; null if this one has to answer. Calls only go to earlier names, so they cannot go in a circle.</summary>
+    private async Task<TAnswer?> PassOnAsync<TAnswer>(Func<IOverviewGrain, ValueTask<TAnswer>> call)
+        where TAnswer : class
+    {
+        try
+        {
+            return FindEarlier(out _) is { Grains: { } grains } first
+                ? await call(grains.GetGrain<IOverviewGrain>(0)).AsTask().WaitAsync(PassTimeout, time, first.Lost)
+                : null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The first node by name that comes before this one and can be reached, or null. Opens links only as far as it has to.</summary>
+    /// <param name="isCertain">False while it is not known yet whether an earlier node can be reached.</param>
+    private Peer? FindEarlier(out bool isCertain)
+    {
+        isCertain = true;
+        foreach (var other in nodes.Links?.Expected.Where(other => string.CompareOrdinal(other.Value, node.Node.Value) < 0) ?? [])
+        {
+            if (nodes.Links!.Current(other) is { } peer)
+            {
+                return peer;
+            }
+
+            if (nodes.Links.IsConnecting(other))
+            {
+                isCertain = false;
+                break;
+            }
+        }
+
+        return null;
+    }
 
     private async Task StepAsync(CancellationToken stop)
     {
+        if (FindEarlier(out var isCertain) is not null || !isCertain)
+        {
+            _book = null;
+            _timer!.Change(OverviewBook.Soon, OverviewBook.Soon);
+            return;
+        }
+
+        var book = Book;
         do
         {
-            if (_book.IsSurveyDue)
+            // A node that comes or goes is reported at once, so that the first look from above is right.
+            if (book.IsSurveyDue || !_surveyed.SequenceEqual(Peers()))
             {
-                await AskNodesAsync();
+                await AskNodesAsync(book);
             }
         }
-        while (await ReportAsync() && !stop.IsCancellationRequested);
+        while (await ReportAsync(book) && !stop.IsCancellationRequested);
 
-        _timer!.Change(_book.Pause, _book.Pause);
+        _timer!.Change(book.Pause, book.Pause);
     }
 
+    private (NodeId Node, bool IsUp)[] Peers() => [.. nodes.Expected().Select(other => (other, nodes.Current(other, services) is not null))];
+
     /// <summary>Tells the cluster above, or asks whether it wants to be told; true where it does, and was not.</summary>
-    private async Task<bool> ReportAsync()
+    private async Task<bool> ReportAsync(OverviewBook book)
     {
         if (node.Role == NodeRole.Hub)
         {
             return false;
         }
 
-        var (isReport, wasWatched) = (_book.IsReportDue, _book.IsWatched);
-        if (await SendAsync(isReport ? _book.ToReport() : null) is { } answer)
+        var (isReport, wasWatched) = (book.IsReportDue, book.IsWatched);
+        if (await SendAsync(isReport ? book.ToReport() : null) is { } answer)
         {
-            _book.OnAnswer(answer, isReport);
+            book.OnAnswer(answer, isReport);
         }
 
-        return !isReport && !wasWatched && _book.IsWatched;
+        return !isReport && !wasWatched && book.IsWatched;
     }
 
     /// <summary>Over the first node that has a link out of the region. Relays come first by name.</summary>
     private async Task<ReportAnswer?> SendAsync(RegionOverview[]? regions)
     {
-        var silos = manifests.Current.Silos;
-        foreach (var (_, silo) in nodes.Active())
+        foreach (var other in nodes.Expected())
         {
-            // Of an older build, it would write an error into its log.
-            if (!silos.TryGetValue(silo, out var manifest) || !manifest.Grains.ContainsKey(Own))
+            if (nodes.Current(other, services) is not { } peer || (peer.Grains is null && !HasOverview(other)))
             {
                 continue;
             }
 
             try
             {
-                if (await services.On(silo).SendReport(regions).WaitAsync(SendTimeout, time) is { } answer)
+                if (await peer.Service.SendReport(regions).WaitAsync(SendTimeout, time, peer.Lost) is { } answer)
                 {
                     return answer;
                 }
@@ -135,8 +214,12 @@ public sealed class OverviewGrain(
         return null;
     }
 
+    /// <summary>The silo of a build without this grain would write an error into its log.</summary>
+    private bool HasOverview(NodeId other) =>
+        nodes.Find(other) is { } silo && manifests.Current.Silos.TryGetValue(silo, out var manifest) && manifest.Grains.ContainsKey(Own);
+
     /// <summary>One question at a time, for all who wait for it.</summary>
-    private Task AskNodesAsync()
+    private Task AskNodesAsync(OverviewBook book)
     {
         if (_surveying is not { IsCompleted: false })
         {
@@ -147,10 +230,11 @@ public sealed class OverviewGrain(
 
         async Task AskAsync()
         {
+            _surveyed = Peers();
             var (found, silent) = await survey.AskAsync();
 
             // A silo that has just started may not be a member yet.
-            _book.OnSurvey(found.Length > 0 ? found : [monitor.Status], silent);
+            book.OnSurvey(found.Length > 0 ? found : [monitor.Status], silent, survey.StartingOf(silent));
         }
     }
 }

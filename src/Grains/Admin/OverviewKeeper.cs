@@ -4,7 +4,7 @@ using Quicksilver.Contracts;
 namespace Quicksilver.Grains;
 
 /// <summary>
-/// Sees to it that the overview of this cluster is active on one of its nodes: nobody above asks for it, it reports by itself. Owns one loop, from the
+/// Sees to it that the overview grain of this node is active: nobody above asks for it, it reports by itself. Owns one loop, from the
 /// start of the silo to its stop.
 /// </summary>
 public sealed class OverviewKeeper(IGrainFactory grains, TimeProvider time) : ILifecycleParticipant<ISiloLifecycle>, IDisposable

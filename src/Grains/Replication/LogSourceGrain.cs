@@ -8,7 +8,8 @@ namespace Quicksilver.Grains;
 
 /// <summary>The change log of this node for its children.</summary>
 [PlaceOnNode, Reentrant, GrainType("qs.logsource")]
-public sealed class LogSourceGrain(NodeContext node, LogSource source) : Grain, ILogSourceGrain
+public sealed class LogSourceGrain(NodeContext node, LogSource source)
+    : Grain, ILogSourceGrain, IIncomingGrainCallFilter
 {
     /// <inheritdoc/>
     public ValueTask<OpenPullAnswer> Open(OpenPullRequest request) => source.OpenAsync(request, CancellationToken.None);
@@ -29,4 +30,6 @@ public sealed class LogSourceGrain(NodeContext node, LogSource source) : Grain, 
 
         return page;
     }
+
+    Task IIncomingGrainCallFilter.Invoke(IIncomingGrainCallContext context) => NodeForwarding.InvokeAsync(context, node.Node);
 }

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -7,7 +8,7 @@ namespace Quicksilver.Grains;
 
 /// <summary>Snapshots of this node for those who must begin with one.</summary>
 [PlaceOnNode, Reentrant, GrainType("qs.snapshotsource")]
-public sealed class SnapshotSourceGrain(SnapshotSource source) : Grain, ISnapshotSourceGrain
+public sealed class SnapshotSourceGrain(SnapshotSource source) : Grain, ISnapshotSourceGrain, IIncomingGrainCallFilter
 {
     /// <inheritdoc/>
     public ValueTask<OpenSnapshotAnswer> Open(OpenSnapshotRequest request) => source.OpenAsync(request, CancellationToken.None);
@@ -17,4 +18,7 @@ public sealed class SnapshotSourceGrain(SnapshotSource source) : Grain, ISnapsho
 
     /// <inheritdoc/>
     public ValueTask Close(long session) => source.CloseAsync(session, CancellationToken.None);
+
+    Task IIncomingGrainCallFilter.Invoke(IIncomingGrainCallContext context) =>
+        NodeForwarding.InvokeAsync(context, ServiceProvider.GetRequiredService<NodeContext>().Node);
 }

@@ -54,7 +54,7 @@ public sealed record NodeSettings
     /// <summary>Replica only: gateways to pull from and to send writes to, in order of preference.</summary>
     public IReadOnlyList<string> Upstreams { get; init; } = [];
 
-    /// <summary>The membership table that the silos of this cluster share; null for a cluster of one silo.</summary>
+    /// <summary>The membership table in which the nodes of a region find each other; null for none. A hub needs one only beside nodes of version 0.1.</summary>
     public MembershipStore? Membership { get; init; }
 
     /// <summary>Replica: when a source is left for another.</summary>
@@ -128,7 +128,7 @@ public sealed record NodeSettings
     public string GatewayText => AdvertisedGateway ?? OwnGateway;
 
     /// <summary>The gateway as the node's silo knows it.</summary>
-    private string OwnGateway => new IPEndPoint(Address, Ports.Gateway).ToString();
+    internal string OwnGateway => new IPEndPoint(Address, Ports.Gateway).ToString();
 
     /// <summary>As in the hello of the gateway: the silo's first, because messages to it bear that one.</summary>
     internal IReadOnlyList<string> GatewayNames => AdvertisedGateway is null || AdvertisedGateway == OwnGateway ? [OwnGateway] : [OwnGateway, AdvertisedGateway];

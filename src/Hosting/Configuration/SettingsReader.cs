@@ -190,11 +190,6 @@ public static class SettingsReader
             throw new ConfigurationException($"{SectionName}:Hub:Members", $"{node}={raft}", OpenAddress);
         }
 
-        if (settings.HubMembers.Count > 1 && settings.Membership is null)
-        {
-            throw new ConfigurationException($"{SectionName}:Membership:Directory", null, "a hub of several nodes needs a shared membership table. Set a directory that all of them can write to, or set Membership:Redis, Membership:PostgreSql or Membership:AzureTable.");
-        }
-
         return settings;
     }
 

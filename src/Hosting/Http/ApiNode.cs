@@ -65,7 +65,7 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
     public async ValueTask<NodeCaller> CallAsync(HttpContext request, int? writes)
     {
         var principal = await AdmitAsync(request, writes).ConfigureAwait(false);
-        var reason = _engines.Monitor.NotReady;
+        var reason = _engines.Monitor.NotPreferred;
 
         // It names files and other nodes.
         return new(_calls, principal, _self, reason is null || principal is null ? reason : $"{Health.ReadyPath} gives the reason to callers with a certificate");

@@ -9,7 +9,7 @@ using Quicksilver.Client;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// Answers on the HTTP port while the node starts, which takes long where it waits for others or copies their data: it is alive, it is not ready, and why.
+/// Answers on the HTTP port and the gateway port while the node starts, which takes long where it waits for others or copies their data: it is alive, it is not ready, and why.
 /// </summary>
 internal sealed class StartingServer : IAsyncDisposable
 {
@@ -22,7 +22,10 @@ internal sealed class StartingServer : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _end = new();
     private readonly Task<WebApplication?> _starting;
+    private readonly Lock _gate = new();
     private volatile string _step = "opening its store";
+    private StartingGateway? _gateway;
+    private bool _isGatewayReleased;
 
     /// <summary>Begins to answer when the start has taken a while.</summary>
     public StartingServer(NodeSettings settings, HttpPort port, TimeProvider time, ILoggerFactory loggers)
@@ -34,6 +37,16 @@ internal sealed class StartingServer : IAsyncDisposable
     /// <summary>What the node does now, to be read after "starting: ".</summary>
     public void Report(string step) => _step = step;
 
+    /// <summary>Frees the gateway port for the silo.</summary>
+    public void ReleaseGateway()
+    {
+        lock (_gate)
+        {
+            _isGatewayReleased = true;
+            _gateway?.Dispose();
+        }
+    }
+
     /// <summary>Null where nobody needed it.</summary>
     private async Task<WebApplication?> StartAsync(NodeSettings settings, HttpPort port, ILoggerFactory loggers)
     {
@@ -41,6 +54,11 @@ internal sealed class StartingServer : IAsyncDisposable
         if (_end.IsCancellationRequested)
         {
             return null;
+        }
+
+        lock (_gate)
+        {
+            _gateway = _isGatewayReleased ? null : StartingGateway.TryOpen(settings, () => _step, _time);
         }
 
         var builder = WebApplication.CreateEmptyBuilder(new()
@@ -81,6 +99,7 @@ internal sealed class StartingServer : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        ReleaseGateway();
         await _end.CancelAsync();
         if (await _starting is { } app)
         {

@@ -2,10 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Orleans.Runtime;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
-using Quicksilver.Hosting.Membership;
 using Quicksilver.Model;
 using Quicksilver.Replication;
 using Quicksilver.Sequencing;
@@ -14,11 +12,10 @@ using Quicksilver.Storage;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// The other nodes of the hub, for a node whose own silo does not run yet: finds their gateways in the membership table and asks
-/// over a link, as a client would.
+/// The other nodes of the hub, for a node whose own silo does not run yet: finds their gateways and asks over a link, as a client would.
 /// </summary>
 internal sealed partial class HubPeers(
-    NodeSettings settings, DataDirectory directory, MembershipStore membership, TimeProvider time, ILoggerFactory loggers) : IHubPeers, IAsyncDisposable
+    NodeSettings settings, DataDirectory directory, HubLocator locator, TimeProvider time, ILoggerFactory loggers) : IHubPeers
 {
     /// <summary>This process has just begun, and what it needs to connect is compiled meanwhile: on a busy machine that takes more than a few seconds.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
@@ -40,7 +37,6 @@ internal sealed partial class HubPeers(
     private static readonly TimeSpan ComplainPeriod = TimeSpan.FromSeconds(10);
 
     private readonly ILogger _logger = loggers.CreateLogger<HubPeers>();
-    private readonly MembershipReader _table = new(membership, settings.Region);
     private (string? Why, long At) _complained;
 
     private ReplicaIdentity Identity => new(settings.NodeId, settings.Region, settings.GatewayText);
@@ -84,17 +80,11 @@ internal sealed partial class HubPeers(
     /// <summary>The gateway of another hub node that runs; null where there is none, or no membership table yet.</summary>
     public async Task<string?> FindRunningAsync(CancellationToken cancellation)
     {
-        try
-        {
-            // A killed node may still be in the table as one that runs.
-            var gateways = await FindGatewaysAsync(only: null);
-            var answers = await Task.WhenAll(gateways.Select(gateway => AcceptsAsync(IPEndPoint.Parse(gateway), cancellation)));
-            return gateways.Where((_, i) => answers[i]).FirstOrDefault();
-        }
-        catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
-        {
-            return null;
-        }
+        // A killed node may still be in the table as one that runs.
+        await locator.AwaitTableAsync(cancellation);
+        var gateways = locator.Listed.Select(node => node.Gateway).ToList();
+        var answers = await Task.WhenAll(gateways.Select(gateway => AcceptsAsync(IPEndPoint.Parse(gateway), cancellation)));
+        return gateways.Where((_, i) => answers[i]).FirstOrDefault();
     }
 
     private async Task<bool> AcceptsAsync(IPEndPoint gateway, CancellationToken cancellation)
@@ -120,6 +110,11 @@ internal sealed partial class HubPeers(
     /// <param name="own">The cluster that its data belongs to; none where that is not known.</param>
     public async Task<bool> AwaitRemovalAsync(Exception why, ClusterUuid own, Action<string> report, CancellationToken cancellation)
     {
+        if (!locator.HasOthers)
+        {
+            return false;
+        }
+
         var waits = settings.HubMembers.Count > 1 && why is not NeedsRepairException { Behind: not null };
         long? reported = null;
         for (var tries = 1; ; tries++)
@@ -143,6 +138,43 @@ internal sealed partial class HubPeers(
             }
 
             await Task.Delay(waits ? RepairAskPeriod : Pause, time, cancellation);
+        }
+    }
+
+    /// <summary>
+    /// For a member whose data is from before a restore: returns when the leader of the restored hub says that this node has no vote there. Until then the node
+    /// keeps its data. If it became empty earlier, it could form a new hub with the other members from before.
+    /// </summary>
+    public async Task AwaitRestoredHubAsync(ClusterUuid cluster, HistoryId restored, Action<string> report, CancellationToken cancellation)
+    {
+        report("its data is from before the hub was restored; waiting for the restored hub");
+        LogAwaitsRestoredHub(settings.NodeId);
+        while (true)
+        {
+            try
+            {
+                if (await AskAsync(AskRestoredAsync, cancellation) is { } leader)
+                {
+                    if (!IsMember(leader))
+                    {
+                        return;
+                    }
+
+                    report($"waiting for 'qs hub repair {settings.NodeId}', because its data is from before the hub was restored");
+                }
+            }
+            catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
+            {
+                Complain(e.Message);
+            }
+
+            await Task.Delay(RepairAskPeriod, time, cancellation);
+        }
+
+        async Task<HubMembersAnswer?> AskRestoredAsync(LinkSession session)
+        {
+            var source = await ProgressAsync(session, cancellation);
+            return source.Cluster == cluster && !restored.Replaces(source.Position.History) ? await MembersAsync(session, cancellation) : null;
         }
     }
 
@@ -340,10 +372,10 @@ internal sealed partial class HubPeers(
     /// <param name="turn">Another number prefers another gateway.</param>
     private async Task<TAnswer> AskAsync<TAnswer>(Func<LinkSession, Task<TAnswer>> ask, CancellationToken cancellation, NodeId? only = null, int turn = 0)
     {
-        var gateways = await FindGatewaysAsync(only);
+        var gateways = (await locator.FindAllAsync(cancellation)).Where(member => only is null || member.Node == only).Select(member => member.Gateway).ToList();
         if (gateways.Count == 0)
         {
-            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, "The membership table has no other hub node. Start one.");
+            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, "No other hub member answers at its Raft port. Start one, or check the network.");
         }
 
         var first = turn % gateways.Count;
@@ -355,25 +387,12 @@ internal sealed partial class HubPeers(
         return await ask(await link.ConnectAsync(ConnectTimeout, cancellation));
     }
 
-    private async Task<IReadOnlyList<string>> FindGatewaysAsync(NodeId? only)
-    {
-        var rows = await _table.ReadAsync();
-        return
-        [
-            .. from row in rows.Members
-               let entry = row.Item1
-               where entry.Status == SiloStatus.Active && entry.SiloName != settings.NodeId.Value && entry.ProxyPort > 0
-                   && (only is null || entry.SiloName == only.Value.Value)
-               orderby entry.IAmAliveTime descending
-               select new IPEndPoint(entry.SiloAddress.Endpoint.Address, entry.ProxyPort).ToString(),
-        ];
-    }
-
-    public ValueTask DisposeAsync() => _table.DisposeAsync();
-
     [LoggerMessage(2, LogLevel.Warning, "No usable response from other hub members: {Why}")]
     private partial void LogNoAnswer(string why);
 
     [LoggerMessage(3, LogLevel.Warning, "{Why} Waiting for 'qs hub repair {Node}'; this node then rejoins without a restart")]
     private partial void LogAwaitsRepair(string why, NodeId node);
+
+    [LoggerMessage(4, LogLevel.Warning, "The hub was restored from a backup, and {Node} has the data from before. It serves nothing, and joins the restored hub if that is among its Quicksilver:Hub:Members. Otherwise stop it")]
+    private partial void LogAwaitsRestoredHub(NodeId node);
 }

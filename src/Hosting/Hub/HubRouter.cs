@@ -16,21 +16,20 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
 {
     private readonly NodeContext _node;
     private readonly ISequencer _sequencer;
-    private readonly NodeDirectory _nodes;
-    private readonly INodeServiceClient _services;
+    private readonly Func<NodeId, Peer?> _findPeer;
     private readonly LeaderCalls _leaders;
     private readonly CommitMerger _toLeader;
     private readonly ulong _caller = BinaryPrimitives.ReadUInt64BigEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
     private ulong _calls;
     private readonly Lock _gate = new();
-    private (INodeService Leader, SingleFlight<Revision?> Round)? _barriers;
+    private (Peer Leader, SingleFlight<Revision?> Round)? _barriers;
 
-    public HubRouter(NodeContext node, ISequencer sequencer, NodeDirectory nodes, INodeServiceClient services, TimeProvider time)
+    /// <param name="findPeer">Another member, if it can be called now.</param>
+    public HubRouter(NodeContext node, ISequencer sequencer, Func<NodeId, Peer?> findPeer, TimeProvider time)
     {
         _node = node;
         _sequencer = sequencer;
-        _nodes = nodes;
-        _services = services;
+        _findPeer = findPeer;
         _leaders = new(() => sequencer.Leadership.Leader, time);
         _toLeader = new(SendToLeaderAsync, Traces.Forward);
     }
@@ -63,11 +62,10 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
         }
 
         // One call at a time, so the numbers arrive in order.
-        return await _leaders.AnswerAsync(leader.Node, leader.Service.Sequence(request with { Call = new(_caller, ++_calls) }));
+        return await _leaders.AnswerAsync(leader.Node, leader.Service.Sequence(request with { Call = new(_caller, ++_calls) }).WaitAsync(leader.Lost));
     }
 
-    private (NodeId Node, INodeService Service)? FindLeader() =>
-        _sequencer.Leadership.Leader is { } leader && leader != _node.Node && _nodes.Find(leader) is { } silo ? (leader, _services.On(silo)) : null;
+    private Peer? FindLeader() => _sequencer.Leadership.Leader is { } leader && leader != _node.Node ? _findPeer(leader) : null;
 
     /// <inheritdoc/>
     public async ValueTask<Revision?> ReadBarrierAsync(CancellationToken cancellation)
@@ -84,7 +82,7 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
 
         try
         {
-            return await _leaders.AnswerAsync(leader.Node, BarriersOf(leader.Service).RunAsync()).WaitAsync(cancellation);
+            return await _leaders.AnswerAsync(leader.Node, BarriersOf(leader).RunAsync()).WaitAsync(cancellation);
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
         {
@@ -94,13 +92,13 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
     }
 
     /// <summary>What is asked of a leader that died hangs for a while; whoever comes after another one leads must not wait for it.</summary>
-    private SingleFlight<Revision?> BarriersOf(INodeService leader)
+    private SingleFlight<Revision?> BarriersOf(Peer leader)
     {
         lock (_gate)
         {
             if (_barriers is not { } barriers || !barriers.Leader.Equals(leader))
             {
-                _barriers = barriers = (leader, new(leader.ReadBarrier));
+                _barriers = barriers = (leader, new(() => leader.Service.ReadBarrier().WaitAsync(leader.Lost)));
             }
 
             return barriers.Round;

@@ -21,7 +21,7 @@ internal static class AzureTableMembership
         // The defaults wait for minutes; whoever asks tries again by itself.
         options.Retry.MaxRetries = 1;
         options.Retry.Mode = RetryMode.Fixed;
-        options.Retry.NetworkTimeout = GuardedMembershipTable.AnswerLimit;
+        options.Retry.NetworkTimeout = MembershipStores.AnswerLimit;
 
         // An identity is never shown without TLS.
         return Uri.TryCreate(text, UriKind.Absolute, out var service) && service.Scheme == Uri.UriSchemeHttps
@@ -40,16 +40,4 @@ internal static class AzureTableMembership
     /// <summary>Whether the service may answer otherwise soon.</summary>
     public static bool IsTransient(RequestFailedException e) =>
         e.Status is 0 or (int)HttpStatusCode.RequestTimeout or (int)HttpStatusCode.TooManyRequests or (int)HttpStatusCode.Conflict or >= 500;
-
-    /// <summary>Makes the table of a cluster where there is none, and lifts its version to at least <paramref name="version"/>, where it has a row.</summary>
-    public static async Task RaiseAsync(IMembershipTable table, int version, CancellationToken stop)
-    {
-        await table.InitializeMembershipTableAsync(true, stop);
-        var found = await table.ReadAllAsync(stop);
-        if (found.Version.Version < version && found.Members is [var (row, tag), ..])
-        {
-            // The version is written with a row. Another node that was faster has done the same.
-            await table.UpdateRowAsync(row, tag, new(version, found.Version.VersionEtag), stop);
-        }
-    }
 }

@@ -64,7 +64,7 @@ internal sealed class FileMembershipTable : IMembershipTable, IDisposable
         Directory.CreateDirectory(_directory);
         if (tryInitTableVersion)
         {
-            await RaiseAsync(0).ConfigureAwait(false);
+            await ChangeAsync(static _ => false, createIfMissing: true).ConfigureAwait(false);
         }
         else
         {
@@ -80,20 +80,6 @@ internal sealed class FileMembershipTable : IMembershipTable, IDisposable
             await ReadTableAsync().ConfigureAwait(false);
         }
     }
-
-    /// <summary>Makes the table where there is none, and lifts its version to at least <paramref name="version"/>.</summary>
-    public Task RaiseAsync(int version) => ChangeAsync(
-        table =>
-        {
-            if (table.Version >= version)
-            {
-                return false;
-            }
-
-            table.Advance(new(version, table.VersionETag));
-            return true;
-        },
-        createIfMissing: true);
 
     public async Task<MembershipTableData> ReadRow(SiloAddress key)
     {

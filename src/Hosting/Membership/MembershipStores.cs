@@ -6,7 +6,6 @@ using Azure;
 using Azure.Identity;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Npgsql;
 using Orleans.Configuration;
@@ -14,13 +13,11 @@ using StackExchange.Redis;
 
 namespace Quicksilver.Hosting.Membership;
 
-/// <summary>Makes the table of a <see cref="MembershipStore"/> that of a silo, and looks at the store before one starts.</summary>
-internal static partial class MembershipStores
+/// <summary>Checks and prepares each kind of <see cref="MembershipStore"/>, and selects Orleans' provider for it.</summary>
+internal static class MembershipStores
 {
-    /// <summary>How long a store that is not ready is left alone before it is tried again.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
-
-    private static readonly TimeSpan ComplainPeriod = TimeSpan.FromSeconds(30);
+    /// <summary>How long a store may take for one answer. The drivers would wait for up to 45 s.</summary>
+    public static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(5);
 
     /// <summary>Throws <see cref="ConfigurationException"/> where a connection string is none. The message has no word of it.</summary>
     public static void Check(MembershipStore store)
@@ -59,7 +56,7 @@ internal static partial class MembershipStores
     public static string SettingOf(MembershipStore store) => $"Quicksilver:Membership:{store.Kind}";
 
     /// <summary>Where the store is, without what may be a secret. Throws where the connection string is none.</summary>
-    private static string Describe(MembershipStore store) => store.Kind switch
+    public static string Describe(MembershipStore store) => store.Kind switch
     {
         MembershipKind.Redis => RedisMembership.Describe(store.Location),
         MembershipKind.PostgreSql => PostgreSqlMembership.Describe(store.Location),
@@ -91,68 +88,33 @@ internal static partial class MembershipStores
         }
     }
 
-    /// <summary>The table with its guard, for a silo that runs.</summary>
-    public static void ConfigureGuarded(ISiloBuilder silo, MembershipStore store)
-    {
-        Configure(silo, store);
-        var table = silo.Services.Last(service => service.ServiceType == typeof(IMembershipTable));
-        silo.Services.Remove(table);
-        silo.Services.AddSingleton(provider =>
-        {
-            var guarded = (IMembershipTable)(table.ImplementationFactory?.Invoke(provider) ?? ActivatorUtilities.CreateInstance(provider, table.ImplementationType!));
-            return new GuardedMembershipTable(
-                guarded, (version, stop) => RaiseAsync(store, guarded, provider, version, stop),
-                SettingOf(store), provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<GuardedMembershipTable>>());
-        });
-        silo.Services.AddSingleton<IMembershipTable>(provider => provider.GetRequiredService<GuardedMembershipTable>());
-    }
-
-    private static Task RaiseAsync(MembershipStore store, IMembershipTable table, IServiceProvider services, int version, CancellationToken stop) => store.Kind switch
-    {
-        MembershipKind.Redis => RedisMembership.RaiseAsync(store.Location, Cluster(services), version, stop),
-        MembershipKind.PostgreSql => PostgreSqlMembership.RaiseAsync(store.Location, Cluster(services), version, stop),
-        MembershipKind.AzureTable => AzureTableMembership.RaiseAsync(table, version, stop),
-        _ => services.GetRequiredService<FileMembershipTable>().RaiseAsync(version),
-    };
-
-    private static ClusterOptions Cluster(IServiceProvider services) => services.GetRequiredService<IOptions<ClusterOptions>>().Value;
-
     /// <summary>
-    /// Makes what the store needs and does not have. Throws <see cref="ConfigurationException"/> where it refuses, and where it is not ready. A node
-    /// that <paramref name="hasRun"/> had the right address once: it waits, because after a power cut nodes are often there before their store.
+    /// Creates what the store needs and does not have. Returns null then, or why the store is not ready now. Throws <see cref="ConfigurationException"/> if it
+    /// refuses this node, or cannot be used for another reason that waiting does not change.
     /// </summary>
-    public static async Task PrepareAsync(MembershipStore store, ClusterOptions cluster, bool hasRun, TimeProvider time, ILogger logger, CancellationToken cancellation)
+    public static async Task<string?> PrepareAsync(MembershipStore store, ClusterOptions cluster, TimeProvider time, CancellationToken cancellation)
     {
-        for (long? complained = null; ; await Task.Delay(Pause, time, cancellation))
+        try
         {
-            try
+            await (store.Kind switch
             {
-                await (store.Kind switch
-                {
-                    MembershipKind.Redis => RedisMembership.RaiseAsync(store.Location, cluster, 0, cancellation),
-                    MembershipKind.PostgreSql => PostgreSqlMembership.PrepareAsync(store.Location, cancellation),
-                    MembershipKind.AzureTable => AzureTableMembership.PrepareAsync(store.Location, cancellation),
-                    _ => TryDirectoryAsync(store.Location, cluster, time),
-                });
-                return;
-            }
-            catch (Exception e) when (!cancellation.IsCancellationRequested
-                && (IsAway(e) || IsWrongDirectory(e)
-                    || e is RedisException or RedisCommandException or NpgsqlException or RequestFailedException or AggregateException or CryptographicException
-                        or NotSupportedException or UnauthorizedAccessException or InvalidDataException))
-            {
-                if (!hasRun || !IsAway(e))
-                {
-                    throw new ConfigurationException(SettingOf(store), Describe(store), $"this store cannot be used: {Why(e)}. "
-                        + (IsAway(e) ? "Correct the setting, or start this node again when the store is ready." : "Correct the setting, or the access rights of this node."));
-                }
-
-                if (complained is not { } last || time.GetElapsedTime(last) >= ComplainPeriod)
-                {
-                    complained = time.GetTimestamp();
-                    LogWaiting(logger, SettingOf(store), Describe(store), Why(e));
-                }
-            }
+                MembershipKind.Redis => RedisMembership.PrepareAsync(store.Location, cluster, cancellation),
+                MembershipKind.PostgreSql => PostgreSqlMembership.PrepareAsync(store.Location, cancellation),
+                MembershipKind.AzureTable => AzureTableMembership.PrepareAsync(store.Location, cancellation),
+                _ => TryDirectoryAsync(store.Location, cluster, time),
+            });
+            return null;
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested && IsAway(e))
+        {
+            return Why(e);
+        }
+        catch (Exception e) when (IsWrongDirectory(e)
+            || e is RedisException or RedisCommandException or NpgsqlException or RequestFailedException or AggregateException or CryptographicException
+                or NotSupportedException or UnauthorizedAccessException or InvalidDataException)
+        {
+            throw new ConfigurationException(
+                SettingOf(store), Describe(store), $"this store cannot be used: {Why(e)}. Correct the setting, or the access rights of this node.");
         }
     }
 
@@ -191,7 +153,7 @@ internal static partial class MembershipStores
     };
 
     /// <summary>In one line, without the whole answer that Azure's client adds below an empty one.</summary>
-    private static string Why(Exception e) => e switch
+    public static string Why(Exception e) => e switch
     {
         AggregateException all => string.Join("; ", all.InnerExceptions.Select(Why).Distinct()),
         NpgsqlException { InnerException: AggregateException all } => Why(all),
@@ -199,7 +161,4 @@ internal static partial class MembershipStores
         RedisConnectionException when IsAway(e) => "no answer",
         _ => string.Join(' ', e.Message.ReplaceLineEndings("\n").Split("\n\n")[0].Split('\n', StringSplitOptions.TrimEntries)).TrimEnd('.', ' '),
     };
-
-    [LoggerMessage(1, LogLevel.Warning, "The membership store ({Setting}: {Store}) is not ready: {Why}. This node starts when it is")]
-    private static partial void LogWaiting(ILogger logger, string setting, string store, string why);
 }

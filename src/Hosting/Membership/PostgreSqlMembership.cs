@@ -2,7 +2,6 @@ using System.Data;
 using System.Data.Common;
 using System.Text.RegularExpressions;
 using Npgsql;
-using Orleans.Configuration;
 
 namespace Quicksilver.Hosting.Membership;
 
@@ -18,7 +17,7 @@ internal static partial class PostgreSqlMembership
     /// <summary>The provider does without it: one statement for each row instead of one for all.</summary>
     private const string Optional = "CleanupDefunctSiloEntryKey";
 
-    private static readonly int AnswerSeconds = (int)GuardedMembershipTable.AnswerLimit.TotalSeconds;
+    private static readonly int AnswerSeconds = (int)MembershipStores.AnswerLimit.TotalSeconds;
 
     /// <summary>With what a membership table needs and the setting does not say.</summary>
     public static string ConnectionString(string text)
@@ -161,22 +160,6 @@ internal static partial class PostgreSqlMembership
         }
 
         return queries;
-    }
-
-    /// <summary>Makes the table of a cluster where there is none, and lifts its version to at least <paramref name="version"/>.</summary>
-    public static async Task RaiseAsync(string text, ClusterOptions cluster, int version, CancellationToken stop)
-    {
-        await PrepareAsync(text, stop);
-        await using var connection = new NpgsqlConnection(ConnectionString(text));
-        await connection.OpenAsync(stop);
-        var isOurs = (await ReadQueriesAsync(connection, stop))["MembershipReadAllKey"].Contains(Ours, StringComparison.Ordinal);
-        var (table, key) = isOurs ? ("quicksilver_cluster", "cluster") : ("OrleansMembershipVersionTable", "DeploymentId");
-        await using var raise = new NpgsqlCommand(
-            $"INSERT INTO {table} AS t ({key}, version) VALUES ($1, $2) ON CONFLICT ({key}) DO UPDATE SET version = $2 WHERE t.version < $2", connection)
-        {
-            Parameters = { new() { Value = cluster.ClusterId }, new() { Value = version } },
-        };
-        await raise.ExecuteNonQueryAsync(stop);
     }
 
     internal static string Schema()

@@ -10,11 +10,7 @@ namespace Quicksilver.Hosting.Membership;
 internal static class RedisMembership
 {
     /// <summary>The provider counts from the version that it finds, and finds none in an emptied server.</summary>
-    private const string Raise = """
-        if tonumber(redis.call('HGET', KEYS[1], 'Version') or -1) < tonumber(ARGV[1]) then
-            redis.call('HSET', KEYS[1], 'Version', ARGV[1])
-        end
-        """;
+    private const string Create = "redis.call('HSETNX', KEYS[1], 'Version', 0)";
 
     public static ConfigurationOptions Options(string text)
     {
@@ -42,8 +38,8 @@ internal static class RedisMembership
     public static bool IsTransient(RedisServerException e) => e.Message.Split(' ')[0]
         is "LOADING" or "MASTERDOWN" or "CLUSTERDOWN" or "READONLY" or "TRYAGAIN" or "BUSY" or "OOM" or "MISCONF" or "NOREPLICAS";
 
-    /// <summary>Makes the table of a cluster where there is none, and lifts its version to at least <paramref name="version"/>.</summary>
-    public static async Task RaiseAsync(string text, ClusterOptions cluster, int version, CancellationToken stop)
+    /// <summary>Creates the table of a cluster if there is none. Also shows that the server takes writes and scripts, as the provider needs it.</summary>
+    public static async Task PrepareAsync(string text, ClusterOptions cluster, CancellationToken stop)
     {
         // For a question that is to be answered now.
         var options = Options(text);
@@ -57,6 +53,6 @@ internal static class RedisMembership
         }
 
         await connection.GetDatabase().ScriptEvaluateAsync(
-            Raise, [RedisClusteringOptions.DefaultCreateRedisKey(cluster)], [version], CommandFlags.DemandMaster).WaitAsync(stop);
+            Create, [RedisClusteringOptions.DefaultCreateRedisKey(cluster)], [], CommandFlags.DemandMaster).WaitAsync(stop);
     }
 }

@@ -18,6 +18,9 @@ internal sealed class NodeMonitor(
     /// <summary>An upstream without news answers every few seconds.</summary>
     private static readonly TimeSpan MinSilence = TimeSpan.FromSeconds(15);
 
+    /// <summary>Longer than an election takes.</summary>
+    private static readonly TimeSpan MaxLeaderless = TimeSpan.FromSeconds(3);
+
     private readonly long _started = time.GetTimestamp();
     private readonly RateMeter _reads = new(time);
 
@@ -96,8 +99,8 @@ internal sealed class NodeMonitor(
                 PullState.Stopped => (NodeCondition.Stopped, $"stopped ({status.StopReason}): {status.Trouble}"),
                 PullState.Pulling => (NodeCondition.Pulling, "pulling"),
                 PullState.Bootstrapping => (NodeCondition.Bootstrapping, "bootstrapping"),
-                PullState.Disconnected => (NodeCondition.Disconnected, $"disconnected: {link!.Trouble}"),
-                _ => status.Trouble is { } trouble ? (NodeCondition.Retrying, $"retrying: {trouble}") : (NodeCondition.Connecting, "connecting"),
+                PullState.Disconnected => (NodeCondition.Disconnected, $"disconnected: {Diagnosis.InShort(link!.Trouble)}"),
+                _ => status.Trouble is { } trouble ? (NodeCondition.Retrying, $"retrying: {Diagnosis.InShort(trouble)}") : (NodeCondition.Connecting, "connecting"),
             };
         }
 
@@ -128,6 +131,9 @@ internal sealed class NodeMonitor(
             : null;
     }
 
+    /// <inheritdoc/>
+    public string? NotPreferred => NotReady ?? (hub?.Invoke() is { Role: RaftRole.Candidate } && Lag > MaxLeaderless ? "this hub member has no leader" : null);
+
     /// <summary>
     /// Why the node should get no traffic, or null. Does not depend on whether the hub can be reached, but for a hub member that has just started: who
     /// restarts one after the other goes on when one is ready, and would take the majority away.
@@ -139,6 +145,11 @@ internal sealed class NodeMonitor(
             if (node.Store.Failure is { } failure)
             {
                 return failure.Message;
+            }
+
+            if (hub is not null && node.Store.Fence.IsReplaced)
+            {
+                return "the hub was restored from a backup, and this node has the data from before";
             }
 
             if (Withheld is { } withheld)

@@ -29,7 +29,7 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
     /// <summary>But not sooner than this: a link that goes to another node of the hub takes its time.</summary>
     private static readonly TimeSpan MinSilence = TimeSpan.FromSeconds(15);
 
-    /// <summary>A region that has been silent for this long is not there any more.</summary>
+    /// <summary>The report of a region is dropped after this long. The roster still has its nodes.</summary>
     private static readonly TimeSpan ForgetAfter = TimeSpan.FromDays(1);
 
     /// <summary>Most regions that are kept: with all that they may say, an answer still fits a message.</summary>
@@ -43,6 +43,8 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
 
     // One that has just begun knows nothing, and wants reports at once, as if somebody looked.
     private long _lookedAt = time.GetTimestamp();
+    private long _watchedSince = time.GetTimestamp();
+    private readonly long _begunAt = time.GetTimestamp();
     private Survey? _own;
     private Heard? _above;
     private long? _reportedAt;
@@ -55,6 +57,9 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
     private sealed record Survey(HubOverview? Hub, RegionOverview? Region, RegionOverview[] Children, long At);
 
     private sealed record Heard(ReportAnswer Answer, long At);
+
+    /// <summary>The nodes that have been there. The hub shows their regions also if it has no report of them.</summary>
+    public Func<IReadOnlyList<RosterEntry>> Roster { get; init; } = static () => [];
 
     /// <summary>Whether somebody looks, here or above.</summary>
     public bool IsWatched => time.GetElapsedTime(_lookedAt) < WatchedFor || (_above is { } above && above.Answer.Next <= Soon && time.GetElapsedTime(above.At) < WatchedFor);
@@ -78,7 +83,13 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
     public bool IsStale => _own is null || IsOld(_own.At, 2 * Soon);
 
     /// <summary>Somebody looks.</summary>
-    public void OnLooked() => _lookedAt = time.GetTimestamp();
+    public void OnLooked()
+    {
+        NoteWatchBegins();
+        _lookedAt = time.GetTimestamp();
+    }
+
+    private void NoteWatchBegins() => _watchedSince = IsWatched ? _watchedSince : time.GetTimestamp();
 
     /// <summary>Somebody looks, and wants to see each node.</summary>
     public void OnNodesWanted()
@@ -90,7 +101,8 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
     /// <summary>The nodes of this cluster have said how they are.</summary>
     /// <param name="nodes">At least one.</param>
     /// <param name="silent">Names of those that did not answer.</param>
-    public void OnSurvey(IReadOnlyList<NodeStatus> nodes, IReadOnlyList<string> silent)
+    /// <param name="starting">Those of the silent ones that run and have not finished their start.</param>
+    public void OnSurvey(IReadOnlyList<NodeStatus> nodes, IReadOnlyList<string> silent, IReadOnlyList<StartingNode>? starting = null)
     {
         var newest = nodes.Max(node => node.Position.Revision.Value);
 
@@ -104,7 +116,7 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
                 region.Key, HealthLevel.Ok, "replicating, no report", self, region.Count(), 0, new(revision), Math.Max(0, newest - revision), null, 0,
                 [.. region.Select(child => child.Gateway).Take(OverviewSummary.MaxGateways)], [], TimeSpan.Zero);
         _own = new(
-            isHub ? OverviewSummary.OfHub(nodes, _writes.Of(newest)) : null,
+            isHub ? OverviewSummary.OfHub(nodes, _writes.Of(newest), starting) : null,
             isHub ? null : OverviewSummary.OfRegion(self, nodes, silent, _above?.Answer.Region) with { Details = [.. nodes], Silent = [.. silent] },
             [.. children], time.GetTimestamp());
     }
@@ -142,6 +154,7 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
     /// <param name="isReport">Whether it was told how this one is.</param>
     public void OnAnswer(ReportAnswer answer, bool isReport)
     {
+        NoteWatchBegins();
         _above = new(answer, time.GetTimestamp());
         _reportedAt = isReport ? time.GetTimestamp() : _reportedAt;
     }
@@ -196,7 +209,7 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
                 continue;
             }
 
-            var isSilent = IsOld(report.At, report.Period * MissedReports) && IsOld(report.At, MinSilence);
+            var isSilent = IsSilent(reporter, report);
             foreach (var region in report.Regions.Select(region => Aged(region, report.At)))
             {
                 // A region that goes to another upstream is told of by both for a while.
@@ -215,6 +228,42 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
             }
         }
 
+        if (isHub)
+        {
+            CompareWithRoster(newest);
+        }
+
         return [.. newest.Values];
+    }
+
+    private bool IsSilent(RegionName reporter, Report report)
+    {
+        if (!IsOld(report.At, MinSilence))
+        {
+            return false;
+        }
+
+        // A region that has not been asked to report may be quiet for a minute, but then it still pulls.
+        var isAsked = IsWatched && IsOld(_watchedSince, MinSilence);
+        var pulls = _own is null || Array.Exists(_own.Children, child => child.Region == reporter);
+        return isAsked || !pulls || IsOld(report.At, report.Period * MissedReports);
+    }
+
+    /// <summary>Adds the regions that have been there and do not report, and removes the silent ones whose nodes were all retired.</summary>
+    private void CompareWithRoster(Dictionary<RegionName, RegionOverview> regions)
+    {
+        foreach (var region in Roster().Where(entry => entry.Role == NodeRole.Replica).GroupBy(entry => entry.Region))
+        {
+            var expected = region.Where(entry => entry.IsExpected).ToList();
+            var known = regions.GetValueOrDefault(region.Key);
+            if (expected.Count == 0 && known?.Level == HealthLevel.Silent)
+            {
+                regions.Remove(region.Key);
+            }
+            else if (expected.Count > 0 && known is null && regions.Count < MaxRegions)
+            {
+                regions[region.Key] = OverviewSummary.Unheard(region.Key, expected, time.GetElapsedTime(_begunAt), isOverdue: IsOld(_begunAt, MinSilence));
+            }
+        }
     }
 }

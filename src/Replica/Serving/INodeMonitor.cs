@@ -15,4 +15,10 @@ public interface INodeMonitor
 
     /// <summary>Why the node should get no traffic, or null. Never that the hub cannot be reached. Cheap.</summary>
     string? NotReady { get; }
+
+    /// <summary>
+    /// Why a client that has other gateways should use one of them, or null: as <see cref="NotReady"/>, or that this hub member has no leader. Load balancers
+    /// are not told the latter, because they would stop all reads of a hub without a majority.
+    /// </summary>
+    string? NotPreferred => NotReady;
 }

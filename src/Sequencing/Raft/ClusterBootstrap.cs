@@ -365,7 +365,7 @@ internal sealed partial class ClusterBootstrap(
     {
         word = null;
         var magic = Math.Min(received.Length, Magic.Length);
-        if (!received[..magic].SequenceEqual(Magic[..magic]))
+        if (!received[..magic].SequenceEqual(Magic[..magic]) || received.StartsWith(MemberCard.Question))
         {
             return OperationStatus.InvalidData;
         }

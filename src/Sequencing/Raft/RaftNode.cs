@@ -46,6 +46,9 @@ public sealed record RaftNodeOptions
     /// <summary>As <see cref="RaftNetwork.AnswerNewcomer"/>.</summary>
     internal Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> AnswerNewcomer { get; init; } = static _ => default;
 
+    /// <summary>At which the other members reach this member's gateway, for its <see cref="MemberCard"/>; null if it has none.</summary>
+    internal string? Gateway { get; init; }
+
     /// <summary>Directory of the Raft log. No other process may use it: the owner holds <see cref="DataDirectory"/>.</summary>
     public required string LogDirectory { get; init; }
 
@@ -138,6 +141,7 @@ public sealed partial class RaftNode : IConsensusLog, IAsyncDisposable
         _network = new(options.ElectionTimeout, options.Transport, time, loggers.CreateLogger<RaftNetwork>())
         {
             Lookup = options.Lookup, History = () => store.Progress.Position.History, AnswerNewcomer = options.AnswerNewcomer,
+            Card = () => options.Gateway is { } gateway && store.Progress is var own ? new(options.Self, own.Cluster, own.Position.History, gateway) : null,
         };
         _cluster = new(Configuration(options, members, _network, new StartupLoggerFilter(_machine.Fault, loggers))) { AuditTrail = _log };
         _cluster.LeaderChanged += (_, leader) => LogLeaderChanged(members.NameOf(leader?.EndPoint)?.Value ?? "none", _cluster.Term);

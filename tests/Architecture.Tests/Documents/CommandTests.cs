@@ -72,6 +72,7 @@ public sealed class CommandTests
         ["status"] = "Status_has_one_object_per_node_with_what_scripts_read",
         ["lag"] = "Keyspaces_members_and_lag_are_listed_for_people_and_scripts",
         ["verify"] = "The_list_imported_at_us_answers_at_eu_and_exports_alike_everywhere",
+        ["node retire"] = "A_node_that_is_gone_is_a_problem_also_after_a_restart_of_the_hub_until_it_is_retired",
         ["hub list"] = "Keyspaces_members_and_lag_are_listed_for_people_and_scripts",
         ["hub add"] = "Members_are_removed_added_again_and_replaced_and_the_leader_hands_over_under_load",
         ["hub remove"] = "Members_are_removed_added_again_and_replaced_and_the_leader_hands_over_under_load",

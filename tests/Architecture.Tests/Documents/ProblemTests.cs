@@ -21,9 +21,11 @@ public sealed class ProblemTests
     {
         var conditions = Enum.GetValues<NodeCondition>();
         NodeStatus[] replicas = [.. conditions.Select((condition, i) => Node($"eu-{i}", NodeRole.Replica, condition))];
+        var restored = new LogPosition(LogId.Main, new HistoryId(1, 1).Restored(DateTimeOffset.UnixEpoch, 1), new(5));
         Problem[] problems =
         [
             .. new Inspection(replicas, []).Findings,
+            .. new Inspection([Node("hub-1", NodeRole.Hub, NodeCondition.Leading, RaftRole.Leader), replicas[0] with { Position = restored }], []).Findings,
             .. new Inspection([.. conditions.Select((condition, i) => Node($"hub-{i + 1}", NodeRole.Hub, condition, RaftRole.Candidate)), .. replicas], []).Findings,
             .. new Inspection([.. conditions.Select((condition, i) => Node($"hub-{i + 1}", NodeRole.Hub, condition, (RaftRole)(1 + (i % 3))))], []).Findings,
         ];
@@ -45,7 +47,7 @@ public sealed class ProblemTests
             }
         }
 
-        Assert.Contains(problems, problem => problem.Command == "qs hub repair hub-0");
+        Assert.Contains(problems, problem => problem.Command?.StartsWith("qs hub repair hub-", StringComparison.Ordinal) == true);
         Assert.True(problems.DistinctBy(problem => problem.Help).Count() > 8);
     }
 }

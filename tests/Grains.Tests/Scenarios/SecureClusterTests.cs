@@ -1,5 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Runtime;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Hosting;
@@ -48,6 +50,32 @@ public sealed class SecureClusterTests(SecuredCluster secured) : IClassFixture<S
             },
             $"'{why}'", Stop, found: () => refused);
         return refused!;
+    }
+
+    [Fact]
+    public async Task Only_the_nodes_of_a_hub_reach_the_node_service_of_its_members()
+    {
+        var services = _cluster["hub-0"].Services;
+        var local = services.GetRequiredService<INodeServiceClient>().On(services.GetRequiredService<ILocalSiloDetails>().SiloAddress);
+        var service = SystemTargetGrainId.Create(local.GetGrainId().Type, SiloAddress.New(System.Net.IPEndPoint.Parse(_cluster.Gateway("hub-0")), 0)).GrainId;
+        using var application = ClientCertificate.Load(PathOf("checkout.pem"), TimeProvider.System, NullLoggerFactory.Instance);
+        foreach (var (name, transport) in new[] { ("checkout", application), ("eu", _cluster["eu"].Settings.Transport), ("hub-1", application) })
+        {
+            await using var link = new GatewayLink(
+                new() { Gateways = [_cluster.Gateway("hub-0")], Transport = transport, ResponseTimeout = Eventually.Deadline }, TimeProvider.System, NullLoggerFactory.Instance);
+            link.Start();
+            var session = await link.ConnectAsync(Eventually.Deadline, Stop);
+            var (from, own) = (NodeId.Parse(name), _cluster["hub-0"].Status);
+
+            // With a history that would stop the member if it were believed.
+            var request = new PeerRequest(from, own.Node, own.Cluster, own.Position.History.Restored(TimeProvider.System.GetUtcNow(), 1), session.Prove(from));
+            Assert.NotNull((await session.Grains.GetGrain<IPeerGrain>(0).Open(request)).Problem);
+            await Assert.ThrowsAsync<UnauthorizedAccessException>(() => session.Grains.GetGrain<INodeService>(service).Describe());
+        }
+
+        Assert.False(_cluster["hub-0"].Fault.IsCompleted);
+        await Eventually.TrueAsync(
+            async () => (await _cluster["hub-1"].Services.GetRequiredService<NodeSurvey>().AskAsync()).Nodes.Length == 3, "members that reach each other", Stop);
     }
 
     [Fact]

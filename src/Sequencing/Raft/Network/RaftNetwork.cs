@@ -39,6 +39,9 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
     /// <summary>What a member without data hears that asks whether the hub is new: see <see cref="ClusterBootstrap.AnswerFormed"/>.</summary>
     public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> AnswerNewcomer { get; init; } = static _ => default;
 
+    /// <summary>What this member says of itself to another one that asks; null for nothing.</summary>
+    public Func<MemberCard?> Card { get; init; } = static () => null;
+
     /// <summary>To the nearest of those that this member asks; zero where there is none.</summary>
     public TimeSpan RoundTrip => _asking.IsEmpty ? TimeSpan.Zero : _asking.Min(connection => connection.Key.RoundTrip);
 
@@ -148,10 +151,15 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
 
     /// <summary>
     /// A node without data asks the others whether they are new too (<see cref="ClusterBootstrap"/>). This one is not any more. If the hub was not formed with
-    /// that node, it finds that out by the end of the connection. Returns null for what is no such question.
+    /// that node, it finds that out by the end of the connection. Any member may also ask for the <see cref="MemberCard"/>. Returns null for what is no question.
     /// </summary>
     private ReadOnlyMemory<byte>? Greet(ReadOnlyMemory<byte> first)
     {
+        if (first.Span.SequenceEqual(MemberCard.Question))
+        {
+            return Card()?.Encode() ?? [];
+        }
+
         if (!ClusterBootstrap.IsQuestion(first.Span, out var asker))
         {
             return null;
@@ -308,11 +316,13 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
                 return true;
             }
 
-            if (_network.Greet(other) is null)
+            if (_network.Greet(other) is not { } answer)
             {
-                _network.OnRefused(from, "it is not of this hub, which was restored from a backup. If it is a member of before, stop it and empty its data directory");
+                _network.OnRefused(from, "it is not of this hub, which was restored from a backup. If it is a member of before and runs version 0.1, stop it and empty its data directory");
                 return false;
             }
+
+            await bytes.WriteAsync(answer, cancellation).ConfigureAwait(false);
 
             // To the end of the question: closed before, the connection would be reset, and the node would go on asking a member that it takes for one
             // that is not there yet.

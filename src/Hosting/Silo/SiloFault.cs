@@ -3,7 +3,7 @@ using Orleans.Runtime;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// The failure of a silo that it cannot go on from, above all that the others declared it dead. Orleans would end the process at once, with an exit code
+/// The failure of a silo that it cannot go on from. Orleans would end the process at once, with an exit code
 /// of the runtime, and the store open. This node ends in order.
 /// </summary>
 internal sealed class SiloFault : IFatalErrorHandler
@@ -16,9 +16,8 @@ internal sealed class SiloFault : IFatalErrorHandler
     public bool IsUnexpected(Exception exception) => true;
 
     public void OnFatalException(object? sender = null, string? context = null, Exception? exception = null) =>
-        _fault.TrySetResult(new SiloEndedException(exception is null
-            ? "The other nodes of the region declared this node dead, usually because it did not answer them for some seconds. Restart it."
-            : $"The Orleans silo of this node failed: {exception.Message}. Restart the node, and report it if it repeats."));
+        _fault.TrySetResult(new SiloEndedException(
+            $"The Orleans silo of this node failed: {exception?.Message ?? context}. Restart the node, and report it if it repeats."));
 }
 
 /// <summary>The silo of a node ended by itself.</summary>

@@ -1,0 +1,27 @@
+using System.CommandLine;
+using Quicksilver.Cli.CommandLine;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary><c>qs node retire</c></summary>
+internal static class NodeCommands
+{
+    public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var name = new Argument<string>("node") { Description = "The node of a region that is gone, for example eu-1" };
+        var retire = add(
+            new Verb("retire", "Stops reporting a node that is gone for good as missing. It is expected again if it is started", "qs node retire eu-1") { name },
+            async (parsed, run) =>
+            {
+                var node = HubCommands.Parse(parsed.GetRequiredValue(name));
+                if (await run.Inspector.RetireAsync(node, run.Cancellation) is { } refusal)
+                {
+                    return await HubCommands.RefuseAsync(run, refusal);
+                }
+
+                HubCommands.Say(run, node, "retired", $"{node} was retired.");
+                return ExitCodes.Ok;
+            });
+        return new("node", "Changes which nodes the regions are expected to have") { retire };
+    }
+}

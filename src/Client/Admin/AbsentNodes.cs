@@ -1,0 +1,84 @@
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>Collects, during one <see cref="ClusterWalk"/>, which nodes should be there, and says which of them are not.</summary>
+internal sealed class AbsentNodes
+{
+    private readonly Dictionary<NodeId, RosterEntry> _roster = [];
+    private readonly Dictionary<string, StartingNode> _starting = [];
+
+    /// <summary>Names of nodes that did not answer a node of their hub or region, and which one that was.</summary>
+    private readonly Dictionary<string, string> _silent = [];
+
+    /// <summary>For each node the newest entry of all rosters.</summary>
+    public IReadOnlyCollection<RosterEntry> Roster => _roster.Values;
+
+    public IReadOnlyList<StartingNode> Starting => [.. _starting.Values];
+
+    /// <param name="asker">The node or region that they did not answer.</param>
+    public void AddSilent(IEnumerable<string> silent, IEnumerable<StartingNode> starting, string asker)
+    {
+        foreach (var node in silent)
+        {
+            _silent.TryAdd(node, asker);
+        }
+
+        foreach (var node in starting)
+        {
+            _starting[node.Node.Value] = node;
+        }
+    }
+
+    public void AddRoster(IEnumerable<RosterEntry> entries)
+    {
+        foreach (var entry in entries)
+        {
+            if (!_roster.TryGetValue(entry.Node, out var known) || entry.IsNewerThan(known))
+            {
+                _roster[entry.Node] = entry;
+            }
+        }
+    }
+
+    /// <summary>True if a region had nodes, and all of them were retired.</summary>
+    public bool IsRetired(RegionName region) => _roster.Values.Where(entry => entry.Region == region).ToList() is { Count: > 0 } nodes && nodes.TrueForAll(entry => entry.IsRetired);
+
+    /// <summary>
+    /// The gateways of missing nodes that are worth the wait for them: those that no peer has asked, and hub members as long as no leader was found.
+    /// </summary>
+    public IEnumerable<string> GatewaysToTry(IReadOnlyList<NodeStatus> found)
+    {
+        var hasLeader = found.Any(node => node.RaftRole == RaftRole.Leader);
+        var names = found.Select(node => node.Node).ToHashSet();
+        return from entry in _roster.Values
+               let isSilent = _silent.ContainsKey(entry.Node.Value)
+               where !names.Contains(entry.Node) && (entry.Role == NodeRole.Hub ? isSilent && !hasLeader : entry.IsExpected && !isSilent)
+               select entry.Gateway;
+    }
+
+    /// <summary>The nodes that should be there and were not found, or were found and do not answer their peers.</summary>
+    public IEnumerable<Unreachable> Describe(IReadOnlyList<NodeStatus> found)
+    {
+        var names = found.Select(node => node.Node.Value).ToHashSet();
+        var entries = _roster.Values.ToDictionary(entry => entry.Node.Value);
+        var missing = entries.Values.Where(entry => entry.IsExpected && !names.Contains(entry.Node.Value)).Select(entry => entry.Node.Value);
+        foreach (var name in _silent.Keys.Union(missing).Order(StringComparer.Ordinal))
+        {
+            var entry = entries.GetValueOrDefault(name);
+            if (names.Contains(name))
+            {
+                yield return new(name, $"runs, but {_silent[name]} cannot reach its gateway port");
+            }
+            else if (_starting.TryGetValue(name, out var starting))
+            {
+                yield return new(name, $"is starting: {starting.Step}");
+            }
+            else if (entry is not { IsRetired: true })
+            {
+                yield return new(name, $"a member of its cluster that does not respond{(entry is { IsExpected: true } ? $". {Diagnosis.IfGone(name)}" : "")}");
+            }
+        }
+    }
+}

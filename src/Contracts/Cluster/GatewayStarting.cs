@@ -1,0 +1,38 @@
+using System.Text;
+
+namespace Quicksilver.Contracts;
+
+/// <summary>
+/// What the gateway port answers in place of a <see cref="GatewayHello"/> while its node starts: the magic number, one line of text, and a line feed.
+/// </summary>
+internal static class GatewayStarting
+{
+    private const int MaxStepBytes = 512;
+
+    private static ReadOnlySpan<byte> Magic => "QSSTART1"u8;
+
+    /// <summary>
+    /// The request for a hello by a client that understands this answer. Older clients send it without the last byte. They get no answer, because they would
+    /// take this one for a wrong port and give up. The line ends make text protocols answer at once instead of waiting for more.
+    /// </summary>
+    public static ReadOnlySpan<byte> Request => "QSHELLO1\r\n\r\nS"u8;
+
+    public static byte[] Encode(string step) => [.. Magic, .. Encoding.UTF8.GetBytes(step.ReplaceLineEndings(" ")).Take(MaxStepBytes), (byte)'\n'];
+
+    /// <summary>False if the bytes are something else. <paramref name="step"/> is null until the whole answer has arrived.</summary>
+    public static bool TryDecode(ReadOnlySpan<byte> received, out string? step)
+    {
+        step = null;
+        if (!received.StartsWith(Magic[..Math.Min(received.Length, Magic.Length)]))
+        {
+            return false;
+        }
+
+        if (received.IndexOf((byte)'\n') is var end and >= 0)
+        {
+            step = string.Concat(Encoding.UTF8.GetString(received[Magic.Length..end]).Where(letter => !char.IsControl(letter)));
+        }
+
+        return step is not null || received.Length <= Magic.Length + MaxStepBytes;
+    }
+}

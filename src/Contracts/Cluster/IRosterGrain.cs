@@ -1,0 +1,49 @@
+using Orleans.Concurrency;
+using Quicksilver.Model;
+
+namespace Quicksilver.Contracts;
+
+/// <summary>A node that has been part of the cluster.</summary>
+/// <param name="Gateway">Where clients and other regions reach it: <c>host:port</c>.</param>
+/// <param name="LocalGateway">Where the nodes of its own hub or region reach it.</param>
+/// <param name="Version">Only the node itself raises it. Of two entries with the same version, the retired one is the newer.</param>
+/// <param name="IsRetired">True if an operator has said that the node is gone for good.</param>
+[GenerateSerializer, Immutable, Alias("qs.RosterEntry")]
+internal sealed record RosterEntry(
+    [property: Id(0)] NodeId Node,
+    [property: Id(1)] RegionName Region,
+    [property: Id(2)] NodeRole Role,
+    [property: Id(3)] string Gateway,
+    [property: Id(4)] string LocalGateway,
+    [property: Id(5)] long Version,
+    [property: Id(6)] bool IsRetired)
+{
+    /// <summary>True if it is a problem when this node is missing. Of hub members, the Raft membership says that.</summary>
+    public bool IsExpected => Role == NodeRole.Replica && !IsRetired;
+
+    /// <summary>
+    /// Compares two entries of one node. It is a total order, so that all rosters agree also on two entries of one version, which a node writes if it comes
+    /// back without its disk.
+    /// </summary>
+    public bool IsNewerThan(RosterEntry other) => (Version, IsRetired).CompareTo((other.Version, other.IsRetired)) is var order and not 0
+        ? order > 0
+        : this != other && string.CompareOrdinal(ToString(), other.ToString()) > 0;
+}
+
+/// <summary>The nodes that the node behind the gateway knows of: those of its own hub or region, and all below (key: 0).</summary>
+[Alias("qs.IRoster")]
+internal interface IRosterGrain : IGrainWithIntegerKey, IExternalContract
+{
+    /// <summary>Grain type, by which a node's manifest says whether its build has this grain.</summary>
+    const string Type = "qs.roster";
+
+    /// <summary>All entries, the retired ones included.</summary>
+    [Alias("List"), AlwaysInterleave]
+    ValueTask<RosterEntry[]> List();
+
+    /// <summary>
+    /// Merges entries into the node's roster, durably, and returns what it knows better of their nodes and regions. Throws if they are of another cluster.
+    /// </summary>
+    [Alias("Exchange"), AlwaysInterleave]
+    Task<RosterEntry[]> Exchange(ClusterUuid cluster, RosterEntry[] entries);
+}

@@ -1,0 +1,24 @@
+using Orleans.Concurrency;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Grains;
+
+/// <summary>The <see cref="NodeRoster"/> of this node. Holds no state.</summary>
+[StatelessWorker, Reentrant, GrainType(IRosterGrain.Type)]
+internal sealed class RosterGrain(NodeContext node, NodeRoster roster) : Grain, IRosterGrain
+{
+    public ValueTask<RosterEntry[]> List() => new([.. roster.Entries]);
+
+    public async Task<RosterEntry[]> Exchange(ClusterUuid cluster, RosterEntry[] entries)
+    {
+        if (cluster.IsNone || cluster != node.Store.Progress.Cluster)
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"Node '{node.Node}' has no data of cluster {cluster}.", WriteOutcome.NotCommitted);
+        }
+
+        // Off the grain's scheduler: it writes a file.
+        await Task.Run(() => roster.Merge(cluster, entries));
+        return roster.MissingFrom(entries);
+    }
+}

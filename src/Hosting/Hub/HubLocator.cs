@@ -1,0 +1,130 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Client;
+using Quicksilver.Hosting.Membership;
+using Quicksilver.Model;
+using Quicksilver.Sequencing;
+using Quicksilver.Storage;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>
+/// Finds the gateways of the other hub members, and learns from them whether the hub was restored. Members are asked at their Raft ports. Only those of version
+/// 0.1 are found in the membership table. Safe for concurrent use.
+/// </summary>
+/// <param name="table">Null without a membership store.</param>
+internal sealed class HubLocator(NodeSettings settings, DataDirectory directory, NodeRegistration? table, TimeProvider time)
+{
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long a start waits for the first read of the table.</summary>
+    private static readonly TimeSpan TableTimeout = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>For a link, which may be the first of this process.</summary>
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>The other nodes that the table lists as running, of whatever cluster.</summary>
+    public IEnumerable<TableNode> Listed => table?.View?.Running.Where(node => node.Node != settings.NodeId) ?? [];
+
+    /// <summary>True if there may be another member to ask.</summary>
+    public bool HasOthers => table is not null || Others().Count > 0;
+
+    /// <summary>Waits a moment for the first read of the table.</summary>
+    public async Task AwaitTableAsync(CancellationToken cancellation)
+    {
+        await ((Task?)table?.FirstAttempt ?? Task.CompletedTask).WaitAsync(TableTimeout, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>The gateways of the members that run. Leaves out those whose history another one has replaced.</summary>
+    public async Task<IReadOnlyList<(NodeId Node, string Gateway)>> FindAllAsync(CancellationToken cancellation)
+    {
+        var cards = await AskAllAsync(cancellation);
+        return
+        [
+            .. from card in cards
+               where !cards.Exists(other => other.Cluster == card.Cluster && other.History.Replaces(card.History))
+               select (card.Node, card.Gateway),
+            .. from node in Listed
+               where node.Label is null && !cards.Exists(card => card.Node == node.Node)
+               select (node.Node, node.Gateway),
+        ];
+    }
+
+    /// <summary>Null if the member does not answer, or runs version 0.1.</summary>
+    public async Task<MemberCard?> AskAsync(HubMember member, CancellationToken cancellation)
+    {
+        if (table?.View?.IsOlder(member.Node) == true)
+        {
+            return null;
+        }
+
+        using var limit = new CancellationTokenSource(AskTimeout, time);
+        using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
+        var card = await MemberCard.AskAsync(member, settings.Transport, bound.Token);
+        cancellation.ThrowIfCancellationRequested();
+        return card is not null && GatewayAddress.TryParse(card.Gateway, out _) ? card : null;
+    }
+
+    /// <summary>
+    /// Before a member with data takes part in Raft: asks all that can be reached within a few seconds whether the hub was restored. Two members from before a
+    /// restore would otherwise elect a leader, and take writes until they hear of it.
+    /// </summary>
+    public async Task CheckHistoryAsync(NodeStore store, CancellationToken cancellation)
+    {
+        await AwaitTableAsync(cancellation);
+        foreach (var card in await AskAllAsync(cancellation))
+        {
+            store.Fence.Hear(card.Cluster, card.History);
+        }
+
+        await CheckTableAsync(store, cancellation);
+    }
+
+    /// <summary>
+    /// A hub that was restored on other machines is only known from the table. Its row is not believed, because the store has no certificate of the cluster:
+    /// the node is asked.
+    /// </summary>
+    public async Task CheckTableAsync(NodeStore store, CancellationToken cancellation)
+    {
+        var (cluster, newest) = (store.Progress.Cluster, store.Fence.Newest);
+        var gateways = table?.View?.Running.Where(node => node.Label?.Cluster == cluster && node.Label.History.Replaces(newest)).Select(node => node.Gateway).ToList();
+        if (gateways is not { Count: > 0 } || store.Fence.IsReplaced)
+        {
+            return;
+        }
+
+        try
+        {
+            await using var link = new GatewayLink(new() { Gateways = gateways, Transport = settings.Transport }, time, NullLoggerFactory.Instance);
+            link.Start();
+            var session = await link.ConnectAsync(ConnectTimeout, cancellation);
+            var answer = await session.Node.PingAsync().AsTask().WaitOrAbandonAsync(session, ConnectTimeout, time, cancellation);
+            store.Fence.Hear(answer.Cluster, answer.Position.History);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
+        {
+            // It is asked again for as long as its row says that it runs.
+        }
+    }
+
+    private async Task<List<MemberCard>> AskAllAsync(CancellationToken cancellation) =>
+        [.. (await Task.WhenAll(Others().Select(member => AskAsync(member, cancellation)))).OfType<MemberCard>()];
+
+    /// <summary>The members that Raft agreed on, and the configured ones: either may be outdated on a node that was down for long.</summary>
+    private List<HubMember> Others()
+    {
+        IReadOnlyList<HubMember> agreed;
+        try
+        {
+            using var stored = new MemberStorage(directory.RaftPath, settings.NodeId, settings.HubMembers);
+            agreed = stored.Agreed.Members;
+        }
+        catch (Exception e) when (e is StorageException or MalformedDataException or IOException)
+        {
+            // The engine reports that when it reads the file.
+            agreed = [];
+        }
+
+        return [.. agreed.Union(settings.HubMembers).Where(member => member.Node != settings.NodeId)];
+    }
+}

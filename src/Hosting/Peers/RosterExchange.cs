@@ -1,0 +1,65 @@
+using System.Runtime.CompilerServices;
+using Quicksilver.Client;
+using Quicksilver.Contracts;
+using Quicksilver.Grains;
+using Quicksilver.Storage;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>
+/// Sends this node's roster over the links that it has anyway, to its upstream and its peers, and merges their answers. So entries travel up to all hub members,
+/// and retirements come back down. One caller at a time.
+/// </summary>
+internal sealed class RosterExchange(NodeRoster roster, NodeStore store, TimeProvider time)
+{
+    /// <summary>Without a change here, to learn of changes there.</summary>
+    private static readonly TimeSpan IdlePeriod = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan RetryPeriod = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>By the grains of a connection, so that a new connection starts again.</summary>
+    private readonly ConditionalWeakTable<IGrainFactory, Sent> _sent = [];
+
+    private readonly List<Task> _running = [];
+
+    /// <param name="Call">True if it was answered.</param>
+    private sealed record Sent(IReadOnlyList<RosterEntry> Entries, long At, Task<bool> Call);
+
+    /// <summary>Completes when the calls that were started so far have ended.</summary>
+    public Task Idle => Task.WhenAll(_running);
+
+    /// <summary>Starts an exchange over a connection if one is due. Does not wait for it: a silent partner must not hold up the others.</summary>
+    public void Offer(IGrainFactory partner, CancellationToken stop)
+    {
+        var entries = roster.Entries;
+        if (store.Progress.Cluster.IsNone || (_sent.TryGetValue(partner, out var last) && !IsDue(last, entries)))
+        {
+            return;
+        }
+
+        var call = ExchangeAsync(partner, entries, stop);
+        _sent.AddOrUpdate(partner, new(entries, time.GetTimestamp(), call));
+        _running.RemoveAll(running => running.IsCompleted);
+        _running.Add(call);
+    }
+
+    private bool IsDue(Sent last, IReadOnlyList<RosterEntry> entries) =>
+        last.Call.IsCompletedSuccessfully
+        && (last.Call.GetAwaiter().GetResult() ? last.Entries != entries || time.GetElapsedTime(last.At) > IdlePeriod : time.GetElapsedTime(last.At) > RetryPeriod);
+
+    private async Task<bool> ExchangeAsync(IGrainFactory partner, IReadOnlyList<RosterEntry> entries, CancellationToken stop)
+    {
+        try
+        {
+            var cluster = store.Progress.Cluster;
+            roster.Merge(cluster, await partner.GetGrain<IRosterGrain>(0).Exchange(cluster, [.. entries]).WaitOrAbandonAsync(CallTimeout, time, stop));
+            return true;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The link reports what is wrong with it, and the store a disk that is full.
+            return false;
+        }
+    }
+}

@@ -1,0 +1,157 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+using Orleans.GrainDirectory;
+using Orleans.Runtime;
+using Orleans.Runtime.Hosting;
+using Orleans.Runtime.Placement;
+using Quicksilver.Client;
+using Quicksilver.Grains;
+using Quicksilver.Hosting.Membership;
+using Quicksilver.Model;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>
+/// The Orleans silo of a node, with its gateway. It is an Orleans cluster of its own (<see cref="SiloTable"/>), in a host of its own, so that it can be replaced
+/// while the engines and the HTTP port go on. See docs/internals/design/orleans.md.
+/// </summary>
+internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
+{
+    /// <summary>How long a silo that is replaced may take to stop.</summary>
+    private static readonly TimeSpan ReplaceLimit = TimeSpan.FromSeconds(2);
+
+    private readonly NodeSettings _settings;
+    private readonly NodeEngines _engines;
+    private readonly NodeRegistration? _registration;
+    private readonly TimeProvider _time;
+    private readonly ILoggerFactory _loggers;
+    private readonly SiloFault _fault = new();
+    private volatile Running? _running;
+
+    private sealed record Running(IHost Host, SiloAddress Address, DateTime Started, NodeDirectory Nodes, INodeServiceClient Services);
+
+    public NodeSilo(NodeSettings settings, NodeEngines engines, NodeRegistration? registration, TimeProvider time, ILoggerFactory loggers)
+    {
+        (_settings, _engines, _registration, _time, _loggers) = (settings, engines, registration, time, loggers);
+        Answers = engines.Answer(node => _running is { } silo ? silo.Nodes.Current(node, silo.Services) : null);
+    }
+
+    /// <summary>What answers the SDK, for the grains and for the HTTP port.</summary>
+    public NodeAnswers Answers { get; }
+
+    /// <summary>Completes with the first failure of the silo.</summary>
+    public Task<Exception> Fault => _fault.Fault;
+
+    public IServiceProvider Services => _running!.Host.Services;
+
+    /// <summary>The cluster id is the region: silos of two regions can never take each other for their own.</summary>
+    public static ClusterOptions ClusterOf(NodeSettings settings) => new() { ServiceId = NodeHost.ServiceId, ClusterId = settings.Region.Value };
+
+    /// <summary>Starts the silo; the gateway is open on return. If it throws, this must still be disposed.</summary>
+    public async Task StartAsync(CancellationToken cancellation)
+    {
+        var details = new SiloDetails(_settings, _engines.NextGeneration(SiloAddress.AllocateNewGeneration()));
+        var host = Build(details);
+        var services = host.Services.GetRequiredService<INodeServiceClient>();
+        _running = new(host, details.SiloAddress, _time.GetUtcNow().UtcDateTime, host.Services.GetRequiredService<NodeDirectory>(), services);
+        _engines.Peers.Links.Open(services.On(details.SiloAddress).GetGrainId().Type);
+
+        // A silo that ends by itself while it starts does not say so to its host, which would wait for minutes.
+        var starting = host.StartAsync(cancellation);
+        if (await Task.WhenAny(starting, Fault) == Fault && !starting.IsCompleted)
+        {
+            throw await Fault;
+        }
+
+        await starting;
+    }
+
+    private IHost Build(SiloDetails details)
+    {
+        // Empty: no configuration files, no watchers, no signal handlers.
+        var builder = Host.CreateEmptyApplicationBuilder(new() { DisableDefaults = true, ApplicationName = "quicksilver" });
+        builder.Services.Replace(ServiceDescriptor.Singleton<IHostLifetime, OwnedHostLifetime>());
+        builder.Services.AddSingleton(_loggers);
+        builder.Services.AddSingleton(_time);
+        builder.Services.AddSingleton<IFatalErrorHandler>(_fault);
+        builder.Services.AddSingleton<ILocalSiloDetails>(details);
+        builder.Services.AddSingleton<IMembershipTable>(new SiloTable(details.SiloAddress, () => _registration?.View));
+        builder.Services.AddSingleton(Answers);
+        builder.Services.AddSingleton(Answers.Commits);
+        builder.Services.AddSingleton(Answers.Calls);
+        _engines.AddTo(builder.Services);
+        builder.UseOrleans(Configure);
+        return builder.Build();
+    }
+
+    private void Configure(ISiloBuilder silo)
+    {
+        var (settings, cluster) = (_settings, ClusterOf(_settings));
+        silo.Configure<ClusterOptions>(o => (o.ServiceId, o.ClusterId) = (cluster.ServiceId, cluster.ClusterId));
+        silo.Configure<SiloOptions>(o => o.SiloName = settings.NodeId.Value);
+        silo.ConfigureEndpoints(settings.Address, settings.Ports.Silo, settings.Ports.Gateway, listenOnAnyHostAddress: false);
+        silo.Configure<EndpointOptions>(o => (o.SiloListeningEndpoint, o.GatewayListeningEndpoint) =
+            (new(settings.Listening, settings.Ports.Silo), new(settings.Listening, settings.Ports.Gateway)));
+        silo.Configure<ClusterMembershipOptions>(o =>
+        {
+            // What this silo thinks of the membership is nobody else's business: its table is not the one in the store.
+            (o.LivenessEnabled, o.UseLivenessGossip) = (false, false);
+            o.TableRefreshTimeout = _registration is null ? o.TableRefreshTimeout : NodeRegistration.Period;
+        });
+        silo.Configure<SiloMessagingOptions>(o =>
+        {
+            // Grain services have one of their own, of 30 s, as all that silos ask each other.
+            o.ResponseTimeout = o.SystemResponseTimeout = TimeSpan.FromSeconds(5);
+            o.CancelRequestOnTimeout = true;
+            o.MaxMessageBodySize = Limits.MaxMessageBytes;
+            o.MaxMessageHeaderSize = Limits.MaxMessageHeaderBytes;
+        });
+        NodeSecurity.SecureSilo(silo, settings, _time);
+        silo.AddIncomingGrainCallFilter<ExternalCallerFilter>();
+        silo.AddGrainDirectory(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY, static (_, _) => new EmptyGrainDirectory());
+        silo.Services.AddSingleton(provider => new NodeDirectory(provider.GetRequiredService<IClusterMembershipService>()) { Links = _engines.Peers.Links });
+        silo.Services.AddPlacementDirector<NodePlacement, NodePlacementDirector>();
+        silo.Services.AddSingleton<IPlacementStrategyResolver, LocalOverviewPlacement>();
+        silo.AddGrainService<NodeService>();
+        silo.Services.AddSingleton<INodeServiceClient, NodeServiceClient>();
+        silo.Services.AddSingleton<NodeSurvey>();
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, OverviewKeeper>();
+        silo.UseGatewayHello(new(cluster.ClusterId, cluster.ServiceId, settings.NodeId, settings.Region, settings.Role, settings.GatewayNames), _time);
+    }
+
+    /// <inheritdoc/>
+    public MembershipEntry? NewRow() => _running is { } silo && _engines.Node.Store.Progress is { Cluster.IsNone: false } own
+        ? new()
+        {
+            SiloAddress = silo.Address, SiloName = _settings.NodeId.Value, Status = SiloStatus.Active, ProxyPort = _settings.Ports.Gateway,
+            HostName = new RowLabel(own.Cluster, own.Position.History, RowLabel.HashOf(_settings.Upstreams)).ToHostName(Dns.GetHostName()),
+            RoleName = NodeHost.ServiceId, StartTime = silo.Started, IAmAliveTime = _time.GetUtcNow().UtcDateTime, SuspectTimes = [],
+        }
+        : null;
+
+    /// <inheritdoc/>
+    public async Task RejoinAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            using var limit = new CancellationTokenSource(ReplaceLimit, _time);
+            await StopAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await DisposeAsync();
+            await StartAsync(cancellation);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
+        {
+            // A node without a gateway must not pass for one that runs.
+            _fault.OnFatalException(exception: e);
+            throw;
+        }
+    }
+
+    public Task StopAsync(CancellationToken cancellation) => _running?.Host.StopAsync(cancellation) ?? Task.CompletedTask;
+
+    public ValueTask DisposeAsync() => (_running?.Host as IAsyncDisposable)?.DisposeAsync() ?? ValueTask.CompletedTask;
+}

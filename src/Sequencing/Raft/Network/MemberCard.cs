@@ -1,0 +1,75 @@
+using System.Net.Sockets;
+using System.Text;
+using Quicksilver.Model;
+
+namespace Quicksilver.Sequencing;
+
+/// <summary>
+/// What a hub member says of itself when another one asks at its Raft port (docs/log-format.md). With it, <c>Hub:Members</c> is enough for members to find
+/// each other's gateways, and to learn that the hub was restored.
+/// </summary>
+/// <param name="Cluster">Of the member's data; none until the hub is formed.</param>
+/// <param name="History">Of the member's data.</param>
+/// <param name="Gateway">At which the other members reach it: <c>host:port</c>.</param>
+internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId History, string Gateway)
+{
+    private const int MaxTextBytes = 300;
+
+    private static ReadOnlySpan<byte> Magic => "QSCARD1\n"u8;
+
+    /// <summary>It begins like the question of <see cref="ClusterBootstrap"/>, so that a member of an older build closes the connection without an error.</summary>
+    public static ReadOnlySpan<byte> Question => "QSFORM1\n\u0002"u8;
+
+    public byte[] Encode()
+    {
+        var body = new ByteWriter();
+        Cluster.Write(body.Reserve(ClusterUuid.SizeBytes));
+        History.Write(body.Reserve(HistoryId.SizeBytes));
+        body.WriteBytes(Encoding.ASCII.GetBytes(Node.Value));
+        body.WriteBytes(Encoding.ASCII.GetBytes(Gateway));
+        return [.. Magic, (byte)(body.Length >> 8), (byte)body.Length, .. body.WrittenSpan];
+    }
+
+    /// <summary>The card of a member; null if it does not answer, takes no part in Raft yet, or runs an older build.</summary>
+    /// <param name="limit">Ends the wait for an answer.</param>
+    public static async Task<MemberCard?> AskAsync(HubMember member, PeerTransport? transport, CancellationToken limit)
+    {
+        try
+        {
+            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+            await socket.ConnectAsync(member.Address, limit).AsTask().WaitAsync(limit).ConfigureAwait(false);
+            var stream = await PeerStream.ConnectAsync(socket, transport, RaftNetwork.JudgeMember, limit).ConfigureAwait(false);
+            await using var closing = stream.ConfigureAwait(false);
+            await stream.WriteAsync(Question.ToArray(), limit).ConfigureAwait(false);
+            var head = new byte[Magic.Length + 2];
+            await stream.ReadExactlyAsync(head, limit).ConfigureAwait(false);
+            if (!head.AsSpan().StartsWith(Magic))
+            {
+                return null;
+            }
+
+            var body = new byte[(head[^2] << 8) | head[^1]];
+            await stream.ReadExactlyAsync(body, limit).ConfigureAwait(false);
+            return Decode(body) is { } card && card.Node == member.Node ? card : null;
+        }
+        catch (NoTlsException) when (transport is { AllowsPlain: true })
+        {
+            return await AskAsync(member, transport: null, limit).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is SocketException or IOException or OperationCanceledException or MalformedDataException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Later versions may add fields at the end.</summary>
+    private static MemberCard? Decode(ReadOnlySpan<byte> body)
+    {
+        var reader = new ByteReader(body);
+        var cluster = ClusterUuid.Read(reader.Take(ClusterUuid.SizeBytes));
+        var history = HistoryId.Read(reader.Take(HistoryId.SizeBytes));
+        var name = Encoding.ASCII.GetString(reader.ReadBytes(MaxTextBytes, "the length of the name"));
+        var gateway = Encoding.ASCII.GetString(reader.ReadBytes(MaxTextBytes, "the length of the gateway"));
+        return NodeId.TryParse(name, out var node) ? new(node, cluster, history, gateway) : null;
+    }
+}
