@@ -112,7 +112,7 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
     /// would stop for good. Never goes back.
     /// </summary>
     [Alias("Upgrade"), AlwaysInterleave, ResponseTimeout("00:00:10")]
-    Task<HubChangeAnswer> Upgrade();
+    Task<HubChangeAnswer> Upgrade() => throw new NotSupportedException($"{GetType()} does not implement {nameof(Upgrade)}.");
 
     /// <summary>
     /// A node that is no member, is invited, and has a copy of the state, asks to become one. Begins it and answers at once; the node
@@ -123,7 +123,8 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
 
     /// <summary>As <see cref="Join"/>, by a node that says what its build can do: a hub above the first feature level takes no other.</summary>
     [Alias("JoinAs"), AlwaysInterleave]
-    Task<HubChangeAnswer> JoinAs(NodeId newcomer, int supportedFeatureLevel);
+    Task<HubChangeAnswer> JoinAs(NodeId newcomer, int supportedFeatureLevel) =>
+        throw new NotSupportedException($"{GetType()} does not implement {nameof(JoinAs)}.");
 
     /// <summary>Progress of the node that answers. To copy it, pull its log up to exactly this position.</summary>
     [Alias("Progress"), AlwaysInterleave]

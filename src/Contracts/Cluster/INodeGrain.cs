@@ -47,7 +47,7 @@ public interface INodeGrain : IGrainWithStringKey, IExternalContract
 
     /// <summary>How the node was. Earlier builds do not know it.</summary>
     [Alias("Trend"), AlwaysInterleave]
-    ValueTask<NodeTrend> Trend();
+    ValueTask<NodeTrend> Trend() => throw new NotSupportedException($"{GetType()} does not implement {nameof(Trend)}.");
 
     /// <summary>
     /// Pins the current View. To compare nodes while writes go on: pin all, take the greatest revision R of the pins, and ask

@@ -45,7 +45,7 @@ public interface ICatalogGrain : IGrainWithIntegerKey, IExternalContract
     /// go on, at any node. Earlier builds do not know it.
     /// </summary>
     [Alias("Audit"), AlwaysInterleave]
-    ValueTask<AuditAnswer> Audit(AuditRequest request, CancellationToken cancellation = default);
+    ValueTask<AuditAnswer> Audit(AuditRequest request, CancellationToken cancellation = default) => throw INodeCalls.HistoryUnknown();
 
     /// <summary>Commits commands that create, update or delete keyspaces. Exceptions as in <see cref="IShardGrain.CommitMany"/>.</summary>
     [Alias("CommitMany"), AlwaysInterleave, ResponseTimeout("00:00:10")]

@@ -22,5 +22,5 @@ public interface IKeyspaceGrain : IGrainWithIntegerKey, IExternalContract
     /// any node. Earlier builds do not know it.
     /// </summary>
     [Alias("History"), AlwaysInterleave]
-    ValueTask<HistoryAnswer> History(HistoryRequest request, CancellationToken cancellation = default);
+    ValueTask<HistoryAnswer> History(HistoryRequest request, CancellationToken cancellation = default) => throw INodeCalls.HistoryUnknown();
 }

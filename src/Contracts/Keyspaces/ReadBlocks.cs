@@ -161,6 +161,12 @@ public static class ReadBlocks
 /// <summary>What an answer says of a row that is there, where it lies.</summary>
 public readonly ref struct RowContent(Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value, bool isReference = false)
 {
+    /// <summary>A row that contains its value. Programs that were compiled before there were large values call this constructor.</summary>
+    public RowContent(Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value)
+        : this(revision, expiresAt, metadata, value, isReference: false)
+    {
+    }
+
     public Revision Revision { get; } = revision;
 
     /// <summary>When the hub deletes the key; <see cref="LogTime.None"/> where it stays.</summary>

@@ -20,7 +20,22 @@ public sealed record OpenPullRequest(
     [property: Id(5)] ChainHash Chain,
     [property: Id(6)] PageEncoding Accepts = PageEncoding.None,
     [property: Id(7)] string[]? Keyspaces = null,
-    [property: Id(8)] PeerProof? Proof = null);
+    [property: Id(8)] PeerProof? Proof = null)
+{
+    /// <summary>A request without a proof. Programs that were compiled before there were proofs call this constructor.</summary>
+    public OpenPullRequest(
+        NodeId Child, RegionName Region, string Gateway, ClusterUuid Cluster, LogPosition Position, ChainHash Chain, PageEncoding Accepts,
+        string[]? Keyspaces)
+        : this(Child, Region, Gateway, Cluster, Position, Chain, Accepts, Keyspaces, null)
+    {
+    }
+
+    /// <summary>All members except <see cref="Proof"/>.</summary>
+    public void Deconstruct(
+        out NodeId Child, out RegionName Region, out string Gateway, out ClusterUuid Cluster, out LogPosition Position, out ChainHash Chain,
+        out PageEncoding Accepts, out string[]? Keyspaces) =>
+        Deconstruct(out Child, out Region, out Gateway, out Cluster, out Position, out Chain, out Accepts, out Keyspaces, out _);
+}
 
 /// <summary>How the records of a page are packed. On the wire: explicit numbers, append-only.</summary>
 public enum PageEncoding : byte

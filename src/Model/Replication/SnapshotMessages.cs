@@ -43,7 +43,21 @@ public sealed record OpenSnapshotRequest(
     [property: Id(4)] string[]? Except = null,
     [property: Id(5)] bool Adds = false,
     [property: Id(6)] Revision Applied = default,
-    [property: Id(7)] PeerProof? Proof = null);
+    [property: Id(7)] PeerProof? Proof = null)
+{
+    /// <summary>A request without a proof. Programs that were compiled before there were proofs call this constructor.</summary>
+    public OpenSnapshotRequest(
+        NodeId Child, RegionName Region, ClusterUuid Cluster, string[]? Keyspaces, string[]? Except, bool Adds, Revision Applied)
+        : this(Child, Region, Cluster, Keyspaces, Except, Adds, Applied, null)
+    {
+    }
+
+    /// <summary>All members except <see cref="Proof"/>.</summary>
+    public void Deconstruct(
+        out NodeId Child, out RegionName Region, out ClusterUuid Cluster, out string[]? Keyspaces, out string[]? Except, out bool Adds,
+        out Revision Applied) =>
+        Deconstruct(out Child, out Region, out Cluster, out Keyspaces, out Except, out Adds, out Applied, out _);
+}
 
 /// <summary>Answer to whoever asks for a snapshot or a block of it. On the wire: explicit numbers, append-only.</summary>
 public enum SnapshotStatus : byte
