@@ -45,12 +45,17 @@ public sealed partial class InstallTests(Installation installation)
 
             var dependencies = metadata.Descendants().Where(element => element.Name.LocalName == "dependency")
                 .Select(element => (Id: (string)element.Attribute("id")!, Version: (string)element.Attribute("version")!)).ToList();
+            var isSibling = dependencies.ToLookup(dependency => dependency.Id.StartsWith("Quicksilver", StringComparison.Ordinal));
+
+            // Siblings use each other's internals, so only those of one version work together.
+            Assert.True(library == "Model" || isSibling[true].Any(), $"{name} needs no sibling");
             Assert.All(
-                dependencies.Where(dependency => dependency.Id.StartsWith("Quicksilver", StringComparison.Ordinal)),
-                dependency => Assert.True(dependency.Version == version && Libraries.Contains(dependency.Id["Quicksilver.Orleans.".Length..]), $"{name} needs {dependency}"));
+                isSibling[true],
+                dependency => Assert.True(
+                    dependency.Version == $"[{version}]" && Libraries.Contains(dependency.Id["Quicksilver.Orleans.".Length..]), $"{name} needs {dependency}"));
 
             // An exact version would keep the application from updating what it shares with this package.
-            Assert.DoesNotContain(dependencies, dependency => dependency.Version.Contains('[', StringComparison.Ordinal));
+            Assert.DoesNotContain(isSibling[false], dependency => dependency.Version.Contains('[', StringComparison.Ordinal));
         }
     }
 
