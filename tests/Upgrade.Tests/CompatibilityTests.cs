@@ -1,4 +1,4 @@
-using System.Reflection;
+using System.Runtime.Loader;
 using Quicksilver.Local;
 using Quicksilver.Testing;
 
@@ -32,8 +32,15 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
 
     public static TheoryData<string> Builds => [.. ReleasedBuild.Names];
 
+    /// <summary>
+    /// A cluster for each build would be too slow for the fast tests. There, <see cref="ReleasedFeatureTests"/> opens the hub's data of later builds.
+    /// </summary>
+    public static IEnumerable<TheoryDataRow<string>> Data => ReleasedBuild.Names.Select((name, i) => new TheoryDataRow<string>(name) { Explicit = i > 0 });
+
+    public static TheoryData<string> BuildsWithoutCertificates => [.. ReleasedBuild.Names.Where(name => !ReleasedBuild.HasFeatures(name))];
+
     [Theory]
-    [MemberData(nameof(Builds))]
+    [MemberData(nameof(Data))]
     public async Task Data_of_a_released_build_opens_whole_and_writes_go_on_at_the_next_revision(string build)
     {
         var opened = await data.OfAsync(build, Stop);
@@ -49,7 +56,7 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
     }
 
     [Theory]
-    [MemberData(nameof(Builds))]
+    [MemberData(nameof(Data))]
     public async Task Data_of_a_released_build_is_exported_as_that_build_exported_it(string build)
     {
         var opened = await data.OfAsync(build, Stop);
@@ -69,8 +76,9 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
     [MemberData(nameof(Builds))]
     public async Task An_application_with_a_released_client_works_with_todays_nodes(string build)
     {
-        var opened = await data.OfAsync(build, Stop);
-        await using var application = opened.Build.Start("application", opened.Cluster.Gateway("eu"), "released-client");
+        using var released = new ReleasedBuild(build);
+        var opened = await data.OfAsync(ReleasedBuild.Names[0], Stop);
+        await using var application = released.Start("application", opened.Cluster.Gateway("eu"), $"released-client-{build}");
         var code = await application.WaitAsync(Stop);
 
         Assert.True(code == 0, application.Errors);
@@ -81,26 +89,36 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
     [MemberData(nameof(Builds))]
     public async Task An_application_that_was_compiled_with_a_released_client_runs_with_todays(string build)
     {
-        var opened = await data.OfAsync(build, Stop);
-        var application = Assembly.LoadFrom(opened.Build.PathOf("application.dll")).GetType(typeof(Application).FullName!, throwOnError: true)!;
+        using var released = new ReleasedBuild(build);
+        var opened = await data.OfAsync(ReleasedBuild.Names[0], Stop);
+
+        // The applications of all builds have the same assembly name, so each needs its own context.
+        var assembly = new AssemblyLoadContext(build).LoadFromAssemblyPath(released.PathOf("application.dll"));
+        var application = assembly.GetType(typeof(Application).FullName!, throwOnError: true)!;
         Assert.NotEqual(typeof(Application), application);
 
         // What it refers to by name is what this process has: today's client.
         var run = application.GetMethod(nameof(Application.RunAsync))!.CreateDelegate<Func<string, string, CancellationToken, Task<string>>>();
-        Assert.Equal(Seen, (await run(opened.Cluster.Gateway("eu"), "compiled-before", Stop)).TrimEnd());
+        Assert.Equal(Seen, (await run(opened.Cluster.Gateway("eu"), $"compiled-for-{build}", Stop)).TrimEnd());
     }
 
-    [Theory]
-    [MemberData(nameof(Builds))]
-    public async Task A_released_qs_works_with_todays_nodes(string build)
+    [Fact]
+    public Task A_released_qs_works_with_todays_nodes() => TourWithReleasedQsAsync(ReleasedBuild.Names[^1]);
+
+    [Theory(Explicit = true)]
+    [MemberData(nameof(UpgradeTests.OlderBuilds), MemberType = typeof(UpgradeTests))]
+    public Task The_qs_of_an_older_release_works_with_todays_nodes(string build) => TourWithReleasedQsAsync(build);
+
+    private async Task TourWithReleasedQsAsync(string build)
     {
-        var opened = await data.OfAsync(build, Stop);
-        await QsTour.WorksAsync(args => opened.Build.Start("qs", [.. args, "--gateway", opened.Cluster.Gateway("us")]), "first", 3, Stop);
+        using var released = new ReleasedBuild(build);
+        var opened = await data.OfAsync(ReleasedBuild.Names[0], Stop);
+        await QsTour.WorksAsync(args => released.Start("qs", [.. args, "--gateway", opened.Cluster.Gateway("us")]), "first", 3, Stop);
     }
 
     /// <summary>It knows nothing of certificates, and must not seem to hang or to have found a broken cluster.</summary>
-    [Theory]
-    [MemberData(nameof(Builds))]
+    [Theory(Explicit = true)]
+    [MemberData(nameof(BuildsWithoutCertificates))]
     public async Task A_released_program_is_told_at_once_that_a_secured_cluster_is_not_for_it(string build)
     {
         using var directory = new TempDirectory();
@@ -109,7 +127,7 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
         try
         {
             await cluster.ReadyAsync(["hub-0"], ChildProcess.Limit, Stop);
-            var released = (await data.OfAsync(build, Stop)).Build;
+            using var released = new ReleasedBuild(build);
             var errors = "";
             await Eventually.TrueAsync(
                 async () =>

@@ -47,6 +47,18 @@ public sealed class ReleasedBuild : IDisposable
     /// <summary>What its <c>qs export</c> wrote, a file for each keyspace.</summary>
     public IReadOnlyList<string> Exports => Directory.GetFiles(Sub("data", "exports"));
 
+    /// <summary>File names of its assemblies that were packages.</summary>
+    public IReadOnlyList<string> Libraries => File.ReadAllLines(Path.Combine(s_folder, Name, "libraries.txt"));
+
+    /// <summary>The file with the accepted differences from its public API; null if there are none.</summary>
+    public string? ApiSuppressions => Path.Combine(s_folder, Name, "api-suppressions.xml") is var path && File.Exists(path) ? path : null;
+
+    /// <summary>Whether a build has certificates, rights, guards, large values, history reads and backups: all have but the first.</summary>
+    public static bool HasFeatures(string name) => name != "01-d7b6c5d";
+
+    /// <summary>A file that belongs to its data if it <see cref="HasFeatures"/>: <c>checkout.key</c>, <c>large.bin</c> or <c>backup</c>.</summary>
+    public string Feature(string file) => Sub("data", "features", file);
+
     public string PathOf(string file) => Sub("build", file);
 
     /// <summary>One of its programs, <c>qs</c> or <c>application</c>, as a process.</summary>
@@ -61,7 +73,7 @@ public sealed class ReleasedBuild : IDisposable
     /// </summary>
     public void CopyData(string to)
     {
-        foreach (var node in Directory.GetDirectories(Sub("data")).Where(node => Path.GetFileName(node) != "exports"))
+        foreach (var node in Directory.GetDirectories(Sub("data")).Where(node => Path.GetFileName(node) is not ("exports" or "features")))
         {
             FileTree.Copy(node, Path.Combine(to, Path.GetFileName(node)));
         }
@@ -85,7 +97,7 @@ public sealed class ReleasedBuild : IDisposable
         TarFile.ExtractToDirectory(content, Sub(archive), overwriteFiles: false);
     }
 
-    private static string PackageRoot { get; } =
+    public static string PackageRoot { get; } =
         typeof(ReleasedBuild).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().First(metadata => metadata.Key == "NuGetPackageRoot").Value!;
 
     private void WriteStarter(string program)

@@ -12,10 +12,18 @@ public sealed class UpgradeTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
+    public static TheoryData<string> OlderBuilds => [.. ReleasedBuild.Names.SkipLast(1)];
+
     [Fact]
-    public async Task Nodes_are_upgraded_one_by_one_and_no_call_fails()
+    public Task Nodes_are_upgraded_one_by_one_and_no_call_fails() => UpgradeOneByOneAsync(ReleasedBuild.Names[^1]);
+
+    [Theory(Explicit = true)]
+    [MemberData(nameof(OlderBuilds))]
+    public Task Nodes_of_an_older_release_are_upgraded_one_by_one_and_no_call_fails(string build) => UpgradeOneByOneAsync(build);
+
+    private static async Task UpgradeOneByOneAsync(string build)
     {
-        using var old = new ReleasedBuild(ReleasedBuild.Names[0]);
+        using var old = new ReleasedBuild(build);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop);
 
         // People upgrade in any order: programs may be newer than all nodes.
@@ -24,8 +32,9 @@ public sealed class UpgradeTests
         await using var load = await mixed.LoadAsync(Stop);
 
         // What the nodes do not know yet is said at once, and not tried until the deadline.
-        await using (var client = mixed.Cluster.Connect(TimeSpan.FromMinutes(10), "eu-0"))
+        if (!ReleasedBuild.HasFeatures(build))
         {
+            await using var client = mixed.Cluster.Connect(TimeSpan.FromMinutes(10), "eu-0");
             var unknown = await Assert.ThrowsAsync<QuicksilverException>(async () => await client.Keyspace(Load.OtherKeyspace).History.GetAsync("k", new(1_000_000), Stop));
             Assert.Contains("not supported by this node's version", unknown.Message, StringComparison.Ordinal);
         }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Adds the build of a commit to those that today's build is tested against: its own assemblies, the application compiled with its SDK, and data
 # that it has written. See README.md.
-#   Released/add.sh COMMIT [FIRST-OF-FIVE-FREE-PORTS]
+#   Released/add.sh COMMIT [FIRST-OF-FIFTY-FREE-PORTS]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 here=$PWD
@@ -46,9 +46,10 @@ cp "$bin"/Quicksilver.Silo/release/Quicksilver.Orleans.*.dll "$work/build/"
 echo "Writing data ..."
 mkdir "$work/data"
 silo=(--Quicksilver:Development:{DataDirectory="$work/data",GatewayPort="$port",SiloPort=$((port + 10)),HttpPort=$((port + 20)),RaftPort=$((port + 30))})
+silo+=(--Quicksilver:Development:DashboardPort=$((port + 40)))
 "$bin/Quicksilver.Silo/release/Quicksilver.Orleans.Silo" "${silo[@]}" >"$work/log" 2>&1 &
 node=$!
-qs() { "$bin/Quicksilver.Cli/release/qs" "$@" --gateway "127.0.0.1:$port"; }
+qs() { "$bin/Quicksilver.Cli/release/qs" "$@" --gateway "127.0.0.1:$port" --timeout 60; }
 for _ in $(seq 60); do
     grep -q 'Ctrl-C stops it' "$work/log" && break
     sleep 1
@@ -69,6 +70,22 @@ qs keyspace create gone
 qs put gone key value
 qs keyspace delete gone
 
+# ReleasedFeatureTests knows these names. The large value has every byte value and numbered blocks, so that a part in the wrong place shows, and
+# it still compresses well. The backup has it once in its snapshot and once in its log.
+features=$work/data/features
+mkdir "$features"
+bytes=$(printf '\\x%02x' {0..255})
+for block in $(seq 1200); do
+    printf "%d$bytes$bytes$bytes$bytes" "$block"
+done >"$features/large.bin"
+qs keyspace create shop
+qs put shop large/first --file "$features/large.bin"
+qs access add checkout --read shop --write shop/cart/ >"$features/checkout.key"
+qs backup "$features/backup"
+qs guard set shop --not-empty --yes
+qs put shop large/second --file "$features/large.bin"
+qs backup "$features/backup"
+
 # All three have everything when they are equal; the hub is first.
 for _ in $(seq 60); do
     qs verify --json >"$work/verified" && [ "$(cut -d, -f4 "$work/verified" | sort -u | wc -l)" = 1 ] && [ "$(wc -l <"$work/verified")" = 3 ] && break
@@ -84,4 +101,5 @@ tar --sort=name --owner=0 --group=0 --numeric-owner -czf build.tar.gz -C "$work/
 tar --sort=name --owner=0 --group=0 --numeric-owner -czf data.tar.gz -C "$work/data" $(ls "$work/data")
 head -n 1 "$work/verified" >verified.json
 cat "$work"/build/*.deps.json | grep -B 1 '"type": "package"' | grep -oE '[A-Za-z][^"/ ]*/[0-9][^"]*' | sort -u >packages.txt
+(cd "$work/build" && ls Quicksilver.Orleans.*.dll) | grep -vxF Quicksilver.Orleans.Silo.dll >libraries.txt
 echo "Added $name: $(du -sh . | cut -f 1), $(wc -l <packages.txt) packages."
