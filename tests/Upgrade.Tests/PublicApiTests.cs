@@ -1,0 +1,69 @@
+using System.Reflection;
+using System.Runtime.InteropServices;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Upgrade.Tests;
+
+/// <summary>
+/// Goal: a program that was written against the packages of a release compiles and runs with today's. Method: Microsoft's ApiCompat compares the
+/// released assemblies with those of today's node, which has every library.
+/// </summary>
+public sealed class PublicApiTests
+{
+    private static readonly string s_today = Repository.PathOf("artifacts", "bin", "Quicksilver.Silo", new DirectoryInfo(AppContext.BaseDirectory).Name);
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    public static TheoryData<string> Builds => [.. ReleasedBuild.Names];
+
+    [Theory]
+    [MemberData(nameof(Builds))]
+    public async Task Packages_keep_the_public_API_of_a_released_build(string name)
+    {
+        using var build = new ReleasedBuild(name);
+        Assert.Contains("Quicksilver.Orleans.Client.dll", build.Libraries);
+
+        var (code, output) = await CompareAsync(build.Libraries, baseline: build.PathOf(""), current: s_today, build.ApiSuppressions);
+
+        Assert.True(code == 0, $"The public API of {name} has changed. See \"Packages and releases\" in CONTRIBUTING.md.\n{output}");
+    }
+
+    /// <summary>With the sides swapped, everything that was added since a release counts as removed.</summary>
+    [Fact]
+    public async Task Check_reports_a_removed_member()
+    {
+        using var build = new ReleasedBuild(ReleasedBuild.Names[0]);
+
+        var (code, output) = await CompareAsync(["Quicksilver.Orleans.Model.dll"], baseline: s_today, current: build.PathOf(""), suppressions: null);
+
+        Assert.NotEqual(0, code);
+        Assert.Contains("CP0002: Member 'Quicksilver.Model.PeerProof? Quicksilver.Model.OpenPullRequest.Proof.get'", output, StringComparison.Ordinal);
+    }
+
+    private static async Task<(int Code, string Output)> CompareAsync(IReadOnlyList<string> libraries, string baseline, string current, string? suppressions)
+    {
+        var version = typeof(PublicApiTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().First(data => data.Key == "ApiCompatVersion").Value!;
+        var tool = Path.Combine(
+            ReleasedBuild.PackageRoot, "microsoft.dotnet.apicompat.tool", version, "tools", "net8.0", "any", "Microsoft.DotNet.ApiCompat.Tool.dll");
+
+        // Without references it cannot follow forwarded types, or see what a type inherits from another package.
+        var runtime = new DirectoryInfo(RuntimeEnvironment.GetRuntimeDirectory());
+        var web = Directory.GetDirectories(Path.Combine(runtime.Parent!.Parent!.FullName, "Microsoft.AspNetCore.App"), $"{Environment.Version.Major}.*")[0];
+        string[] Side(string side, string folder) =>
+        [
+            $"--{side}-assembly", string.Join(',', libraries.Select(library => Path.Combine(folder, library))),
+            $"--{side}-assembly-references", string.Join(',', folder, s_today, runtime.FullName, web),
+
+            // Suppressions name an assembly by its file name, which is the same on every machine.
+            $"--{side}-assemblies-transformation-pattern", "^.*/([^/]+)$;$1",
+        ];
+
+        await using var process = ChildProcess.StartFile(
+            "dotnet",
+            [
+                tool, .. Side("left", baseline), .. Side("right", current), "--enable-rule-cannot-change-parameter-name",
+                .. suppressions is null ? [] : (string[])["--suppression-file", suppressions],
+            ]);
+        return (await process.WaitAsync(Stop), process.Output + process.Errors);
+    }
+}
