@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
 using Quicksilver.Client;
 using Quicksilver.Cluster.Tests;
+using Quicksilver.Local;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Upgrade.Tests;
@@ -15,14 +17,39 @@ internal sealed class MixedCluster : IAsyncDisposable
     public ProcessCluster Cluster { get; }
 
     /// <summary>Starts all nodes as a released build.</summary>
-    public static async Task<MixedCluster> StartAsync(ReleasedBuild build, int replicas, CancellationToken stop)
+    /// <param name="store">The server with the membership tables; null for directories.</param>
+    public static async Task<MixedCluster> StartAsync(ReleasedBuild build, int replicas, CancellationToken stop, MembershipServer? store = null)
     {
         var builds = new ConcurrentDictionary<string, ReleasedBuild?>();
         var cluster = await ProcessCluster.StartAsync(
-            stop, regions: ["eu"], replicasPerRegion: replicas, under: node => builds.GetOrAdd(node, build)?.InPlaceOfNode ?? []);
+            stop, regions: ["eu"], replicasPerRegion: replicas, under: node => builds.GetOrAdd(node, build)?.InPlaceOfNode ?? [],
+            prepare: store is null ? null : nodes => UseAsync(store, nodes));
         Assert.Equal(cluster.Nodes.Layout.Nodes.Count, builds.Count);
         return new(cluster, builds);
     }
+
+    private static async Task UseAsync(MembershipServer store, LocalCluster nodes)
+    {
+        foreach (var file in Directory.GetFiles(Path.Combine(nodes.Data, "config")))
+        {
+            var settings = JsonNode.Parse(await File.ReadAllTextAsync(file))!;
+            settings["Quicksilver"]!["Membership"] = new JsonObject { [store.Setting.Setting] = store.Setting.Value };
+            await File.WriteAllTextAsync(file, settings.ToJsonString());
+        }
+    }
+
+    /// <summary>Whether a node runs today's build.</summary>
+    public bool IsUpgraded(string node) => _builds[node] is null;
+
+    /// <summary>Starts <c>qs</c> against a node.</summary>
+    /// <param name="build">The released build; null for today's.</param>
+    public ChildProcess StartQs(ReleasedBuild? build, string node, params string[] args)
+    {
+        string[] certificate = Cluster.Nodes[node].Certificate is null ? [] : ["--certificate", Cluster.Nodes.Administrator];
+        return build?.Start("qs", [.. args, "--gateway", Cluster.Nodes[node].Gateway, .. certificate]) ?? Cluster.StartQs(node, args);
+    }
+
+    public override string ToString() => $"upgraded {string.Join(" ", _builds.Keys.Where(IsUpgraded).Order(StringComparer.Ordinal))}";
 
     /// <summary>A session at the hub, and one in the region.</summary>
     public Task<Load> LoadAsync(CancellationToken stop) => Load.StartAsync([Connect("hub"), Connect("eu")], stop);

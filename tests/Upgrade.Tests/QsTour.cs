@@ -7,7 +7,7 @@ namespace Quicksilver.Upgrade.Tests;
 internal static class QsTour
 {
     /// <summary>Exit code of <c>qs</c> where no node answered in time.</summary>
-    private const int NotReached = 6;
+    public const int NotReached = 6;
 
     /// <param name="start">Starts <c>qs</c> with these arguments, against one node.</param>
     /// <param name="keyspace">One that is there.</param>
@@ -44,6 +44,6 @@ internal static class QsTour
         }
     }
 
-    private static IEnumerable<JsonNode> Lines(string output) =>
+    public static IEnumerable<JsonNode> Lines(string output) =>
         output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(line => JsonNode.Parse(line)!);
 }
