@@ -52,7 +52,8 @@ public sealed partial class InstallTests(Installation installation)
             Assert.All(
                 isSibling[true],
                 dependency => Assert.True(
-                    dependency.Version == $"[{version}]" && Libraries.Contains(dependency.Id["Quicksilver.Orleans.".Length..]), $"{name} needs {dependency}"));
+                    dependency.Version == $"[{version}]"
+                        && Libraries.Contains(dependency.Id["Quicksilver.Orleans.".Length..]), $"{name} needs {dependency}"));
 
             // An exact version would keep the application from updating what it shares with this package.
             Assert.DoesNotContain(isSibling[false], dependency => dependency.Version.Contains('[', StringComparison.Ordinal));

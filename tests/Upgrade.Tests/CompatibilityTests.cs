@@ -33,9 +33,11 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
     public static TheoryData<string> Builds => [.. ReleasedBuild.Names];
 
     /// <summary>
-    /// A cluster for each build would be too slow for the fast tests. There, <see cref="ReleasedFeatureTests"/> opens the hub's data of later builds.
+    /// A cluster for each build would be too slow for the fast tests. There, <see cref="ReleasedFeatureTests"/> opens the hub's data of
+    /// later builds.
     /// </summary>
-    public static IEnumerable<TheoryDataRow<string>> Data => ReleasedBuild.Names.Select((name, i) => new TheoryDataRow<string>(name) { Explicit = i > 0 });
+    public static IEnumerable<TheoryDataRow<string>> Data =>
+        ReleasedBuild.Names.Select((name, i) => new TheoryDataRow<string>(name) { Explicit = i > 0 });
 
     public static TheoryData<string> BuildsWithoutCertificates => [.. ReleasedBuild.Names.Where(name => !ReleasedBuild.HasFeatures(name))];
 

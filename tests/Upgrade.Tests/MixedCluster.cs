@@ -18,7 +18,8 @@ internal sealed class MixedCluster : IAsyncDisposable
 
     /// <summary>Starts all nodes as a released build.</summary>
     /// <param name="store">The server with the membership tables; null for directories.</param>
-    public static async Task<MixedCluster> StartAsync(ReleasedBuild build, int replicas, CancellationToken stop, MembershipServer? store = null)
+    public static async Task<MixedCluster> StartAsync(
+        ReleasedBuild build, int replicas, CancellationToken stop, MembershipServer? store = null)
     {
         var builds = new ConcurrentDictionary<string, ReleasedBuild?>();
         var cluster = await ProcessCluster.StartAsync(

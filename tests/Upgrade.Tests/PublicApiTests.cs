@@ -5,12 +5,13 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: a program that was written against the packages of a release compiles and runs with today's. Method: Microsoft's ApiCompat compares the
-/// released assemblies with those of today's node, which has every library.
+/// Goal: a program that was written against the packages of a release compiles and runs with today's. Method: Microsoft's ApiCompat
+/// compares the released assemblies with those of today's node, which has every library.
 /// </summary>
 public sealed class PublicApiTests
 {
-    private static readonly string s_today = Repository.PathOf("artifacts", "bin", "Quicksilver.Silo", new DirectoryInfo(AppContext.BaseDirectory).Name);
+    private static readonly string s_today =
+        Repository.PathOf("artifacts", "bin", "Quicksilver.Silo", new DirectoryInfo(AppContext.BaseDirectory).Name);
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -34,21 +35,27 @@ public sealed class PublicApiTests
     {
         using var build = new ReleasedBuild(ReleasedBuild.Names[0]);
 
-        var (code, output) = await CompareAsync(["Quicksilver.Orleans.Model.dll"], baseline: s_today, current: build.PathOf(""), suppressions: null);
+        var (code, output) =
+            await CompareAsync(["Quicksilver.Orleans.Model.dll"], baseline: s_today, current: build.PathOf(""), suppressions: null);
 
         Assert.NotEqual(0, code);
-        Assert.Contains("CP0002: Member 'Quicksilver.Model.PeerProof? Quicksilver.Model.OpenPullRequest.Proof.get'", output, StringComparison.Ordinal);
+        Assert.Contains("CP0002: Member 'Quicksilver.Model.PeerProof? Quicksilver.Model.OpenPullRequest.Proof.get'",
+            output, StringComparison.Ordinal);
     }
 
-    private static async Task<(int Code, string Output)> CompareAsync(IReadOnlyList<string> libraries, string baseline, string current, string? suppressions)
+    private static async Task<(int Code, string Output)> CompareAsync(
+        IReadOnlyList<string> libraries, string baseline, string current, string? suppressions)
     {
-        var version = typeof(PublicApiTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().First(data => data.Key == "ApiCompatVersion").Value!;
+        var version = typeof(PublicApiTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
+            .First(data => data.Key == "ApiCompatVersion").Value!;
         var tool = Path.Combine(
-            ReleasedBuild.PackageRoot, "microsoft.dotnet.apicompat.tool", version, "tools", "net8.0", "any", "Microsoft.DotNet.ApiCompat.Tool.dll");
+            ReleasedBuild.PackageRoot, "microsoft.dotnet.apicompat.tool", version, "tools", "net8.0", "any",
+            "Microsoft.DotNet.ApiCompat.Tool.dll");
 
         // Without references it cannot follow forwarded types, or see what a type inherits from another package.
         var runtime = new DirectoryInfo(RuntimeEnvironment.GetRuntimeDirectory());
-        var web = Directory.GetDirectories(Path.Combine(runtime.Parent!.Parent!.FullName, "Microsoft.AspNetCore.App"), $"{Environment.Version.Major}.*")[0];
+        var web = Directory.GetDirectories(
+            Path.Combine(runtime.Parent!.Parent!.FullName, "Microsoft.AspNetCore.App"), $"{Environment.Version.Major}.*")[0];
         string[] Side(string side, string folder) =>
         [
             $"--{side}-assembly", string.Join(',', libraries.Select(library => Path.Combine(folder, library))),

@@ -7,9 +7,10 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: during a rolling upgrade every node serves, whichever builds it, its peers and the leader have. Method: a hub of three and a region of two
-/// as processes of the newest release, with their membership tables in Redis, under load. After each replaced node the leadership goes to a member
-/// of each build, and then each node is the only gateway of a client, and <c>qs</c> of both builds inspects the cluster.
+/// Goal: during a rolling upgrade every node serves, whichever builds it, its peers and the leader have. Method: a hub of three and a
+/// region of two as processes of the newest release, with their membership tables in Redis, under load. After each replaced node the
+/// leadership goes to a member of each build, and then each node is the only gateway of a client, and <c>qs</c> of both builds inspects
+/// the cluster.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class RedisUpgradeTests
@@ -28,7 +29,8 @@ public sealed class RedisUpgradeTests
     [InlineData("hub-2 hub-1 hub-0 eu-1 eu-0")]
     public async Task Every_node_serves_at_each_stage_of_an_upgrade_and_no_acknowledged_write_is_lost(string order)
     {
-        Assert.SkipWhen(MembershipServer.Missing("Redis") is not null, $"No server was started: this needs {MembershipServer.Missing("Redis")}.");
+        Assert.SkipWhen(MembershipServer.Missing("Redis") is not null,
+            $"No server was started: this needs {MembershipServer.Missing("Redis")}.");
         using var old = new ReleasedBuild(ReleasedBuild.Names[^1]);
         await using var redis = await MembershipServer.StartAsync("Redis", Stop);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 2, Stop, redis);
@@ -46,8 +48,10 @@ public sealed class RedisUpgradeTests
 
         await mixed.FinishAsync(load, Stop);
         await mixed.EndAsync(load, Stop);
-        Assert.True(mixed.Cluster.Restarts == 0, $"Nodes exited {mixed.Cluster.Restarts} times because their peers had declared them dead.");
-        Assert.False(Directory.Exists(Path.Combine(mixed.Cluster.Nodes.Data, "membership")), "A node used the membership directory, not Redis.");
+        Assert.True(mixed.Cluster.Restarts == 0,
+            $"Nodes exited {mixed.Cluster.Restarts} times because their peers had declared them dead.");
+        Assert.False(Directory.Exists(Path.Combine(mixed.Cluster.Nodes.Data, "membership")),
+            "A node used the membership directory, not Redis.");
     }
 
     /// <summary>The checks count only if this member was the leader throughout, which its term shows.</summary>
@@ -66,7 +70,8 @@ public sealed class RedisUpgradeTests
 
             var after = await cluster.StatusAsync(leader, Stop);
             var isStable = before.RaftRole == Contracts.RaftRole.Leader && after.Term == before.Term;
-            TestContext.Current.TestOutputHelper?.WriteLine($"{stage}: {(isStable ? "all nodes serve" : "the leader changed during the checks")}");
+            TestContext.Current.TestOutputHelper?.WriteLine(
+                $"{stage}: {(isStable ? "all nodes serve" : "the leader changed during the checks")}");
             if (isStable)
             {
                 return;
@@ -76,10 +81,13 @@ public sealed class RedisUpgradeTests
         Assert.Fail($"{mixed}: {leader} lost the leadership in each of {Attempts} attempts.");
     }
 
-    /// <summary>Each node has a client with a session of its own, so only a linearizable read makes it see the writes of the others.</summary>
+    /// <summary>
+    /// Each node has a client with a session of its own, so only a linearizable read makes it see the writes of the others.
+    /// </summary>
     private static async Task WriteAndReadThroughEveryNodeAsync(MixedCluster mixed, string stage)
     {
-        var clients = mixed.Cluster.Nodes.Layout.Nodes.ToDictionary(node => node.Node, node => mixed.Cluster.Connect(Eventually.Deadline, node.Node));
+        var clients = mixed.Cluster.Nodes.Layout.Nodes
+            .ToDictionary(node => node.Node, node => mixed.Cluster.Connect(Eventually.Deadline, node.Node));
         var step = "";
         try
         {
@@ -123,12 +131,15 @@ public sealed class RedisUpgradeTests
             foreach (var build in (ReleasedBuild?[])[old, null])
             {
                 var status = await RunAsync("status", build, gateway.Node);
-                Assert.Equal(names.Where(mixed.IsUpgraded), NamesOf(status.Where(node => node["version"]!.GetValue<string>() == s_todaysVersion)));
-                Assert.All(await RunAsync("verify", build, gateway.Node), node => Assert.Equal("equal", node["verdict"]!.GetValue<string>()));
+                Assert.Equal(names.Where(mixed.IsUpgraded),
+                    NamesOf(status.Where(node => node["version"]!.GetValue<string>() == s_todaysVersion)));
+                Assert.All(await RunAsync("verify", build, gateway.Node),
+                    node => Assert.Equal("equal", node["verdict"]!.GetValue<string>()));
             }
         }
 
-        static IEnumerable<string> NamesOf(IEnumerable<JsonNode> lines) => lines.Select(line => line["node"]!.GetValue<string>()).Order(StringComparer.Ordinal);
+        static IEnumerable<string> NamesOf(IEnumerable<JsonNode> lines) =>
+            lines.Select(line => line["node"]!.GetValue<string>()).Order(StringComparer.Ordinal);
 
         async Task<List<JsonNode>> RunAsync(string command, ReleasedBuild? build, string gateway)
         {

@@ -53,10 +53,14 @@ public sealed class ReleasedBuild : IDisposable
     /// <summary>The file with the accepted differences from its public API; null if there are none.</summary>
     public string? ApiSuppressions => Path.Combine(s_folder, Name, "api-suppressions.xml") is var path && File.Exists(path) ? path : null;
 
-    /// <summary>Whether a build has certificates, rights, guards, large values, history reads and backups: all have but the first.</summary>
+    /// <summary>
+    /// Whether a build has certificates, rights, guards, large values, history reads and backups: all have but the first.
+    /// </summary>
     public static bool HasFeatures(string name) => name != "01-d7b6c5d";
 
-    /// <summary>A file that belongs to its data if it <see cref="HasFeatures"/>: <c>checkout.key</c>, <c>large.bin</c> or <c>backup</c>.</summary>
+    /// <summary>
+    /// A file that belongs to its data if it <see cref="HasFeatures"/>: <c>checkout.key</c>, <c>large.bin</c> or <c>backup</c>.
+    /// </summary>
     public string Feature(string file) => Sub("data", "features", file);
 
     public string PathOf(string file) => Sub("build", file);

@@ -8,8 +8,9 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: rights, guards and large values that a released build has written work as before, in its data directory and in its backup. Method: a secured
-/// hub of one of today's build, as a process, because only a secured node checks rights. <c>Released/add.sh</c> wrote the data.
+/// Goal: rights, guards and large values that a released build has written work as before, in its data directory and in its backup.
+/// Method: a secured hub of one of today's build, as a process, because only a secured node checks rights. <c>Released/add.sh</c> wrote
+/// the data.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class ReleasedFeatureTests
@@ -35,7 +36,8 @@ public sealed class ReleasedFeatureTests
 
         // The released qs gets through today's TLS, and understands the rejection by a guard.
         await using var qs = build.Start(
-            "qs", "put", "shop", "open", "", "--gateway", cluster.Nodes[Hub].Gateway, "--certificate", cluster.Nodes.Administrator, "--timeout", "60");
+            "qs", "put", "shop", "open", "", "--gateway", cluster.Nodes[Hub].Gateway, "--certificate", cluster.Nodes.Administrator,
+            "--timeout", "60");
         Assert.True(await qs.WaitAsync(Stop) == 7, qs.Errors);
     }
 

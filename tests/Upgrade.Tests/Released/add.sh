@@ -70,8 +70,8 @@ qs keyspace create gone
 qs put gone key value
 qs keyspace delete gone
 
-# ReleasedFeatureTests knows these names. The large value has every byte value and numbered blocks, so that a part in the wrong place shows, and
-# it still compresses well. The backup has it once in its snapshot and once in its log.
+# ReleasedFeatureTests knows these names. The large value has every byte value and numbered blocks, so that a part in the wrong place
+# shows, and it still compresses well. The backup has it once in its snapshot and once in its log.
 features=$work/data/features
 mkdir "$features"
 bytes=$(printf '\\x%02x' {0..255})
