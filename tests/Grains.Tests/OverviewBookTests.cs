@@ -124,14 +124,14 @@ public sealed class OverviewBookTests
     }
 
     [Fact]
-    public void A_region_that_says_nothing_is_silent_after_three_periods_and_gone_after_a_day()
+    public void A_region_that_neither_reports_nor_pulls_is_silent_and_its_report_is_dropped_after_a_day()
     {
         var hub = NewHub();
         _time.Advance(TimeSpan.FromSeconds(20));
         hub.OnReport(Report(Region("eu"), Region("eu-edge", TimeSpan.FromSeconds(5))));
-        _time.Advance(TimeSpan.FromSeconds(170));
-        Assert.Equal("eu in sync 170; eu-edge in sync 175", Said(hub));
         _time.Advance(TimeSpan.FromSeconds(10));
+        Assert.Equal("eu in sync 10; eu-edge in sync 15", Said(hub));
+        _time.Advance(TimeSpan.FromSeconds(170));
         Assert.Equal("eu silent for 3 min 180; eu-edge silent for 3 min 185", Said(hub));
         Assert.Equal(HealthLevel.Silent, hub.Look(default).Problems[0].Level);
 

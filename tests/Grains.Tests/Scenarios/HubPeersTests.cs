@@ -100,7 +100,18 @@ public sealed class HubPeersTests : IDisposable
 
         await using var reader = new OverviewReader([cluster.Gateway("hub-1")], TimeProvider.System, NullLoggerFactory.Instance);
         await Eventually.TrueAsync(
-            async () => (await reader.LookAsync(Stop)).Problems.Any(problem => problem.Command == "qs hub repair hub-2"), "the command that helps", Stop);
+            async () =>
+            {
+                try
+                {
+                    return (await reader.LookAsync(Stop)).Problems.Any(problem => problem.Command == "qs hub repair hub-2");
+                }
+                catch (QuicksilverException e) when (e.IsTransient)
+                {
+                    return false;
+                }
+            },
+            "the command that helps", Stop);
         var status = await cluster.QsAsync("hub-0", "status");
         Assert.Equal(ExitCodes.Unavailable, status.ExitCode);
         Assert.Contains("Hub member hub-2 is starting: waiting for 'qs hub repair hub-2'", status.Errors, StringComparison.Ordinal);
