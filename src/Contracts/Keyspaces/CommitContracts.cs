@@ -20,8 +20,8 @@ public sealed record CommitManyRequest([property: Id(0)] Payload Commands)
     [Id(3)] public string? OnBehalf { get; init; }
 
     /// <summary>
-    /// The newest history of <see cref="Cluster"/> that the sender has seen; none if it has seen none, and from older builds. A hub whose history was
-    /// replaced by it refuses all commands as Unavailable: the restored hub would not have them.
+    /// The newest history of <see cref="Cluster"/> that the sender has seen; none if it has seen none, and from older builds. The commands are
+    /// committed in this history only. A node that knows another one as the newest refuses them all as Unavailable, and its answer names that one.
     /// </summary>
     [Id(4)] public HistoryId History { get; init; }
 }

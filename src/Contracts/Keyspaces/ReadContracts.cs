@@ -20,7 +20,7 @@ public enum ReadConsistency : byte
 /// <summary>What a read asks of the node that answers it.</summary>
 /// <param name="Consistency">See <see cref="ReadConsistency"/>.</param>
 /// <param name="Cluster">The cluster that <paramref name="AtLeast"/> belongs to; zero where the caller knows none yet.</param>
-/// <param name="AtLeast">The least position for a session read; ignored by the other kinds.</param>
+/// <param name="AtLeast">The least position for a session read. Of a linearizable read only its history counts.</param>
 /// <param name="AllowStaleWhenCutOff">Accept an older View where the node is behind and the hub cannot be asked.</param>
 [GenerateSerializer, Immutable, Alias("qs.ReadRequirement")]
 public readonly record struct ReadRequirement(
@@ -34,6 +34,12 @@ public readonly record struct ReadRequirement(
     /// that answers.
     /// </summary>
     [Id(4)] public string? OnBehalf { get; init; }
+
+    /// <summary>
+    /// True if this continues an answer that was given at <see cref="AtLeast"/>: the next page of an eventual scan, or a part of a large value. A region
+    /// that still has that history answers from it, also if the hub was restored since.
+    /// </summary>
+    [Id(5)] public bool IsContinuation { get; init; }
 }
 
 /// <summary>How a read ended. On the wire: explicit numbers, append-only.</summary>

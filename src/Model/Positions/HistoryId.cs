@@ -16,6 +16,9 @@ public readonly record struct HistoryId([property: Id(0)] ulong High, [property:
     /// <summary>What the first half of a restored history begins with. The history of a new cluster is random.</summary>
     private const ulong RestoredMark = 0xffff_ffff;
 
+    /// <summary>Stands for the history that a cluster began with, if its id is not known.</summary>
+    internal static readonly HistoryId Original = new(0, 1);
+
     /// <summary>True for the value that means "none yet".</summary>
     public bool IsNone => High == 0 && Low == 0;
 
@@ -23,7 +26,7 @@ public readonly record struct HistoryId([property: Id(0)] ulong High, [property:
     internal bool IsRestored => High >> 32 == RestoredMark;
 
     /// <summary>Seconds since 1970 when a history was restored.</summary>
-    private uint RestoredAt => (uint)High;
+    internal uint RestoredAt => (uint)High;
 
     /// <summary>The history of a hub that was restored from a backup of this one. It is later than this one, whatever the clock says.</summary>
     public HistoryId Restored(DateTimeOffset now, ulong random)
@@ -37,6 +40,9 @@ public readonly record struct HistoryId([property: Id(0)] ulong High, [property:
     /// true both ways.
     /// </summary>
     public bool Replaces(HistoryId other) => IsRestored && (!other.IsRestored || RestoredAt > other.RestoredAt);
+
+    /// <summary>True if both name the same history of one cluster, which has only one that was not restored.</summary>
+    internal bool IsSameAs(HistoryId other) => IsRestored || other.IsRestored ? this == other : IsNone == other.IsNone;
 
     /// <summary>Reads the binary form from the first 16 bytes of <paramref name="source"/>.</summary>
     public static HistoryId Read(ReadOnlySpan<byte> source) =>

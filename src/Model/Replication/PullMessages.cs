@@ -20,7 +20,14 @@ public sealed record OpenPullRequest(
     [property: Id(5)] ChainHash Chain,
     [property: Id(6)] PageEncoding Accepts = PageEncoding.None,
     [property: Id(7)] string[]? Keyspaces = null,
-    [property: Id(8)] PeerProof? Proof = null);
+    [property: Id(8)] PeerProof? Proof = null)
+{
+    /// <summary>
+    /// The newest history of the cluster that the child has, or has heard of from another node. A source whose history was replaced by it stops serving.
+    /// None from older builds, and from a caller that is not a node.
+    /// </summary>
+    [Id(9)] public HistoryId Newest { get; init; }
+}
 
 /// <summary>How the records of a page are packed. On the wire: explicit numbers, append-only.</summary>
 public enum PageEncoding : byte
@@ -52,7 +59,9 @@ public enum OpenPullStatus : byte
     /// <summary>The child would pull from itself.</summary>
     Self = 6,
 
-    /// <summary>The source has no data yet, is stopping, or serves as many children as it may.</summary>
+    /// <summary>
+    /// The source has no data yet, is stopping, or serves as many children as it may. Or its data is from before a restore: the answer names the new history.
+    /// </summary>
     Unavailable = 7,
 
     /// <summary>The source pulls from the child, straight or over others.</summary>

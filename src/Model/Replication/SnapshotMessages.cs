@@ -43,7 +43,11 @@ public sealed record OpenSnapshotRequest(
     [property: Id(4)] string[]? Except = null,
     [property: Id(5)] bool Adds = false,
     [property: Id(6)] Revision Applied = default,
-    [property: Id(7)] PeerProof? Proof = null);
+    [property: Id(7)] PeerProof? Proof = null)
+{
+    /// <summary>As <see cref="OpenPullRequest.Newest"/>.</summary>
+    [Id(8)] public HistoryId Newest { get; init; }
+}
 
 /// <summary>Answer to whoever asks for a snapshot or a block of it. On the wire: explicit numbers, append-only.</summary>
 public enum SnapshotStatus : byte
