@@ -24,6 +24,7 @@ public interface IQuicksilverClient
     /// <summary>
     /// What the session has seen, to continue it in another process; null before the first answer. Set it to continue another session. After a
     /// token of another cluster the next read fails with ForeignPosition; after one with a revision that does not exist, with NotYet.
+    /// A session from before a restore of the hub continues in the restored one.
     /// </summary>
     SessionToken? Session { get; set; }
 }

@@ -33,7 +33,8 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     }
 
     private QuicksilverClient(ILink link, Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
-        : this(link, options, time, options is { FollowLeader: true, Credentials: null } ? new WriteLink(link, links, time, loggers) : null, session) => _transport = links.Transport;
+        : this(link, options, time, options is { FollowLeader: true, Credentials: null } ? NewWriteLink(link, session, links, time, loggers) : null, session) =>
+        _transport = links.Transport;
 
     /// <summary>Makes a client over links, which it owns from now on.</summary>
     /// <param name="writes">The way of writes; null where they go as reads do.</param>
@@ -90,11 +91,44 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     public IKeyspace Keyspace(string name) =>
         _keyspaces.GetOrAdd(KeyspaceName.Parse(name), static (name, client) => new(name, client), this);
 
+    /// <summary>
+    /// Makes a read of this session. An answer from a history that the session has left does not count; nodes of older builds give one. If the node has
+    /// left the session's history, the session follows, and the read is made once more.
+    /// </summary>
+    internal async ValueTask<TAnswer> ReadAsync<TAnswer>(
+        Func<INodeCalls, ValueTask<TAnswer>> call, Func<TAnswer, (ReadStatus Status, AnswerContext Context, string? Problem)> describe,
+        ReadOptions options, Deadline deadline, CancellationToken cancellation)
+    {
+        for (var again = true; ; again = false)
+        {
+            var isReplaced = false;
+            var answer = await Requests.ReadAsync(call, IsFinal, deadline, cancellation).ConfigureAwait(false);
+            var (status, context, _) = describe(answer);
+            if (isReplaced)
+            {
+                throw ReadErrorMapper.ToException(ReadStatus.Unavailable, context, "The node has the data from before the hub was restored", "");
+            }
+
+            if (status != ReadStatus.ForeignPosition || !again || !SessionState.Follow(context))
+            {
+                return answer;
+            }
+
+            bool IsFinal(TAnswer answer)
+            {
+                var (status, context, _) = describe(answer);
+                isReplaced = status.IsFinal() && status != ReadStatus.Invalid
+                    && options is { Consistency: not ReadConsistency.Eventual, IsContinuation: false } && SessionState.HasLeft(context);
+                return status.IsFinal() && !isReplaced;
+            }
+        }
+    }
+
     internal async ValueTask<KeyspaceInfo?> FindKeyspaceAsync(KeyspaceName name, ReadOptions options, Deadline deadline, CancellationToken cancellation)
     {
-        var answer = await Requests.ReadAsync(
+        var answer = await ReadAsync(
             node => node.ResolveAsync(name, SessionState.Require(options)),
-            answer => answer.Status.IsFinal(), deadline, cancellation).ConfigureAwait(false);
+            static answer => (answer.Status, answer.Context, answer.Problem), options, deadline, cancellation).ConfigureAwait(false);
         switch (answer.Status)
         {
             case ReadStatus.Ok:
@@ -142,6 +176,9 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
         return new(time);
     }
 
+    private static WriteLink NewWriteLink(ILink link, Session session, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers) =>
+        new(link, links, time, loggers) { Newest = () => session.History };
+
     private static Credentials ReadCredentials(string file)
     {
         try
@@ -161,7 +198,8 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
 
         // Of a single gateway nothing is asked: there is nothing to choose.
         var link = links.Gateways.Count > 1
-            ? GatewayLink.ToReadyNode(links, options.ReturnAfter, () => session.Cluster, new(RandomNumberGenerator.GetInt32(int.MaxValue)), dialer, time, loggers)
+            ? GatewayLink.ToReadyNode(
+                links, options.ReturnAfter, () => session.Cluster, new(RandomNumberGenerator.GetInt32(int.MaxValue)), dialer, time, loggers, session.HasLeft)
             : new GatewayLink(links, new(() => links.Gateways, time), dialer, time, loggers);
         link.Start();
         return link;

@@ -21,7 +21,7 @@ public sealed class QuicksilverClientOptions
     /// <summary>The default of <see cref="Deadline"/>.</summary>
     public static readonly TimeSpan DefaultDeadline = TimeSpan.FromSeconds(8);
 
-    /// <summary>Pause before the first retry; it doubles up to 500 ms. 1 to 500 ms. Default 10 ms.</summary>
+    /// <summary>Pause before the first retry; it doubles up to 500 ms, and up to half of it is left out at random. 1 to 500 ms. Default 10 ms.</summary>
     public TimeSpan MinBackoff { get; set; } = TimeSpan.FromMilliseconds(10);
 
     /// <summary>

@@ -25,6 +25,9 @@ public sealed record Entry(ReadOnlyMemory<byte> Value, ReadOnlyMemory<byte> Meta
     /// <summary>True if the value is large and was left out: <see cref="OpenRead"/> reads it.</summary>
     public bool IsLeftOut => Large is not null && Value.IsEmpty;
 
+    /// <summary>The history that <see cref="Revision"/> is of.</summary>
+    internal HistoryId History { get; init; }
+
     /// <summary>Of a value that is in parts.</summary>
     internal LargeValue? Large { get; init; }
 
@@ -144,6 +147,9 @@ public sealed record ReadOptions
     /// </summary>
     public bool WithLargeValues { get; init; } = true;
 
+    /// <summary>As <see cref="ReadRequirement.IsContinuation"/>.</summary>
+    internal bool IsContinuation { get; init; }
+
     /// <summary>Not older than this position.</summary>
     public static ReadOptions AtLeast(LogPosition position) => new() { Position = position };
 
@@ -182,6 +188,9 @@ public sealed record WriteOptions
 {
     /// <summary>Put and delete: only if the key was last changed at exactly this revision; 0: only if it does not exist.</summary>
     public Revision? IfRevision { get; init; }
+
+    /// <summary>The history that <see cref="IfRevision"/> is of: in a later one the condition fails. None for any.</summary>
+    internal HistoryId IfHistory { get; init; }
 
     /// <summary>Put: only if the key does not exist.</summary>
     public bool IfAbsent { get; init; }

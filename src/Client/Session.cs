@@ -5,7 +5,7 @@ namespace Quicksilver.Client;
 
 /// <summary>
 /// What a client has seen: the position no read may fall behind, and the log time from which new operation ids are made.
-/// Thread-safe. Invariant: within one history the position only grows.
+/// Thread-safe. Invariant: within one history the position only grows, and a history is only left for one that replaces it.
 /// </summary>
 internal sealed class Session(TimeProvider time)
 {
@@ -30,6 +30,18 @@ internal sealed class Session(TimeProvider time)
             lock (_gate)
             {
                 return _cluster;
+            }
+        }
+    }
+
+    /// <summary>The newest history that this session has seen; none before it has seen one.</summary>
+    public HistoryId History
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _position.History;
             }
         }
     }
@@ -59,12 +71,15 @@ internal sealed class Session(TimeProvider time)
         lock (_gate)
         {
             var least = _position;
-            if (options.Position is { } position && !least.Covers(position))
+            if (options.Position is { } position && (!least.Covers(position) || position.History.Replaces(least.History)))
             {
                 least = position;
             }
 
-            return new(options.Consistency, _cluster, least, options.AllowStaleWhenCutOff) { OnBehalf = OnBehalf };
+            return new(options.Consistency, _cluster, least, options.AllowStaleWhenCutOff)
+            {
+                OnBehalf = OnBehalf, IsContinuation = options.IsContinuation,
+            };
         }
     }
 
@@ -103,10 +118,44 @@ internal sealed class Session(TimeProvider time)
             }
 
             _cluster = context.Cluster;
-            if (_position.Revision == Revision.None || (seen.History == _position.History && seen.Revision > _position.Revision))
+            if (seen.History == _position.History
+                ? seen.Revision > _position.Revision
+                : seen.History.Replaces(_position.History) || (_position.Revision == Revision.None && !_position.History.IsRestored))
             {
                 _position = seen;
             }
+        }
+    }
+
+    /// <summary>
+    /// Learns from a refusal: if the node names a history that replaces the session's, the session continues at the start of that one. Returns true if
+    /// the session is of the node's restored history now, so that another attempt can succeed.
+    /// </summary>
+    public bool Follow(AnswerContext context)
+    {
+        var history = context.Position.History;
+        lock (_gate)
+        {
+            if (!history.IsRestored || context.Cluster.IsNone || (!_cluster.IsNone && context.Cluster != _cluster))
+            {
+                return false;
+            }
+
+            if (history.Replaces(_position.History))
+            {
+                (_cluster, _position) = (context.Cluster, context.Position with { Revision = Revision.None });
+            }
+
+            return history == _position.History;
+        }
+    }
+
+    /// <summary>True if an answer is of a history of the session's cluster that the session knows to be replaced.</summary>
+    public bool HasLeft(AnswerContext context)
+    {
+        lock (_gate)
+        {
+            return _position.History.Replaces(context.Position.History) && !context.Position.History.IsNone && context.Cluster == _cluster;
         }
     }
 

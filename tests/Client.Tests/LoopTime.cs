@@ -3,7 +3,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Quicksilver.Client.Tests;
 
 /// <summary>Fake time that knows whether a loop waits for it to pass: by timers of the periods that the loop has.</summary>
-internal sealed class LoopTime(params IReadOnlyList<TimeSpan> periods) : FakeTimeProvider
+internal sealed class LoopTime(TimeSpan exact, TimeSpan jittered) : FakeTimeProvider
 {
     private readonly Lock _gate = new();
     private readonly HashSet<Pause> _pauses = [];
@@ -21,7 +21,7 @@ internal sealed class LoopTime(params IReadOnlyList<TimeSpan> periods) : FakeTim
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        if (!periods.Contains(dueTime))
+        if (dueTime != exact && (dueTime < jittered / 2 || dueTime > jittered))
         {
             return base.CreateTimer(callback, state, dueTime, period);
         }

@@ -72,10 +72,10 @@ public sealed class ReadTests : IAsyncDisposable
     [Fact]
     public async Task A_read_that_is_refused_until_its_deadline_ends_with_the_last_refusal_and_no_try_that_cannot_end()
     {
-        // At 0, 10 and 30 ms; the next pause, of 40 ms, would be longer than what is left.
+        // Pauses of 5 to 10, 10 to 20 and 20 to 40 ms: the third may fit into what is left, and the fourth does not.
         var limit = TimeSpan.FromMilliseconds(50);
         Assert.Equal("busy", await EndAsync(ReadAsync(limit, Stop, () => Task.FromResult("busy")), limit));
-        Assert.Equal(3, _asked);
+        Assert.InRange(_asked, 3, 4);
     }
 
     [Fact]

@@ -34,10 +34,14 @@ public sealed class SeveralGatewaysTests : IAsyncDisposable
     private readonly List<TestConnection> _opened = [];
     private readonly GatewayLink _link;
     private ClusterUuid _own = Cluster;
+    private string? _replaced;
 
     public SeveralGatewaysTests() => _link = new(
         new() { Gateways = Gateways, RetryPeriod = LookPeriod },
-        new ReadinessPolicy(Gateways, ReturnAfter, session => AskAsync(session.Gateway), Own, new Middle(), _time, NullLogger.Instance),
+        new ReadinessPolicy(Gateways, ReturnAfter, session => AskAsync(session.Gateway), Own, new Middle(), _time, NullLogger.Instance)
+        {
+            IsReplaced = context => _replaced is not null && context.WriteGateway == _replaced,
+        },
         new TestDialer(this), _time, NullLoggerFactory.Instance);
 
     private static string[] Gateways => ["a:1", "b:1", "c:1"];
@@ -64,7 +68,7 @@ public sealed class SeveralGatewaysTests : IAsyncDisposable
     {
         lock (_gate)
         {
-            return new(new(_clusters.GetValueOrDefault(gateway, Cluster), default, default, null), _notReady.GetValueOrDefault(gateway));
+            return new(new(_clusters.GetValueOrDefault(gateway, Cluster), default, default, gateway), _notReady.GetValueOrDefault(gateway));
         }
     }
 
@@ -154,6 +158,15 @@ public sealed class SeveralGatewaysTests : IAsyncDisposable
                 return _opened.Count(connection => !connection.IsDisposed);
             }
         }
+    }
+
+    [Fact]
+    public async Task A_node_from_before_a_restore_is_not_chosen()
+    {
+        _replaced = "a:1";
+        _link.Start();
+        await UntilAsync(() => _link.Current is not null, "a session");
+        Assert.Equal("b:1", _link.Current!.Gateway);
     }
 
     [Fact]

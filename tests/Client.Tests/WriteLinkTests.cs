@@ -20,11 +20,15 @@ public sealed class WriteLinkTests : IAsyncDisposable
     private readonly WriteLink _writes;
     private int _opens;
     private ClusterUuid _own;
+    private HistoryId _newest;
 
     public WriteLinkTests()
     {
         _reads = new(_time, "a:1");
-        _writes = new(_reads, ["a:1", "b:1", "c:1"], Open, session => Task.FromResult(Context(null, _clusters.GetValueOrDefault(session.Gateway, Cluster))), _time, NullLogger.Instance, () => _own);
+        _writes = new(_reads, ["a:1", "b:1", "c:1"], Open, session => Task.FromResult(Context(null, _clusters.GetValueOrDefault(session.Gateway, Cluster))), _time, NullLogger.Instance, () => _own)
+        {
+            Newest = () => _newest,
+        };
     }
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
@@ -35,7 +39,7 @@ public sealed class WriteLinkTests : IAsyncDisposable
         return _opened[gateway] = new(_time, gateway);
     }
 
-    private static AnswerContext Context(string? gateway, ClusterUuid? cluster = null) => new(cluster ?? Cluster, default, default, gateway);
+    private static AnswerContext Context(string? gateway, ClusterUuid? cluster = null) => new(cluster ?? Cluster, new(LogId.Main, new(3, 4), default), default, gateway);
 
     /// <summary>Two answers to writes: for one that is alone no other gateway is opened.</summary>
     private void Name(LinkSession from, string gateway)
@@ -48,6 +52,19 @@ public sealed class WriteLinkTests : IAsyncDisposable
     private static CommitManyAnswer Nobody { get; } = new([CommitOutcome.Unavailable], Context(null));
 
     private Task Through(string gateway) => Eventually.TrueAsync(() => _writes.Current?.Gateway == gateway, $"writes through {gateway}", Stop);
+
+    [Fact]
+    public async Task A_gateway_from_before_a_restore_is_left_and_not_followed_again()
+    {
+        Name(_reads.Current!, "b:1");
+        await Through("b:1");
+        _newest = _newest.Restored(DateTimeOffset.UnixEpoch.AddYears(50), 1);
+        Assert.Equal("a:1", _writes.Current!.Gateway);
+
+        // Its own answer is of that history too, so another gateway is asked, and found to be of it as well.
+        Name(_reads.Current!, "b:1");
+        Assert.Equal((3, "a:1"), (_opens, _writes.Current!.Gateway));
+    }
 
     [Fact]
     public async Task Writes_go_through_the_gateway_that_an_answer_names_and_back_when_it_is_lost()

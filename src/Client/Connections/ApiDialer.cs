@@ -10,30 +10,40 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
-/// <summary>Finds nodes at their HTTP ports, for a client that has credentials instead of a certificate. Owns the connections.</summary>
+/// <summary>Finds nodes at their HTTP ports, for a client that has credentials instead of a certificate.</summary>
+/// <remarks>
+/// Each session and each probe has a connection pool of its own. A shared pool would give the next session the silent connection that the last one was
+/// lost with.
+/// </remarks>
 internal sealed class ApiDialer : IGatewayDialer, IDisposable
 {
     /// <summary>A token is used for this long; the node takes it for a little longer.</summary>
     private static readonly TimeSpan TokenPeriod = Credentials.TokenLife - TimeSpan.FromMinutes(3);
 
+    /// <summary>A session can have several connections, and its heartbeat takes only one. HTTP/2 pings end any other that is silent within 10 s.</summary>
+    private static readonly TimeSpan PingAfter = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(5);
+
     private readonly GatewayLinkOptions _options;
     private readonly Credentials _credentials;
     private readonly TimeProvider _time;
-    private readonly SocketsHttpHandler _sockets;
-    private readonly HttpClient _http;
     private readonly Lock _gate = new();
     private (string Text, long At, DateTimeOffset Time)? _token;
 
     public ApiDialer(GatewayLinkOptions options, Credentials credentials, TimeProvider time)
     {
         (_options, _credentials, _time) = (options, credentials, time);
-        _sockets = new()
-        {
-            EnableMultipleHttp2Connections = true, ConnectTimeout = options.ProbeTimeout,
-            SslOptions = new() { RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsNode(certificate as X509Certificate2, chain) },
-        };
-        _http = new(new TokenHandler(this) { InnerHandler = _sockets });
     }
+
+    private HttpClient NewPool() => new(new TokenHandler(this)
+    {
+        InnerHandler = new SocketsHttpHandler
+        {
+            EnableMultipleHttp2Connections = true, ConnectTimeout = _options.ProbeTimeout, KeepAlivePingDelay = PingAfter, KeepAlivePingTimeout = PingTimeout,
+            SslOptions = new() { RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsNode(certificate as X509Certificate2, chain) },
+        },
+    });
 
     private sealed class TokenHandler(ApiDialer dialer) : DelegatingHandler
     {
@@ -66,8 +76,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     private bool IsNode(X509Certificate2? certificate, X509Chain? chain) => certificate is not null && PeerName.Of(certificate) is { IsNode: true }
         && PeerCertificate.IsOf(certificate, chain?.ChainPolicy.ExtraStore ?? [], _credentials.Authorities, _time.GetUtcNow());
 
-    private Node.NodeClient NodeAt(string gateway) =>
-        new(GrpcChannel.ForAddress($"{(_credentials.Authorities.Count > 0 ? "https" : "http")}://{gateway}", new() { HttpClient = _http, MaxReceiveMessageSize = Limits.MaxMessageBytes }));
+    private Node.NodeClient NodeAt(string gateway, HttpClient pool) =>
+        new(GrpcChannel.ForAddress($"{(_credentials.Authorities.Count > 0 ? "https" : "http")}://{gateway}", new() { HttpClient = pool, MaxReceiveMessageSize = Limits.MaxMessageBytes }));
 
     /// <inheritdoc/>
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)
@@ -85,9 +95,10 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
 
     private async Task<Probe> AskAsync(string gateway, CancellationToken stop)
     {
+        using var pool = NewPool();
         try
         {
-            var hello = await NodeAt(gateway).HelloAsync(new(), deadline: (_time.GetUtcNow() + _options.ProbeTimeout).UtcDateTime, cancellationToken: stop).ConfigureAwait(false);
+            var hello = await NodeAt(gateway, pool).HelloAsync(new(), deadline: (_time.GetUtcNow() + _options.ProbeTimeout).UtcDateTime, cancellationToken: stop).ConfigureAwait(false);
             return new(
                 ProbeResult.Quicksilver, new("", "", NodeId.Parse(hello.Node), RegionName.Parse(hello.Region), (NodeRole)(byte)hello.Role, [gateway]), "", new(IPAddress.None, 0));
         }
@@ -106,17 +117,17 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     }
 
     /// <inheritdoc/>
-    public IGatewayConnection Create(FoundGateway found) => new Connection(found, new(NodeAt(found.Gateway!), _options.ResponseTimeout, _time), _options, _time);
-
-    public void Dispose()
+    public IGatewayConnection Create(FoundGateway found)
     {
-        _http.Dispose();
-        _sockets.Dispose();
-        _credentials.Dispose();
+        var pool = NewPool();
+        return new Connection(found, pool, new(NodeAt(found.Gateway!, pool), _options.ResponseTimeout, _time), _options, _time);
     }
 
-    /// <summary>A session with one node. The connections below it are shared, and come and go.</summary>
-    private sealed class Connection(FoundGateway found, GrpcCalls calls, GatewayLinkOptions options, TimeProvider time) : IGatewayConnection
+    public void Dispose() => _credentials.Dispose();
+
+    /// <summary>A session with one node. Owns the pool, whose connections come and go.</summary>
+    private sealed class Connection(FoundGateway found, HttpClient pool, GrpcCalls calls, GatewayLinkOptions options, TimeProvider time)
+        : IGatewayConnection
     {
         // Not disposed: callbacks of calls may still register or run after this is closed. It holds nothing that has to be given back.
         private readonly CancellationTokenSource _lost = new();
@@ -140,6 +151,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         {
             await _lost.CancelAsync().ConfigureAwait(false);
             await _heartbeat.ConfigureAwait(false);
+            pool.Dispose();
         }
     }
 }

@@ -51,14 +51,18 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
 
     /// <summary>A link of a client with several gateways, as <see cref="ReadinessPolicy"/> says.</summary>
     internal static GatewayLink ToReadyNode(
-        GatewayLinkOptions options, TimeSpan returnAfter, Func<ClusterUuid> own, Random random, IGatewayDialer dialer, TimeProvider time, ILoggerFactory loggers)
+        GatewayLinkOptions options, TimeSpan returnAfter, Func<ClusterUuid> own, Random random, IGatewayDialer dialer, TimeProvider time, ILoggerFactory loggers,
+        Func<AnswerContext, bool>? isReplaced = null)
     {
         var health = new HealthQuestion(
             static session => session.Node is GrpcCalls calls ? calls.HealthAsync() : session.Grains.GetGrain<IClusterGrain>(0).Health().AsTask(),
             static session => session.Node.PingAsync().AsTask(), time);
         return new(
             Checked(options, time, loggers),
-            new ReadinessPolicy(options.Gateways, returnAfter, health.AskAsync, own, random, time, loggers.CreateLogger<ReadinessPolicy>()),
+            new ReadinessPolicy(options.Gateways, returnAfter, health.AskAsync, own, random, time, loggers.CreateLogger<ReadinessPolicy>())
+            {
+                IsReplaced = isReplaced,
+            },
             dialer, time, loggers);
     }
 
@@ -184,7 +188,7 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
             // A gateway that answers and hangs up at once must not be asked without a pause.
             if (_current is null && _time.GetElapsedTime(began) < _retryPeriod)
             {
-                await DelayAsync(_retryPeriod, _stop.Token).ConfigureAwait(false);
+                await DelayAsync(Backoff.Jittered(_retryPeriod), _stop.Token).ConfigureAwait(false);
             }
         }
     }

@@ -50,6 +50,9 @@ public sealed partial class WriteLink : ILink
 
         public ILink Link { get; } = link;
 
+        /// <summary>Of its node. Set before the session.</summary>
+        public HistoryId History { get; set; }
+
         public LinkSession? Session
         {
             get => Volatile.Read(ref _session);
@@ -100,9 +103,30 @@ public sealed partial class WriteLink : ILink
         _draining = new(time);
     }
 
+    /// <summary>The newest history that the writer knows of. A gateway of one that it replaces is not followed.</summary>
+    internal Func<HistoryId> Newest { get; init; } = static () => default;
+
     /// <inheritdoc/>
-    public LinkSession? Current =>
-        Volatile.Read(ref _followed)?.Session is { } session && !session.Lost.IsCancellationRequested ? session : _reads.Current;
+    public LinkSession? Current
+    {
+        get
+        {
+            if (Volatile.Read(ref _followed) is not { Session: { Lost.IsCancellationRequested: false } session } followed)
+            {
+                return _reads.Current;
+            }
+
+            if (!IsReplaced(followed.History))
+            {
+                return session;
+            }
+
+            Leave();
+            return _reads.Current;
+        }
+    }
+
+    private bool IsReplaced(HistoryId history) => !history.IsNone && Newest().Replaces(history);
 
     /// <inheritdoc/>
     public ValueTask<LinkSession> ConnectAsync(TimeSpan timeout, CancellationToken cancellation) =>
@@ -122,7 +146,7 @@ public sealed partial class WriteLink : ILink
             return;
         }
 
-        if (Array.Exists(answer.Outcomes, outcome => outcome.Kind == CommitKind.Unavailable))
+        if (IsReplaced(answer.Context.Position.History) || Array.Exists(answer.Outcomes, outcome => outcome.Kind == CommitKind.Unavailable))
         {
             OnNobody(from, answer.Context.Cluster);
         }
@@ -210,14 +234,17 @@ public sealed partial class WriteLink : ILink
         {
             var session = await followed.Link.ConnectAsync(OpenTimeout, _stop.Token).ConfigureAwait(false);
             var context = await _ask(session).WaitOrAbandonAsync(OpenTimeout, _time, _stop.Token).ConfigureAwait(false);
-            if (context.Cluster == cluster)
+            if (context.Cluster == cluster && !IsReplaced(context.Position.History))
             {
+                followed.History = context.Position.History;
                 followed.Session = session;
                 LogFollowing(followed.Gateway);
                 return;
             }
 
-            why = $"it belongs to cluster {context.Cluster}, not {cluster}";
+            why = context.Cluster == cluster
+                ? "it has the data from before the hub was restored"
+                : $"it belongs to cluster {context.Cluster}, not {cluster}";
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -88,9 +88,10 @@ internal sealed class CatalogClient(QuicksilverClient client) : ICatalog
 
     private async ValueTask<ListKeyspacesAnswer> AskAsync(KeyspaceName? after, int limit, ReadOptions options, CancellationToken cancellation)
     {
-        var answer = await client.Requests.ReadAsync(
+        var answer = await client.ReadAsync(
             node => node.ListKeyspacesAsync(new(client.SessionState.Require(options), after, limit)),
-            answer => answer.Status.IsFinal(), client.Requests.Begin(options.Deadline), cancellation).ConfigureAwait(false);
+            static answer => (answer.Status, answer.Context, answer.Problem), options, client.Requests.Begin(options.Deadline),
+            cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {
             throw ReadErrorMapper.ToException(answer.Status, answer.Context, answer.Problem, "catalog");
@@ -144,10 +145,11 @@ internal sealed class CatalogClient(QuicksilverClient client) : ICatalog
 
         KeyspaceName? keyspace = filter.Keyspace is { } name ? KeyspaceName.Parse(name) : null;
         Revision? upTo = filter.Before is { } before ? new(before.Value - 1) : null;
-        var answer = await client.Requests.ReadAsync(
+        var answer = await client.ReadAsync(
             node => node.AuditAsync(
                 new(client.SessionState.RequirePast(ReadOptions.Session, upTo ?? Revision.None), keyspace, filter.Principal, upTo, filter.Limit)),
-            static answer => answer.Status.IsFinal(), client.Requests.Begin(), cancellation).ConfigureAwait(false);
+            static answer => (answer.Status, answer.Context, answer.Problem), ReadOptions.Session, client.Requests.Begin(),
+            cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {
             throw ReadErrorMapper.ToException(answer.Status, answer.Context, answer.Problem, filter.Keyspace ?? "catalog");

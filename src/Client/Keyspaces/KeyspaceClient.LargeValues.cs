@@ -9,6 +9,8 @@ internal sealed partial class KeyspaceClient
     /// <summary>What a command takes beside the part in it, at most.</summary>
     private const int MaxPartOverhead = 4 * 1024;
 
+    private static readonly ReadOptions s_partRead = new() { IsContinuation = true };
+
     private static bool IsLarge(Mutation mutation) => mutation.Value.Length > Limits.MaxValueBytes;
 
     /// <inheritdoc/>
@@ -191,10 +193,10 @@ internal sealed partial class KeyspaceClient
             (keyspace, node) =>
             {
                 // As old as the row that refers to it may be: so no region has to wait for more.
-                var requirement = client.SessionState.Require(ReadOptions.Session) with { AtLeast = seenAt, AllowStaleWhenCutOff = true };
+                var requirement = client.SessionState.Require(s_partRead) with { AtLeast = seenAt, AllowStaleWhenCutOff = true };
                 return node.GetManyAsync(ShardOf(keyspace, partKey), new(requirement, ReadBlocks.PackKeys([partKey])));
             },
-            static answer => (answer.Status, answer.Context, answer.Problem), ReadOptions.Session, deadline, cancellation).ConfigureAwait(false);
+            static answer => (answer.Status, answer.Context, answer.Problem), s_partRead, deadline, cancellation).ConfigureAwait(false);
         return UnpackOne(partKey, answer)?.Value;
     }
 }

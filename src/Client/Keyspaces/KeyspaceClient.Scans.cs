@@ -45,7 +45,8 @@ internal sealed partial class KeyspaceClient
             if (options.Read.Consistency == ReadConsistency.Eventual)
             {
                 // Later pages must not be older than the first.
-                options = options with { Read = options.Read with { Consistency = ReadConsistency.Session, Position = page.Position } };
+                var read = options.Read with { Consistency = ReadConsistency.Session, Position = page.Position, IsContinuation = true };
+                options = options with { Read = read };
             }
         }
         while (!cursor.IsEmpty);

@@ -159,8 +159,11 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
 
     /// <param name="seenAt">The position of the state that has the row.</param>
     internal Entry ToEntry(Key key, in RowContent row, LogPosition seenAt) => row.IsReference
-        ? new(default, row.Metadata.ToArray(), row.Revision) { ExpiresAt = ToTime(row.ExpiresAt), Large = new(this, key, row.Reference, row.Revision, seenAt) }
-        : new(row.Value.ToArray(), row.Metadata.ToArray(), row.Revision) { ExpiresAt = ToTime(row.ExpiresAt) };
+        ? new(default, row.Metadata.ToArray(), row.Revision)
+        {
+            ExpiresAt = ToTime(row.ExpiresAt), History = seenAt.History, Large = new(this, key, row.Reference, row.Revision, seenAt),
+        }
+        : new(row.Value.ToArray(), row.Metadata.ToArray(), row.Revision) { ExpiresAt = ToTime(row.ExpiresAt), History = seenAt.History };
 
     private static DateTimeOffset? ToTime(LogTime expiresAt) =>
         expiresAt == LogTime.None ? null : DateTimeOffset.FromUnixTimeMilliseconds(expiresAt.Value);
@@ -238,7 +241,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
         CommandWriter.WriteTransaction(
             bytes, default, default, conditions, mutations,
             (options?.SkipUnchanged == true ? CommandOptions.SkipUnchanged : CommandOptions.None) | (options?.OverrideGuard == true ? CommandOptions.OverrideGuard : CommandOptions.None));
-        return new(name.Value, bytes, this, mutations.First().Key) { Random = id, IfUnknown = ifUnknown };
+        return new(name.Value, bytes, this, mutations.First().Key) { Random = id, IfUnknown = ifUnknown, OnlyIn = options?.IfHistory ?? default };
     }
 
     /// <summary>A read of this keyspace, once more with a fresh id where the one we knew is gone.</summary>
@@ -249,9 +252,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
         for (var again = true; ; again = false)
         {
             var keyspace = await ResolveAsync(options, deadline, cancellation).ConfigureAwait(false);
-            var answer = await client.Requests.ReadAsync(
-                node => call(keyspace, node),
-                answer => describe(answer).Status.IsFinal(), deadline, cancellation).ConfigureAwait(false);
+            var answer = await client.ReadAsync(node => call(keyspace, node), describe, options, deadline, cancellation).ConfigureAwait(false);
             var (status, context, problem) = describe(answer);
             if (status == ReadStatus.Ok)
             {
@@ -329,7 +330,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
     {
         var requirement = client.SessionState.Require(options);
         return atLeast is { } least && options.Consistency == ReadConsistency.Eventual
-            ? requirement with { Consistency = ReadConsistency.Session, AtLeast = least }
+            ? requirement with { Consistency = ReadConsistency.Session, AtLeast = least, IsContinuation = true }
             : requirement;
     }
 

@@ -125,7 +125,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
     private async Task<WatchCursor> BeginAsync(CancellationToken cancellation)
     {
-        while (true)
+        for (var mayFollow = true; ;)
         {
             var found = await ResolveAsync(cancellation).ConfigureAwait(false);
             var answer = await AskAsync(found.Id, client.SessionState.Cluster, null, MaxWait, cancellation).ConfigureAwait(false);
@@ -133,6 +133,9 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             {
                 case ReadStatus.Ok:
                     return new(answer.Context.Cluster, found.Id, answer.To);
+                case ReadStatus.ForeignPosition when mayFollow && client.SessionState.Follow(answer.Context):
+                    mayFollow = false;
+                    continue;
                 case ReadStatus.KeyspaceNotFound when await keyspace.ResolveAgainAsync(client.Requests.Begin(), cancellation).ConfigureAwait(false) != found:
                     continue;
                 default:

@@ -128,7 +128,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
 
     private async ValueTask<CommitManyAnswer> SendAsync(CommitRequest message, CommitManyRequest request, CancellationToken cancellation)
     {
-        (message.Commands, message.Cluster) = (request.Commands.ToBytes(), request.Cluster.ToWire());
+        (message.Commands, message.Cluster, message.History) = (request.Commands.ToBytes(), request.Cluster.ToWire(), request.History.ToWire());
         try
         {
             var answer = await CallAsync(node.CommitAsync(message, Options(cancellation))).ConfigureAwait(false);

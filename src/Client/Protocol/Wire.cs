@@ -27,18 +27,23 @@ internal static class Wire
     private static ReadOnlySpan<byte> Exactly(ByteString bytes, int length) =>
         bytes.Length == length ? bytes.Span : throw new MalformedDataException($"An id has {bytes.Length} bytes; it must have {length}.");
 
-    public static Position ToWire(this LogPosition position)
+    public static ByteString ToWire(this HistoryId history)
     {
-        var history = new byte[HistoryBytes];
-        position.History.Write(history);
-        return new() { Log = (uint)position.Log.Value, History = UnsafeByteOperations.UnsafeWrap(history), Revision = position.Revision.Value };
+        var bytes = new byte[HistoryBytes];
+        history.Write(bytes);
+        return UnsafeByteOperations.UnsafeWrap(bytes);
     }
+
+    public static HistoryId ToHistory(this ByteString bytes) => bytes.Length == 0 ? default : HistoryId.Read(Exactly(bytes, HistoryBytes));
+
+    public static Position ToWire(this LogPosition position) =>
+        new() { Log = (uint)position.Log.Value, History = position.History.ToWire(), Revision = position.Revision.Value };
 
     public static LogPosition ToPosition(this Position? position) => position is null
         ? default
         : position.Revision < 0 || position.Log > int.MaxValue
             ? throw new MalformedDataException("A position is negative.")
-            : new(new((int)position.Log), position.History.Length == 0 ? default : HistoryId.Read(Exactly(position.History, HistoryBytes)), new(position.Revision));
+            : new(new((int)position.Log), position.History.ToHistory(), new(position.Revision));
 
     public static Context ToWire(this AnswerContext context) => new() { Cluster = context.Cluster.ToWire(), Position = context.Position.ToWire(), LogTime = context.LogTime.Value };
 
@@ -48,13 +53,14 @@ internal static class Wire
     public static Requirement ToWire(this ReadRequirement requirement) => new()
     {
         Consistency = (uint)requirement.Consistency, Cluster = requirement.Cluster.ToWire(), AtLeast = requirement.AtLeast.ToWire(), AllowStale = requirement.AllowStaleWhenCutOff,
+        IsContinuation = requirement.IsContinuation,
     };
 
     /// <param name="principal">Who reads, as the node knows it.</param>
     public static ReadRequirement ToRequirement(this Requirement? requirement, string? principal) =>
         new((ReadConsistency)(byte)(requirement?.Consistency ?? 0), requirement?.Cluster.ToCluster() ?? default, requirement?.AtLeast.ToPosition() ?? default, requirement?.AllowStale == true)
         {
-            OnBehalf = principal,
+            OnBehalf = principal, IsContinuation = requirement?.IsContinuation == true,
         };
 
     public static Keyspace ToWire(this KeyspaceInfo keyspace) => new()

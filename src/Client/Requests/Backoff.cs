@@ -1,7 +1,9 @@
+using System.Security.Cryptography;
+
 namespace Quicksilver.Client;
 
-/// <summary>The growing pause between two tries of one operation.</summary>
-/// <param name="first">The first pause; each next one is twice as long, up to <see cref="Max"/>.</param>
+/// <summary>The growing pause between two tries of one operation. Half of it is random, so that clients that failed together do not retry together.</summary>
+/// <param name="first">The longest first pause; each next one is twice as long, up to <see cref="Max"/>.</param>
 internal sealed class Backoff(TimeSpan first)
 {
     /// <summary>The longest pause, unless a node asks for a longer one.</summary>
@@ -9,12 +11,22 @@ internal sealed class Backoff(TimeSpan first)
 
     private TimeSpan _pause = first;
 
+    /// <summary>50 to 100 % of a pause, rounded up to milliseconds: a timer does not wait for less.</summary>
+    public static TimeSpan Jittered(TimeSpan pause) =>
+        TimeSpan.FromMilliseconds(Math.Ceiling(pause.TotalMilliseconds * RandomNumberGenerator.GetInt32(500, 1_001) / 1_000));
+
     /// <summary>The pause before the next try; null where it would not fit into the time that is left.</summary>
     /// <param name="atLeast">What a node asked for; null where none did.</param>
     /// <param name="left">What is left of the operation's time.</param>
     public TimeSpan? Next(TimeSpan? atLeast, TimeSpan left)
     {
-        var pause = atLeast > _pause ? atLeast.Value : _pause;
+        var pause = Jittered(_pause);
+        if (atLeast > pause)
+        {
+            // A node tells all its callers the same time.
+            pause = atLeast.Value + (_pause - pause);
+        }
+
         if (left <= pause)
         {
             return null;

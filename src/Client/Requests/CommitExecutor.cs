@@ -127,6 +127,12 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
                 throw tries.OnStoppedWaiting("the client was disposed", wasSent: false) ?? (Exception)new ObjectDisposedException(nameof(QuicksilverClient));
             }
 
+            if (!command.OnlyIn.IsNone && session.History.Replaces(command.OnlyIn))
+            {
+                var failed = CommitOutcome.ConditionFailed(0, Revision.None);
+                return tries.OnAnswer(failed, deadline.Left).Failure is { } unknown ? throw unknown : (failed, default);
+            }
+
             RetryDecision next;
             LinkSession? sentTo = null;
             try
@@ -182,9 +188,9 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
     private CommitMerger MergerOf(LinkSession link, WriteCommand command)
     {
         var shard = command.Shard;
-        if (!settings.MergeCommits || command.IsPart)
+        if (!settings.MergeCommits || command.IsPart || !command.OnlyIn.IsNone)
         {
-            return NewMerger(link, shard);
+            return NewMerger(link, shard, command.OnlyIn);
         }
 
         var key = (shard?.Keyspace ?? KeyspaceId.Catalog, link);
@@ -202,15 +208,20 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
         return _mergers.GetOrAdd(key, NewMerger(link, shard));
     }
 
-    private CommitMerger NewMerger(LinkSession link, ShardId? shard)
+    private CommitMerger NewMerger(LinkSession link, ShardId? shard, HistoryId onlyIn = default)
     {
-        return new(CallAsync);
+        return new(CallAsync) { Time = requests.Time };
 
         async Task<CommitManyAnswer> CallAsync(CommitManyRequest request)
         {
-            request = request with { Cluster = session.Cluster, OnBehalf = session.OnBehalf };
+            link.Lost.ThrowIfCancellationRequested();
+            request = request with { Cluster = session.Cluster, History = onlyIn.IsNone ? session.History : onlyIn, OnBehalf = session.OnBehalf };
             var call = shard is { } to ? link.Node.CommitAsync(to, request) : link.Node.CommitKeyspacesAsync(request);
             var answer = await call.AsTask().WaitOrAbandonAsync(link).ConfigureAwait(false);
+
+            // A hub of an older build commits whatever history a write names.
+            answer = session.HasLeft(answer.Context) ? ReplacedHub.Revoke(answer) : answer;
+            session.Follow(answer.Context);
             writes?.Learn(link, answer);
             return answer;
         }

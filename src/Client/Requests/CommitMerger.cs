@@ -8,7 +8,7 @@ public readonly record struct MergedOutcomes(ArraySegment<CommitOutcome> Outcome
 
 /// <summary>
 /// Merges what many callers commit at the same time: while one call is on its way, the next gathers; a lone commit goes at once.
-/// No timer. Measured 1.5 to 2 times the write rate at 64 callers (docs/performance.md).
+/// No timer gathers them. Measured 1.5 to 2 times the write rate at 64 callers (docs/performance.md).
 /// </summary>
 /// <param name="send">Sends one call. An exception is the fate of all its commands.</param>
 /// <param name="span">How the span of a call is called in a trace.</param>
@@ -23,11 +23,27 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
     /// <summary>What Overloaded tells the caller to wait.</summary>
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>How long a call without an answer holds up the commands behind it.</summary>
+    internal static readonly TimeSpan HoldFor = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A small call without an answer for this long is sent once more.</summary>
+    internal static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(2);
+
+    /// <summary>Most calls that were overtaken and are still in flight. Beyond it commands wait: the node is slow, and has not lost a call.</summary>
+    internal const int MaxLateCalls = 4;
+
+    /// <summary>Bytes per second of the slowest link: a large call gets that much more time, or its copy would only compete with it.</summary>
+    private const double SlowestLink = 64 * 1024;
+
     private readonly Lock _gate = new();
     private readonly Queue<Waiting> _waiting = new();
     private int _waitingCommands;
     private long _waitingBytes;
     private bool _calling;
+    private int _lateCalls;
+
+    /// <summary>If set, a call whose answer is late is overtaken and repeated. Null: calls are made strictly one after the other, each once.</summary>
+    internal TimeProvider? Time { get; init; }
 
     private sealed class Waiting(IReadOnlyList<ReadOnlyMemory<byte>> commands, CancellationToken cancellation)
     {
@@ -83,23 +99,14 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
     {
         while (batch.Count > 0)
         {
-            using (var traced = CarriedTrace.StartShared(span, batch.ConvertAll(waiting => waiting.Origin)))
+            var call = CallAsync(batch);
+            if (Time is { } time && !await EndsAsync(call, HoldFor, time).ConfigureAwait(false) && Volatile.Read(ref _lateCalls) < MaxLateCalls)
             {
-                try
-                {
-                    var commands = batch.SelectMany(waiting => waiting.Commands).ToList();
-                    traced.Span?.SetTag(Traces.CommandsTag, commands.Count);
-                    Answer(batch, commands.Count, await send(new(CommandBatch.Pack(commands))).ConfigureAwait(false));
-                }
-                catch (Exception e)
-                {
-                    traced.Span.Fails(e);
-                    foreach (var waiting in batch)
-                    {
-                        waiting.Done.TrySetException(e);
-                        _ = waiting.Done.Task.Exception;
-                    }
-                }
+                _ = CountLateAsync(call);
+            }
+            else
+            {
+                await call.ConfigureAwait(false);
             }
 
             // Let the callers that were just answered come back with their next commands, or they would split into two
@@ -113,7 +120,54 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
         }
     }
 
-    private static void Answer(List<Waiting> batch, int commands, CommitManyAnswer answer)
+    private static async ValueTask<bool> EndsAsync(Task call, TimeSpan within, TimeProvider time)
+    {
+        await call.WaitAsync(within, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return call.IsCompleted;
+    }
+
+    private async Task CountLateAsync(Task call)
+    {
+        Interlocked.Increment(ref _lateCalls);
+        await call.ConfigureAwait(false);
+        Interlocked.Decrement(ref _lateCalls);
+    }
+
+    /// <summary>Sends a batch, and gives each of its callers the answer or the exception. Throws nothing.</summary>
+    private async Task CallAsync(List<Waiting> batch)
+    {
+        using var traced = CarriedTrace.StartShared(span, batch.ConvertAll(waiting => waiting.Origin));
+        try
+        {
+            var commands = batch.SelectMany(waiting => waiting.Commands).ToList();
+            traced.Span?.SetTag(Traces.CommandsTag, commands.Count);
+            var request = new CommitManyRequest(CommandBatch.Pack(commands));
+            var call = send(request);
+            if (Time is { } time
+                && !await EndsAsync(call, RepeatAfter + TimeSpan.FromSeconds(request.Commands.Length / SlowestLink), time).ConfigureAwait(false)
+                && !batch.TrueForAll(waiting => waiting.IsAbandoned))
+            {
+                call = RepeatedCall.AnswerAsync(
+                    call, RepeatAsync(request), commands.Count, early => Answer(batch, commands.Count, early, onlySettled: true), time);
+            }
+
+            Answer(batch, commands.Count, await call.ConfigureAwait(false));
+        }
+        catch (Exception e)
+        {
+            traced.Span.Fails(e);
+            foreach (var waiting in batch)
+            {
+                waiting.Done.TrySetException(e);
+                _ = waiting.Done.Task.Exception;
+            }
+        }
+    }
+
+    /// <summary>What the second call throws at once must not be taken for the outcome of the first.</summary>
+    private async Task<CommitManyAnswer> RepeatAsync(CommitManyRequest request) => await send(request).ConfigureAwait(false);
+
+    private static void Answer(List<Waiting> batch, int commands, CommitManyAnswer answer, bool onlySettled = false)
     {
         if (answer.Outcomes.Length != commands)
         {
@@ -123,7 +177,12 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
         var start = 0;
         foreach (var waiting in batch)
         {
-            waiting.Done.TrySetResult(new(new(answer.Outcomes, start, waiting.Commands.Count), answer.Context));
+            var outcomes = new ArraySegment<CommitOutcome>(answer.Outcomes, start, waiting.Commands.Count);
+            if (!onlySettled || outcomes.All(RepeatedCall.IsSettled))
+            {
+                waiting.Done.TrySetResult(new(outcomes, answer.Context));
+            }
+
             start += waiting.Commands.Count;
         }
     }

@@ -30,6 +30,9 @@ internal sealed class WriteCommand(string keyspace, ByteWriter bytes, KeyspaceCl
     /// <summary>True for a command that creates its keyspace.</summary>
     public bool IsCreation { get; init; }
 
+    /// <summary>The history that its first condition is of, and fails after; none for any.</summary>
+    public HistoryId OnlyIn { get; init; }
+
     /// <summary>The history of the hub that judged it; none before that.</summary>
     public HistoryId History { get; private set; }
 

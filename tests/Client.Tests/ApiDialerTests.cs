@@ -1,0 +1,67 @@
+using System.Net;
+using System.Net.Sockets;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Client.Tests;
+
+/// <summary>
+/// Goal: a client with credentials does not stay on a connection that is silent. Method: a port that takes connections and never answers, on the real clock.
+/// </summary>
+public sealed class ApiDialerTests : IDisposable
+{
+    private readonly TcpListener _port = new(IPAddress.Loopback, 0);
+    private readonly ApiDialer _dialer;
+    private readonly FoundGateway _found;
+
+    public ApiDialerTests()
+    {
+        _port.Start();
+        var gateway = _port.LocalEndpoint.ToString()!;
+
+        // Neither heartbeats nor time-outs of calls end anything here.
+        var never = TimeSpan.FromHours(1);
+        var options = new GatewayLinkOptions { Gateways = [gateway], HeartbeatPeriod = never, ResponseTimeout = never, ProbeTimeout = never };
+        _dialer = new(options, Credentials.Create("shop", new(1, 2), []), TimeProvider.System);
+        var hello = new GatewayHello("", "", NodeId.Parse("eu-0"), RegionName.Parse("eu"), NodeRole.Replica, [gateway]);
+        _found = new(gateway, new(ProbeResult.Quicksilver, hello, "", new(IPAddress.None, 0)));
+    }
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    private async Task<(Task Call, Socket Accepted)> CallAsync(IGatewayConnection connection)
+    {
+        var call = (await connection.OpenAsync(Stop)).Node.PingAsync().AsTask();
+        call.ObserveException();
+        return (call, await _port.AcceptSocketAsync(Stop).AsTask().WaitAsync(Eventually.Deadline, Stop));
+    }
+
+    [Fact]
+    public async Task The_next_session_does_not_get_the_connection_of_the_last_one()
+    {
+        var lost = _dialer.Create(_found);
+        using var first = (await CallAsync(lost)).Accepted;
+        await lost.DisposeAsync();
+        await using var next = _dialer.Create(_found);
+        using var second = (await CallAsync(next)).Accepted;
+        Assert.NotEqual(first.RemoteEndPoint, second.RemoteEndPoint);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_silent_connection_that_no_heartbeat_takes_ends_within_ten_seconds()
+    {
+        await using var connection = _dialer.Create(_found);
+        var (call, accepted) = await CallAsync(connection);
+        using (accepted)
+        {
+            await Assert.ThrowsAsync<Grpc.Core.RpcException>(() => call.WaitAsync(TimeSpan.FromSeconds(10), Stop));
+        }
+    }
+
+    public void Dispose()
+    {
+        _dialer.Dispose();
+        _port.Dispose();
+    }
+}
