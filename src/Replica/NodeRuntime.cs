@@ -59,7 +59,8 @@ internal sealed class NodeRuntime : IAsyncDisposable
         if (replicaClock is not null)
         {
             _link = new(
-                settings.NodeId, settings.Link with { Gateways = settings.Upstreams }, sources, () => store.Progress.Cluster, settings.Sources, NewRandom(), time, loggers);
+                settings.NodeId, settings.Link with { Gateways = settings.Upstreams }, sources, gateway => Source?.IsPulledBy(gateway) == true, store,
+                settings.Sources, NewRandom(), time, loggers);
             _replicator = new(
                 new(settings.NodeId, settings.Region, settings.Gateway), store, _link, replicaClock, new(), NewRandom(), time, loggers.CreateLogger<Replicator>(),
                 settings.Keyspaces);

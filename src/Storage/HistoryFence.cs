@@ -27,7 +27,10 @@ internal sealed class HistoryFence(string directory, Func<StoreProgress> own)
     public HistoryId Newest => NewestFor(own());
 
     /// <summary>True if the node's data is of a history that was replaced. False again once it has data of the new one.</summary>
-    public bool IsReplaced => own() is var progress && NewestFor(progress) != progress.Position.History;
+    public bool IsReplaced => own() is { Cluster.IsNone: false } progress && NewestFor(progress) != progress.Position.History;
+
+    /// <summary>The cluster that <see cref="Newest"/> is of: that of the data, or of the upstream if there is no data yet.</summary>
+    public ClusterUuid Cluster => own().Cluster is { IsNone: false } cluster ? cluster : _heard?.Cluster ?? default;
 
     /// <summary>Completes the first time that <see cref="IsReplaced"/> is true.</summary>
     public Task Replaced => _replaced.Task;
@@ -37,7 +40,8 @@ internal sealed class HistoryFence(string directory, Func<StoreProgress> own)
     {
         try
         {
-            if (File.Exists(_path) && new FileInfo(_path).Length == FileBytes)
+            // A directory whose data was moved away starts from nothing, and may join any cluster.
+            if (!own().Cluster.IsNone && File.Exists(_path) && new FileInfo(_path).Length == FileBytes)
             {
                 var bytes = File.ReadAllBytes(_path);
                 _heard = new(ClusterUuid.Read(bytes), HistoryId.Read(bytes.AsSpan(ClusterUuid.SizeBytes)));
@@ -78,11 +82,38 @@ internal sealed class HistoryFence(string directory, Func<StoreProgress> own)
         return true;
     }
 
+    /// <summary>As <see cref="Hear"/>, for an answer of an upstream. A replica without data remembers it too, until its process ends.</summary>
+    public void HearFromUpstream(ClusterUuid cluster, HistoryId history)
+    {
+        if (!own().Cluster.IsNone)
+        {
+            Hear(cluster, history);
+            return;
+        }
+
+        lock (_gate)
+        {
+            if (!cluster.IsNone && !history.IsNone && (_heard is not { } heard || heard.Cluster != cluster || history.Replaces(heard.History)))
+            {
+                _heard = new(cluster, history);
+            }
+        }
+    }
+
+    /// <summary>True if a history of a cluster is known to be replaced.</summary>
+    public bool Excludes(ClusterUuid cluster, HistoryId history) => !history.IsNone && Newest.Replaces(history) && cluster == Cluster;
+
+    /// <summary>The position of some data; if its history was replaced, the start of the newest one instead. So a refusal tells its receiver.</summary>
+    public LogPosition Tell(StoreProgress progress) => NewestFor(progress) is var newest && newest != progress.Position.History
+        ? progress.Position with { History = newest, Revision = Revision.None }
+        : progress.Position;
+
     private bool IsNews(ClusterUuid cluster, HistoryId history) =>
         history.IsRestored && !cluster.IsNone && own() is var progress && cluster == progress.Cluster && history.Replaces(NewestFor(progress));
 
     private HistoryId NewestFor(StoreProgress progress) =>
-        _heard is { } heard && heard.Cluster == progress.Cluster && heard.History.Replaces(progress.Position.History)
+        _heard is { } heard
+        && (progress.Cluster.IsNone || (heard.Cluster == progress.Cluster && heard.History.Replaces(progress.Position.History)))
             ? heard.History
             : progress.Position.History;
 

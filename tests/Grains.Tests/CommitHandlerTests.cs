@@ -25,9 +25,24 @@ public sealed class CommitHandlerTests : IDisposable
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
+    private HistoryId Own => _hub.Store.Progress.Position.History;
+
+    private HistoryId Restored => Own.Restored(DateTimeOffset.UnixEpoch.AddYears(50), 1);
+
     /// <summary>Commits everything, each command at the next revision.</summary>
-    private sealed class Path : ICommitRouter
+    private sealed class Path : IFencedRouter
     {
+        public HistoryId History { get; private set; }
+
+        public Action? Meanwhile { get; set; }
+
+        public ValueTask<CommitManyAnswer> CommitAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, HistoryId history, CancellationToken cancellation)
+        {
+            History = history;
+            Meanwhile?.Invoke();
+            return CommitAsync(commands, cancellation);
+        }
+
         public List<ReadOnlyMemory<byte>> Commands { get; } = [];
 
         public ValueTask<CommitManyAnswer> CommitAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, CancellationToken cancellation)
@@ -92,6 +107,46 @@ public sealed class CommitHandlerTests : IDisposable
         {
             Assert.Equal(CommitKind.Committed, (await _gate.CommitAsync(new(block) { Cluster = cluster }, _ => null, Stop)).Outcomes[2].Kind);
         }
+    }
+
+    private async Task<(CommitKind Kind, HistoryId Told)> CommitInAsync(HistoryId history, bool isOfRegion = false, CommitHandler? gate = null)
+    {
+        var request = new CommitManyRequest(CommandBatch.Pack(Puts(1))) { Cluster = _hub.Store.Progress.Cluster, History = history };
+        var answer = await (isOfRegion ? (gate ?? _gate).CommitForRegionAsync(request, Stop) : (gate ?? _gate).CommitAsync(request, _ => null, Stop));
+        return (answer.Outcomes[0].Kind, answer.Context.Position.History);
+    }
+
+    [Fact]
+    public async Task A_client_that_names_a_restored_history_is_refused_and_a_region_that_does_stops_all_writes()
+    {
+        Assert.Equal((CommitKind.Unavailable, Own), await CommitInAsync(Restored));
+        Assert.Equal(CommitKind.Committed, (await CommitInAsync(Own)).Kind);
+        Assert.Equal((CommitKind.Unavailable, Restored), await CommitInAsync(Restored, isOfRegion: true));
+        foreach (var history in new[] { default, Own, Restored })
+        {
+            Assert.Equal((CommitKind.Unavailable, Restored), await CommitInAsync(history));
+        }
+
+        Assert.Single(_path.Commands);
+    }
+
+    [Fact]
+    public async Task A_hub_that_hears_of_a_restore_during_a_write_does_not_acknowledge_it()
+    {
+        _path.Meanwhile = () => _hub.Store.Fence.Hear(_hub.Store.Progress.Cluster, Restored);
+        Assert.Equal(CommitKind.Unknown, (await CommitInAsync(Own)).Kind);
+    }
+
+    [Fact]
+    public async Task A_region_with_old_data_hands_on_writes_for_the_history_that_it_has_heard_of_and_no_others()
+    {
+        var clock = new HubLogClock(_hub.Store, () => true, TimeProvider.System);
+        var region = new CommitHandler(new(NodeId.Parse("eu-0"), NodeRole.Replica, RegionName.Parse("eu"), "eu:1", [], _hub.Store, clock), _path);
+        Assert.Equal(CommitKind.Unavailable, (await CommitInAsync(Restored, gate: region)).Kind);
+        Assert.Equal((CommitKind.Committed, Own), ((await CommitInAsync(HistoryId.Original, gate: region)).Kind, _path.History));
+        _hub.Store.Fence.Hear(_hub.Store.Progress.Cluster, Restored);
+        Assert.Equal((CommitKind.Unavailable, Restored), await CommitInAsync(HistoryId.Original, gate: region));
+        Assert.Equal((CommitKind.Committed, Restored), ((await CommitInAsync(default, gate: region)).Kind, _path.History));
     }
 
     public void Dispose()

@@ -66,6 +66,47 @@ public sealed class ReadHandlerTests : IDisposable
 
     private void Write() => _hub.ApplyOne(_hub.Commands.Put(HubStore.Flags, "k", "v"));
 
+    private LogPosition Restored => Here with { History = Here.History.Restored(DateTimeOffset.UnixEpoch.AddYears(50), 1) };
+
+    private void HearOfRestore() => _hub.Store.Fence.Hear(_hub.Store.Progress.Cluster, Restored.History);
+
+    [Fact]
+    public async Task A_hub_node_refuses_a_caller_who_has_seen_a_restore_and_everybody_once_it_has_heard_of_one()
+    {
+        _asked.Barrier = Here.Revision;
+        Assert.Equal(ReadStatus.Unavailable, (await Read(Linearizable() with { AtLeast = Restored })).Status);
+        Assert.Equal(ReadStatus.Unavailable, (await Read(Session(Restored, allowStale: true))).Status);
+        Assert.Equal(ReadStatus.Ok, (await Read(Linearizable())).Status);
+        HearOfRestore();
+        Assert.Equal(ReadStatus.Unavailable, (await Read(Linearizable())).Status);
+        Assert.Equal(ReadStatus.Unavailable, (await Read(Session(default) with { Consistency = ReadConsistency.Eventual })).Status);
+    }
+
+    [Fact]
+    public async Task A_region_with_data_from_before_a_restore_forwards_session_reads_and_answers_eventual_ones()
+    {
+        var (local, forwarded) = (new Answer(ReadStatus.Ok, Here.Revision), new Answer(ReadStatus.Ok, new(77)));
+        _asked.Forwarded = forwarded;
+        Assert.Equal(forwarded, await Read(Session(Restored), NodeRole.Replica));
+        Assert.Equal(local, await Read(Session(Here), NodeRole.Replica));
+        HearOfRestore();
+        Assert.Equal(forwarded, await Read(Session(default), NodeRole.Replica));
+        Assert.Null(Gate(NodeRole.Replica, Options).TryAdmit(Session(Here)));
+        _asked.Forwarded = null;
+        Assert.Equal(ReadStatus.Unavailable, (await Read(Session(Here, allowStale: true), NodeRole.Replica)).Status);
+        Assert.Equal(local, await Read(Session(Restored) with { Consistency = ReadConsistency.Eventual }, NodeRole.Replica));
+        Assert.Equal(local, await Read(Session(Here) with { IsContinuation = true }, NodeRole.Replica));
+    }
+
+    [Fact]
+    public async Task A_read_that_waits_while_the_node_hears_of_a_restore_is_not_answered_from_the_old_data()
+    {
+        var read = Read(Session(Next), NodeRole.Replica);
+        HearOfRestore();
+        Write();
+        Assert.Equal(ReadStatus.Unavailable, (await read).Status);
+    }
+
     [Fact]
     public async Task A_linearizable_read_whose_barrier_is_not_reached_in_time_is_unavailable()
     {

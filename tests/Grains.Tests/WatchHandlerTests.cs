@@ -70,6 +70,13 @@ public sealed class WatchHandlerTests : IDisposable
         return changes;
     }
 
+    [Fact]
+    public async Task A_cursor_of_a_restored_hub_is_retried_at_a_region_that_has_the_data_from_before()
+    {
+        var restored = Here with { History = Here.History.Restored(DateTimeOffset.UnixEpoch.AddYears(50), 1) };
+        Assert.Equal(ReadStatus.Unavailable, (await Ask(HubStore.Flags, restored, role: NodeRole.Replica)).Status);
+    }
+
     [Theory]
     [InlineData(1, "")]
     [InlineData(2, "k1")]

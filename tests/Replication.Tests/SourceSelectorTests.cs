@@ -148,6 +148,24 @@ public sealed class SourceSelectorTests
     }
 
     [Fact]
+    public void A_source_in_good_health_is_left_for_the_restored_hub()
+    {
+        _choice.OnUp("a", At(0));
+        _choice.OnHeard(At(0), Of(100), At(1));
+        Assert.True(Look("b", Seen("hub-0", 60, 0, history: History.Restored(DateTimeOffset.UnixEpoch.AddYears(50), 1)), 1));
+    }
+
+    [Fact]
+    public void A_downstream_is_not_tried_again_at_once_although_all_others_fail()
+    {
+        _choice.OnLeft("c", SourceFault.Cycle, At(0));
+        _choice.OnLeft("a", SourceFault.Failing, At(1));
+        _choice.OnLeft("b", SourceFault.Failing, At(2));
+        Assert.Equal("ab", Order(9));
+        Assert.Equal("cab", Order(10.5));
+    }
+
+    [Fact]
     public void A_source_that_never_knew_its_age_is_stale_after_as_long()
     {
         _choice.OnUp("a", At(0));

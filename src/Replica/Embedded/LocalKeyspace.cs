@@ -116,7 +116,7 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
         try
         {
             using var view = engines.Answers!.Reads.TryAdmit(session.Require(options));
-            if (view is null)
+            if (view is null || (options.Position is not null && session.HasLeft(engines.Node.Answer(view.Progress))))
             {
                 return false;
             }

@@ -1,4 +1,5 @@
 using System.Text;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -16,8 +17,12 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
     private readonly AccessGate _access = new(node);
 
     /// <summary>Commits what a region hands on. It speaks for its clients, but not where the policies are about to change.</summary>
-    public ValueTask<CommitManyAnswer> CommitForRegionAsync(CommitManyRequest request, CancellationToken cancellation) =>
-        CommitAsync(request, command => IsOfPolicies(command.Span) ? "Policies are changed at a gateway or HTTP port of the hub." : null, cancellation);
+    public ValueTask<CommitManyAnswer> CommitForRegionAsync(CommitManyRequest request, CancellationToken cancellation)
+    {
+        // Only here: a region names the history that it knows itself, and a client one from a token that anyone can make up.
+        node.Store.Fence.Hear(request.Cluster, request.History);
+        return CommitAsync(request, command => IsOfPolicies(command.Span) ? "Policies are changed at a gateway or HTTP port of the hub." : null, cancellation);
+    }
 
     private bool IsOfPolicies(ReadOnlySpan<byte> bytes)
     {
@@ -74,10 +79,31 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
             return new(commands.OutcomesWith([]), node.Answer(node.Store.Progress));
         }
 
+        var newest = node.Store.Fence.Newest;
+        if (RefusalOf(request.History, newest) is { } refusal)
+        {
+            var progress = node.Store.Progress;
+            return new(
+                commands.OutcomesWith(refusal),
+                node.Answer(progress) with { Cluster = node.Store.Fence.Cluster, Position = node.Store.Fence.Tell(progress) });
+        }
+
         var good = request.OnBehalf is { } principal ? Wrap(principal, commands.Good) : commands.Good;
-        var answer = await path.CommitAsync(good, cancellation).ConfigureAwait(false);
+        var sent = path is IFencedRouter fenced ? fenced.CommitAsync(good, newest, cancellation) : path.CommitAsync(good, cancellation);
+        var answer = await sent.ConfigureAwait(false);
+        answer = IsReplacedHub ? ReplacedHub.Revoke(answer) : answer;
         return answer with { Outcomes = commands.OutcomesWith(Judge(request.OnBehalf, commands.Good, answer.Outcomes)) };
     }
+
+    private bool IsReplacedHub => node.Role == NodeRole.Hub && node.Store.Fence.IsReplaced;
+
+    /// <summary>Why commands that are for a history are not taken here; null if they are.</summary>
+    private CommitOutcome? RefusalOf(HistoryId wanted, HistoryId newest) =>
+        IsReplacedHub ? ReplacedHub.Refusal
+        : wanted.IsNone || wanted.IsSameAs(newest) ? null
+        : newest.IsNone ? CommitOutcome.UnavailableBecause($"'{node.Node}' has no data yet")
+        : newest.Replaces(wanted) ? CommitOutcome.UnavailableBecause("the hub was restored from a backup, and the write is for the history before that")
+        : CommitOutcome.UnavailableBecause($"the write is for history {wanted} of a restored hub, which '{node.Node}' has not heard of");
 
     /// <summary>As soon as it can be known: the first part of an upload says how long the value will be, where the client knows.</summary>
     private string? ProblemOfLength(ReadOnlySpan<byte> command) => CommandView.HasLargeValues(command) && CommandView.LeastLength(command) > node.MaxValueBytes

@@ -40,7 +40,7 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
         where TAnswer : class
     {
         using var span = node.Serve(Traces.ServeRead);
-        if (options.Withheld() is { } withheld)
+        if (Withheld() is { } withheld)
         {
             return refuse(ReadStatus.Unavailable, node.Answer(node.Store.Progress), withheld);
         }
@@ -50,15 +50,24 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
             return refuse(ReadStatus.Invalid, node.Answer(node.Store.Progress), $"The read asks for consistency {(byte)requirement.Consistency}, which is unknown to this version.");
         }
 
-        if (Foreign(requirement) is { } problem)
+        var progress = node.Store.Progress;
+        if (IsReplaced(requirement, progress))
         {
-            return refuse(ReadStatus.ForeignPosition, node.Answer(node.Store.Progress), problem);
+            // At once: the data of the new history comes with a snapshot, which takes longer than a read may wait.
+            return await ForwardAsync(forward, cancellation).ConfigureAwait(false) ?? refuse(
+                ReadStatus.Unavailable, node.Answer(progress),
+                "This read needs the hub that was restored from a backup. This node has the data from before, and does not reach that hub.");
+        }
+
+        if (Foreign(requirement, progress) is { } problem)
+        {
+            return refuse(ReadStatus.ForeignPosition, node.Answer(progress), problem);
         }
 
         var admission = await AdmitAsync(requirement, cancellation).ConfigureAwait(false);
         if (admission.View is { } view)
         {
-            return Read(view, read, refuse);
+            return Read(view, requirement, read, refuse);
         }
 
         if (admission.AskHub && await ForwardAsync(forward, cancellation).ConfigureAwait(false) is { } answer)
@@ -68,7 +77,7 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
 
         if (admission.Status == ReadStatus.NotYet && requirement is { AllowStaleWhenCutOff: true, Consistency: ReadConsistency.Session })
         {
-            return Read(node.Store.AcquireView(), read, refuse);
+            return Read(node.Store.AcquireView(), requirement, read, refuse);
         }
 
         return refuse(
@@ -78,10 +87,16 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
                 : "This hub node does not have the session's last revision yet, and the hub may have no leader.");
     }
 
-    private TAnswer Read<TAnswer>(View view, Func<View, TAnswer> read, Func<ReadStatus, AnswerContext, string?, TAnswer> refuse)
+    private TAnswer Read<TAnswer>(
+        View view, in ReadRequirement requirement, Func<View, TAnswer> read, Func<ReadStatus, AnswerContext, string?, TAnswer> refuse)
     {
         using (view)
         {
+            if (!Fits(requirement, view.Progress))
+            {
+                return refuse(ReadStatus.Unavailable, node.Answer(view.Progress), "The history of this node changed while the read waited.");
+            }
+
             try
             {
                 return read(view);
@@ -98,10 +113,28 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
     private static bool IsKnown(in ReadRequirement requirement) =>
         requirement.Consistency is ReadConsistency.Session or ReadConsistency.Eventual or ReadConsistency.Linearizable;
 
-    /// <summary>The position asked for is of another cluster or history: what to say, or null.</summary>
-    private string? Foreign(in ReadRequirement requirement)
+    private string? Withheld() => node.Role == NodeRole.Hub && node.Store.Fence.IsReplaced
+        ? "This hub node has the data from before the hub was restored from a backup."
+        : options.Withheld();
+
+    private bool Fits(in ReadRequirement requirement, StoreProgress progress) => !IsReplaced(requirement, progress) && Foreign(requirement, progress) is null;
+
+    /// <summary>True if the caller or this node knows that the hub was restored after this data, and the read must not be answered from it.</summary>
+    private bool IsReplaced(in ReadRequirement requirement, StoreProgress progress)
     {
-        var progress = node.Store.Progress;
+        if (requirement.Consistency == ReadConsistency.Eventual || progress.Cluster.IsNone
+            || (!requirement.Cluster.IsNone && requirement.Cluster != progress.Cluster))
+        {
+            return false;
+        }
+
+        var (own, seen) = (progress.Position.History, requirement.AtLeast.History);
+        return seen.Replaces(own) || (node.Store.Fence.Newest.Replaces(own) && !(requirement.IsContinuation && seen == own));
+    }
+
+    /// <summary>The position asked for is of another cluster or history: what to say, or null.</summary>
+    private static string? Foreign(in ReadRequirement requirement, StoreProgress progress)
+    {
         if (progress.Cluster.IsNone)
         {
             return null;
@@ -122,8 +155,17 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
     /// The View that answers a read at once; null where it has to wait, to be asked elsewhere or to be refused, as <see cref="AnswerAsync"/> does. The
     /// caller disposes it.
     /// </summary>
-    public View? TryAdmit(in ReadRequirement requirement) =>
-        options.Withheld() is null && IsKnown(requirement) && Foreign(requirement) is null ? AcquireFreshEnough(requirement) : null;
+    public View? TryAdmit(in ReadRequirement requirement)
+    {
+        var view = Withheld() is null && IsKnown(requirement) ? AcquireFreshEnough(requirement) : null;
+        if (view is null || Fits(requirement, view.Progress))
+        {
+            return view;
+        }
+
+        view.Dispose();
+        return null;
+    }
 
     private ValueTask<Admission> AdmitAsync(in ReadRequirement requirement, CancellationToken cancellation)
     {

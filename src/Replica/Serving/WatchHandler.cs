@@ -107,6 +107,11 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
     private WatchAnswer Read(View view, KeyspaceId keyspace, WatchRequest request, LogPosition after)
     {
         var position = view.Position;
+        if (after.History.Replaces(position.History))
+        {
+            return Refuse(ReadStatus.Unavailable, node.Answer(view.Progress), "The watch is of a restored hub, whose data this node does not have yet.");
+        }
+
         if (after.History != position.History || after.Log != position.Log)
         {
             return Refuse(ReadStatus.ForeignPosition, node.Answer(view.Progress), $"The watch has history {after.History}, this node has {position.History}.");

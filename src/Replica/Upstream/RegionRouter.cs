@@ -6,15 +6,19 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>The way of commands and of reads that only the hub can answer, from a region: over the link.</summary>
-internal sealed class RegionRouter(NodeContext node, UpstreamLink upstream) : ICommitRouter, IHubReader
+internal sealed class RegionRouter(NodeContext node, UpstreamLink upstream) : IFencedRouter, IHubReader
 {
     /// <inheritdoc/>
-    public async ValueTask<CommitManyAnswer> CommitAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, CancellationToken cancellation)
+    public ValueTask<CommitManyAnswer> CommitAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, CancellationToken cancellation) =>
+        CommitAsync(commands, node.Store.Fence.Newest, cancellation);
+
+    /// <inheritdoc/>
+    public async ValueTask<CommitManyAnswer> CommitAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, HistoryId history, CancellationToken cancellation)
     {
         CommitOutcome outcome;
         try
         {
-            if (upstream.Merger is { } merger)
+            if (upstream.MergerFor(history) is { } merger)
             {
                 var merged = await merger.CommitAsync(commands, cancellation).ConfigureAwait(false);
 
@@ -49,7 +53,13 @@ internal sealed class RegionRouter(NodeContext node, UpstreamLink upstream) : IC
         try
         {
             using var bound = new CallCancellation(session.Lost, cancellation);
-            return await call(session.Grains, bound.Token).AsTask().WaitAsync(bound.Token).ConfigureAwait(false);
+            if (!await upstream.History.MayUseAsync(session).ConfigureAwait(false))
+            {
+                return null;
+            }
+
+            var answer = await call(session.Grains, bound.Token).AsTask().WaitAsync(bound.Token).ConfigureAwait(false);
+            return upstream.History.HearRead(answer) ? answer : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -3,6 +3,7 @@ using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Replication;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;
 
@@ -23,21 +24,25 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
     private SessionMerger? _merger;
 
     /// <param name="candidates">The gateways of all sources as they are known now, best first.</param>
-    /// <param name="cluster">The cluster that this node's data belongs to.</param>
+    /// <param name="isDownstream">True for the gateway of a node that pulls from this one.</param>
     public UpstreamLink(
-        NodeId self, GatewayLinkOptions options, Func<IReadOnlyList<string>> candidates, Func<ClusterUuid> cluster, SourceOptions sources, Random random,
-        TimeProvider time, ILoggerFactory loggers)
+        NodeId self, GatewayLinkOptions options, Func<IReadOnlyList<string>> candidates, Func<string, bool> isDownstream, NodeStore store,
+        SourceOptions sources, Random random, TimeProvider time, ILoggerFactory loggers)
     {
-        _cluster = cluster;
+        _cluster = () => store.Progress.Cluster;
+        History = new(store.Fence, time);
         _retryPeriod = options.RetryPeriod;
         _time = time;
         _logger = loggers.CreateLogger<UpstreamLink>();
-        _policy = new(self, candidates, cluster, new(sources, random), time);
+        _policy = new(self, candidates, store.Fence, _cluster, new(sources, random), time) { IsDownstream = isDownstream };
         _link = new(GatewayLink.Checked(options, time, loggers), _policy, new GatewayDialer(options, time, loggers), time, loggers);
-        _writes = new(_link, options, time, loggers, cluster);
+        _writes = new(_link, options, time, loggers, _cluster) { Newest = () => store.Fence.Newest };
     }
 
-    private sealed record SessionMerger(LinkSession Session, CommitMerger Merger);
+    private sealed record SessionMerger(LinkSession Session, HistoryId History, CommitMerger Merger);
+
+    /// <summary>Which upstreams are of the newest history.</summary>
+    public UpstreamHistory History { get; }
 
     /// <summary>The session, or null while the link is down.</summary>
     public LinkSession? Session => _link.Current;
@@ -52,29 +57,36 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
     public int Others => _policy.Others;
 
     /// <summary>Merges commits of this region into calls to the upstream; null while the link is down.</summary>
-    public CommitMerger? Merger
+    /// <param name="history">The only one that they may be committed in. The upstream believes it, so it is from this node's fence, never from a client.</param>
+    public CommitMerger? MergerFor(HistoryId history)
     {
-        get
+        if (_writes.Current is not { } session)
         {
-            if (_writes.Current is not { } session)
-            {
-                return null;
-            }
-
-            var merger = Volatile.Read(ref _merger);
-            if (merger is null || !ReferenceEquals(merger.Session, session))
-            {
-                merger = new(session, new(request => SendAsync(session, request), Traces.Forward));
-                Volatile.Write(ref _merger, merger);
-            }
-
-            return merger.Merger;
+            return null;
         }
+
+        var merger = Volatile.Read(ref _merger);
+        if (merger is null || !ReferenceEquals(merger.Session, session) || merger.History != history)
+        {
+            merger = NewMerger(session, history);
+            Volatile.Write(ref _merger, merger);
+        }
+
+        return merger.Merger;
     }
+
+    private SessionMerger NewMerger(LinkSession session, HistoryId history) => new(
+        session, history, new(request => SendAsync(session, request with { Cluster = _cluster(), History = history }), Traces.Forward) { Time = _time });
 
     private async Task<CommitManyAnswer> SendAsync(LinkSession session, CommitManyRequest request)
     {
-        var answer = await session.Grains.GetGrain<ICommitGrain>(0).CommitMany(request with { Cluster = _cluster() }).AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false);
+        if (!await History.MayUseAsync(session).ConfigureAwait(false))
+        {
+            return new(ReplacedHub.Refusal.Repeat(CommandBatch.ReadCount(request.Commands)), default);
+        }
+
+        var answer = await session.Grains.GetGrain<ICommitGrain>(0).CommitMany(request).AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false);
+        answer = History.Hear(answer.Context) ? answer : ReplacedHub.Revoke(answer);
         _writes.Learn(session, answer);
         return answer;
     }
@@ -105,7 +117,7 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
                     _link.Drop(session);
                 }
 
-                await Task.Delay(_retryPeriod, _time, cancellation).ConfigureAwait(false);
+                await Task.Delay(Backoff.Jittered(_retryPeriod), _time, cancellation).ConfigureAwait(false);
             }
         }
     }

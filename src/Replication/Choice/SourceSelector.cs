@@ -93,11 +93,26 @@ public sealed class SourceSelector(SourceOptions options, Random random)
     public void OnLeft(string source, SourceFault fault, TimeSpan now)
     {
         var isDistrusted = fault is SourceFault.Damaged or SourceFault.Diverged or SourceFault.Wrong;
-        _selector.Avoid(source, isDistrusted ? options.DistrustFor : options.AvoidFor, now, isDistrusted);
+
+        // A downstream is not a last resort either: it would be tried again at once for as long as the hub is down.
+        _selector.Avoid(source, isDistrusted ? options.DistrustFor : options.AvoidFor, now, isDistrusted || fault == SourceFault.Cycle);
     }
 
     /// <summary>A source that is worth a look now, or null: a better one than the current, or any where the current is stale.</summary>
     public string? NextLook(TimeSpan now) => _selector.TakeProbes(now, IsStale(now), max: 1) is [var next] ? next : null;
+
+    /// <summary>The others that are worth a look now because the current source has no leader or is silent, best first.</summary>
+    internal IReadOnlyList<string> NextLooksInTrouble(TimeSpan now) => _selector.TakeProbes(now, isUnfit: true);
+
+    /// <summary>The current source is given up for one that was seen to work.</summary>
+    internal void OnFailover(string better, TimeSpan now)
+    {
+        if (Current is { } current)
+        {
+            OnLeft(current, SourceFault.Stale, now);
+            _selector.Forgive(better);
+        }
+    }
 
     private bool IsStale(TimeSpan now) => AgeAt(now) > options.StaleAfter;
 
@@ -133,7 +148,7 @@ public sealed class SourceSelector(SourceOptions options, Random random)
         var isFurther = seen.Position.History.Replaces(_position.History)
             || seen.Position.Revision > _position.Revision
             || (seen.Position.Revision == _position.Revision && theirs is { } other && other + (options.StaleAfter / 2) < age);
-        if (IsStale(now) && isFurther)
+        if (isFurther && (IsStale(now) || (!_position.History.IsNone && seen.Position.History.Replaces(_position.History))))
         {
             OnLeft(current, SourceFault.Stale, now);
             _better = source;

@@ -8,8 +8,16 @@ public sealed partial class PullStateMachine
     /// <summary>Longest way to the hub that a source may name: far beyond any tree.</summary>
     private const int MaxPath = 32;
 
+    private const string NotRestored = "the upstream has not heard yet that the hub was restored";
+
     // Sources that have other records at the position in _own, and what they have there.
     private readonly Dictionary<NodeId, Contradiction> _against = [];
+
+    /// <summary>The newest history that the node knows of, also from others than its source. Nothing is taken from one that it replaces.</summary>
+    internal (ClusterUuid Cluster, HistoryId History) Newest { get; set; }
+
+    private bool IsReplaced(ClusterUuid cluster, HistoryId history) =>
+        cluster == Newest.Cluster && !history.IsNone && Newest.History.Replaces(history);
 
     private sealed record Contradiction(LogPosition Own, HistoryId History, ChainHash Chain, NodeId[] Path);
 
@@ -40,14 +48,14 @@ public sealed partial class PullStateMachine
         Source = answer.Source;
         if (answer.Source.History.Replaces(_own.Position.History))
         {
-            // The hub was restored from a backup, and what it lost by that is gone here, too.
+            // The hub was restored from a backup. The driver archives what was dropped by that.
             Bootstrap(effects);
             return;
         }
 
         if (_own.Position.History.Replaces(answer.Source.History))
         {
-            LeaveOrWait(PullProblem.SourceBehind, "the upstream has not heard yet that the hub was restored", effects);
+            LeaveOrWait(PullProblem.SourceBehind, NotRestored, effects);
             return;
         }
 

@@ -250,6 +250,9 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
     {
         switch (answer.Status)
         {
+            case not (OpenPullStatus.Self or OpenPullStatus.Cycle) when IsReplaced(answer.Cluster, answer.Source.History):
+                LeaveOrWait(PullProblem.SourceBehind, NotRestored, effects);
+                break;
             case OpenPullStatus.Open when answer.Cluster.IsNone:
                 LeaveOrWait(PullProblem.WrongSource, "the upstream has no cluster id yet", effects);
                 break;
@@ -340,6 +343,13 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
         {
             var (page, at) = next;
             _pull.NextPage++;
+            if (IsReplaced(page.Cluster, page.Source.History))
+            {
+                // Not left at once: the next request to open a session tells it of the restore.
+                BackOff(PullProblem.SourceBehind, NotRestored, effects);
+                return;
+            }
+
             switch (page.Status)
             {
                 case PageStatus.Ok:

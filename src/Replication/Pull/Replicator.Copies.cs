@@ -35,6 +35,25 @@ public sealed partial class Replicator
         }
     }
 
+    /// <summary>Opens a session. Request and answer name the newest history of each side: so either learns that it needs a copy.</summary>
+    private async Task<PullEvent> OpenAsync(ILogSource source, PullAction.Open open, CancellationToken cancellation)
+    {
+        var keyspaces = _store.Progress.Subscription.Patterns?.ToArray();
+        var request = new OpenPullRequest(_self.Node, _self.Region, _self.Gateway, open.Cluster, open.Position, open.Chain, open.Accepts, keyspaces)
+        {
+            Newest = _store.Fence.Newest,
+        };
+        var answer = await source.OpenAsync(request, cancellation).ConfigureAwait(false);
+        _store.Fence.HearFromUpstream(answer.Cluster, answer.Source.History);
+        if (answer.Status == OpenPullStatus.Diverged && _store.Fence.IsReplaced && answer.Source.History == _store.Fence.Newest)
+        {
+            // Writes need the hub's time before the snapshot is here. Revisions of two histories say nothing of a lag.
+            _clock.Hear(answer.LogTime, open.Position.Revision, _time.GetTimestamp());
+        }
+
+        return new PullEvent.Opened(open.Attempt, answer);
+    }
+
     /// <summary>One at a time: they share a directory.</summary>
     private async Task<IncomingSnapshot?> ReceiveAsync(PullAction.Bootstrap bootstrap, Task<IncomingSnapshot?> before)
     {
@@ -76,20 +95,26 @@ public sealed partial class Replicator
         try
         {
             var header = snapshot.Header!;
+            var before = _store.Progress;
+            var hasDropped = !install.Adds && DroppedWrites.AreIn(before, header.Progress);
             if (install.Adds)
             {
                 _store.Add(snapshot);
             }
             else
             {
-                _store.Install(snapshot, install.Quarantine ? _time.GetUtcNow() : null);
+                _store.Install(snapshot, install.Quarantine || hasDropped ? _time.GetUtcNow() : null);
                 _pagesAtCopy = _appliedPages;
             }
 
             // What it knew of the keyspaces was of another state.
             _applier = new(_store);
             LogInstalled(header.Source, _store.Progress.Position.Revision.Value, _store.Progress.Subscription);
-            if (install.Quarantine)
+            if (hasDropped)
+            {
+                LogDropped(before.Position.Revision.Value);
+            }
+            else if (install.Quarantine)
             {
                 LogQuarantined();
             }
@@ -130,6 +155,9 @@ public sealed partial class Replicator
 
     [LoggerMessage(14, LogLevel.Error, "Local data diverged from two independent upstreams and was replaced. The old database is in 'quarantined-...'; find the cause, then delete it")]
     private partial void LogQuarantined();
+
+    [LoggerMessage(21, LogLevel.Warning, "The hub was restored, and may lack writes that this node had, up to revision {Revision}. The old database is in 'quarantined-...'")]
+    private partial void LogDropped(long revision);
 
     [LoggerMessage(15, LogLevel.Information, "Keyspace filter reduced from {Before} to {Keyspaces}; deleting the others")]
     private partial void LogLetGo(Subscription keyspaces, Subscription before);

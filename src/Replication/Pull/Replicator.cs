@@ -123,6 +123,7 @@ public sealed partial class Replicator : IAsyncDisposable
                 for (PullEvent? next = happened.Event; next is not null;)
                 {
                     effects.Clear();
+                    _progress.Newest = (_store.Fence.Cluster, _store.Fence.Newest);
                     _progress.Step(next, effects);
                     next = null;
                     foreach (var effect in effects)
@@ -157,10 +158,7 @@ public sealed partial class Replicator : IAsyncDisposable
             case PullAction.Open open:
                 // A new session knows nothing of the pages of the last one.
                 _compression = new();
-                _ = CallAsync(open.Attempt, async (source, cancellation) => new PullEvent.Opened(
-                    open.Attempt,
-                    await source.OpenAsync(
-                        new(_self.Node, _self.Region, _self.Gateway, open.Cluster, open.Position, open.Chain, open.Accepts, _store.Progress.Subscription.Patterns?.ToArray()), cancellation).ConfigureAwait(false)));
+                _ = CallAsync(open.Attempt, (source, cancellation) => OpenAsync(source, open, cancellation));
                 return null;
             case PullAction.Next next:
                 _ = CallAsync(next.Attempt, async (source, cancellation) => new PullEvent.PageArrived(

@@ -50,6 +50,7 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
             bool IsOfUse(SnapshotHeader header) =>
                 header.Progress.Subscription.Equals(wanted) && Equals(header.Except, held)
                 && (header.Progress.Position.Revision >= store.Progress.Position.Revision || header.Progress.Position.History.Replaces(store.Progress.Position.History))
+                && !store.Fence.Excludes(header.Progress.Cluster, header.Progress.Position.History)
                 && isOfUse?.Invoke(header) != false;
 
             // What is there may be of another time, before this store went on by itself.
@@ -135,13 +136,14 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
         var opened = await source.OpenAsync(
             new(
                 self.Node, self.Region, store.Progress.Cluster, wanted.Patterns?.ToArray(), held?.Patterns?.ToArray(), held is not null,
-                store.Progress.Position.Revision), cancellation).ConfigureAwait(false);
+                store.Progress.Position.Revision) { Newest = store.Fence.Newest }, cancellation).ConfigureAwait(false);
         if (opened.Status != SnapshotStatus.Ok)
         {
             throw new InvalidOperationException($"The upstream does not send a snapshot: {opened.Status}.");
         }
 
         var header = SnapshotHeader.Read(opened.Header.Span);
+        store.Fence.Hear(header.Progress.Cluster, header.Progress.Position.History);
         try
         {
             Require(header, isOfUse);

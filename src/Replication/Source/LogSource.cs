@@ -75,6 +75,15 @@ public sealed class LogSource(
         }
     }
 
+    /// <summary>True if the node with this gateway pulls from this one now: it has asked for a page within one long poll and a little more.</summary>
+    internal bool IsPulledBy(string gateway)
+    {
+        lock (_gate)
+        {
+            return _sessions.Values.Any(session => session.Child.Gateway == gateway && time.GetElapsedTime(session.LastSeen) < 2 * options.MaxWait);
+        }
+    }
+
     /// <summary>This node, the one it pulls from, and so on.</summary>
     private NodeId[] Path
     {
@@ -97,7 +106,7 @@ public sealed class LogSource(
     public SourceDescription Describe()
     {
         var progress = store.Progress;
-        return new(self, progress.Cluster, progress.Position, progress.Oldest, clock.Age, Path);
+        return new(self, progress.Cluster, progress.Position, progress.Oldest, store.Fence.IsReplaced ? null : clock.Age, Path);
     }
 
     /// <inheritdoc/>
@@ -127,6 +136,15 @@ public sealed class LogSource(
 
         var path = Path;
         var (status, chain) = progress.Subscription.Covers(subscription) ? Judge(view, request, path) : (OpenPullStatus.NotHeld, null);
+
+        // Nodes of older builds name only their position. That of a caller without a gateway may be of a backup, and says nothing of the hub.
+        store.Fence.Hear(request.Cluster, request.Newest.IsNone && request.Gateway.Length > 0 ? request.Position.History : request.Newest);
+        if (store.Fence.IsReplaced && status is not (OpenPullStatus.Self or OpenPullStatus.Cycle or OpenPullStatus.OtherCluster))
+        {
+            var newest = store.Fence.Tell(progress);
+            return new(new OpenPullAnswer(OpenPullStatus.Unavailable, 0, progress.Cluster, newest, progress.Oldest, clock.Now, path, default));
+        }
+
         long session = 0;
         if (status == OpenPullStatus.Open)
         {
@@ -264,7 +282,7 @@ public sealed class LogSource(
     {
         using var view = store.AcquireView();
         var from = session.Cursor;
-        if (session.Copies != view.Progress.FullCopies)
+        if (session.Copies != view.Progress.FullCopies || store.Fence.IsReplaced)
         {
             // Another log does not continue the session's chain, and is not damaged for that. Asked again, the child is judged by what is here now.
             return Header(PageStatus.SessionLost, view.Progress, from);

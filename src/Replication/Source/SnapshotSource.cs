@@ -121,6 +121,12 @@ public sealed class SnapshotSource(
             return Refuse(SnapshotStatus.Refused);
         }
 
+        store.Fence.Hear(request.Cluster, request.Newest);
+        if (store.Fence.IsReplaced)
+        {
+            return Refuse(SnapshotStatus.Unavailable);
+        }
+
         lock (_gate)
         {
             ForgetIdle();

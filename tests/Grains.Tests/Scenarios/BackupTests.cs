@@ -59,10 +59,9 @@ public sealed class BackupTests : IDisposable
         Assert.Equal(had[at], (await HashAsync(link)).State);
         Assert.NotEqual(lost.History, cluster["hub"].Status.Position.History);
 
-        // Who has seen what is gone hears so, and goes on with a new session.
-        var e = await Assert.ThrowsAsync<QuicksilverException>(async () => await client.Keyspace("backup").GetAsync("0", cancellation: Stop));
+        // A position that is gone is refused, and the session that has seen it continues.
+        var e = await Assert.ThrowsAsync<QuicksilverException>(async () => await client.Keyspace("backup").GetAsync("0", ReadOptions.AtLeast(lost), Stop));
         Assert.Equal(QuicksilverErrorCode.ForeignPosition, e.Code);
-        client.Session = null;
         Assert.Equal(at.Next, (await client.Keyspace("backup").PutAsync("0", "again", cancellation: Stop)).Revision);
         Assert.Equal(Large, (await client.Keyspace("backup").GetAsync("large", cancellation: Stop))!.Value.ToArray());
 
