@@ -389,7 +389,9 @@ components:
       schema: { type: string, pattern: "^[0-9a-fA-F]{48}$" }
   headers:
     ETag:
-      description: The revision that last changed the key
+      description: >-
+        The revision that last changed the key, as `"17"`. A hub that was restored from a backup adds its history, as `"17-HISTORY"`, and no tag from
+        before the restore matches. Send it back as it is.
       schema: { type: string }
     Session:
       description: Send it with your next read
@@ -424,7 +426,7 @@ components:
               outcome: { type: string, enum: [NotCommitted, Unknown], description: "Writes: whether it may have happened" }
               operation: { type: string, description: "Writes: the operation ID. Retry writes of keys with it" }
               condition: { type: integer, description: Index of the condition that did not hold }
-              revision: { type: integer, format: int64, description: "The revision of its key, 0 if the key does not exist" }
+              revision: { type: integer, format: int64, description: "The revision of its key, 0 if the key does not exist. Missing if the `ETag` is from before a restore" }
   schemas:
     Entry:
       type: object

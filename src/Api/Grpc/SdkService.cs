@@ -117,7 +117,10 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
     public override async Task<CommitResponse> Commit(CommitRequest request, ServerCallContext context)
     {
         var caller = await FindAsync(context, Math.Max(1, CommandBatch.ReadCount(request.Commands.ToPayload()))).ConfigureAwait(false);
-        var commands = new CommitManyRequest(request.Commands.ToPayload()) { Cluster = request.Cluster.ToCluster(), OnBehalf = caller.Principal };
+        var commands = new CommitManyRequest(request.Commands.ToPayload())
+        {
+            Cluster = request.Cluster.ToCluster(), History = request.History.ToHistory(), OnBehalf = caller.Principal,
+        };
         var answer = request.IsTransactions
             ? await caller.Node.CommitAsync(ShardOf(request.Keyspace, request.Shard), commands, context.CancellationToken).ConfigureAwait(false)
             : await caller.Node.CommitKeyspacesAsync(commands, context.CancellationToken).ConfigureAwait(false);

@@ -15,7 +15,8 @@ internal sealed partial class HttpApi
         ByteRange? range = null;
 
         // A range of a value that has changed since would be put behind the beginning of the old one.
-        if (context.Request.Method == "GET" && parameters.Header("Range") is { } asked && (parameters.Header("If-Range") ?? Parameters.TagOf(entry.Revision)) == Parameters.TagOf(entry.Revision))
+        var tag = EntityTag.Of(entry).ToString();
+        if (context.Request.Method == "GET" && parameters.Header("Range") is { } asked && (parameters.Header("If-Range") ?? tag) == tag)
         {
             range = ByteRange.Parse(asked, entry.Length, out var isPossible);
             if (!isPossible)

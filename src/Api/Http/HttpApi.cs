@@ -141,15 +141,16 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
             return;
         }
 
-        if (parameters.WantsOther(entry.Revision))
+        var tag = EntityTag.Of(entry);
+        if (parameters.WantsOther(tag))
         {
             await WriteAsync(
                 context, new(StatusCodes.Status412PreconditionFailed, Grpc.Core.StatusCode.FailedPrecondition, "ConditionFailed", $"The key is at revision {entry.Revision}.")).ConfigureAwait(false);
             return;
         }
 
-        response.Headers.ETag = Parameters.TagOf(entry.Revision);
-        if (parameters.HasRevision(entry.Revision))
+        response.Headers.ETag = tag.ToString();
+        if (parameters.Has(tag))
         {
             response.StatusCode = StatusCodes.Status304NotModified;
             return;
@@ -170,11 +171,15 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
 
     private async Task PutAsync(HttpContext context, Parameters parameters, string keyspace, Key key)
     {
-        var options = parameters.Conditional(parameters.Write()) with { TimeToLive = parameters.Seconds("ttl"), Metadata = ReadMetadata(parameters) };
+        var options = Conditional(parameters) with { TimeToLive = parameters.Seconds("ttl"), Metadata = ReadMetadata(parameters) };
         parameters.ThrowIfUnknown();
         var client = await OpenAsync(context, parameters).ConfigureAwait(false);
-        await WriteAsync(context, client, await PutBodyAsync(context, client.Keyspace(keyspace), key, options).ConfigureAwait(false)).ConfigureAwait(false);
+        var result = await PutBodyAsync(context, client.Keyspace(keyspace), key, options).ConfigureAwait(false);
+        await WriteAsync(context, client, result, options.IfHistory).ConfigureAwait(false);
     }
+
+    /// <summary>The page of the dashboard, which is served without a node, makes its conditions of the revisions in JSON answers.</summary>
+    private WriteOptions Conditional(Parameters parameters) => parameters.Conditional(parameters.Write(), takesRevisions: node is not IApiNode);
 
     private static byte[] ReadMetadata(Parameters parameters)
     {
@@ -190,10 +195,11 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
 
     private async Task DeleteAsync(HttpContext context, Parameters parameters, string keyspace, Key key)
     {
-        var options = parameters.Conditional(parameters.Write());
+        var options = Conditional(parameters);
         parameters.ThrowIfUnknown();
         var client = await OpenAsync(context, parameters).ConfigureAwait(false);
-        await WriteAsync(context, client, await client.Keyspace(keyspace).DeleteAsync(key, options, context.RequestAborted).ConfigureAwait(false)).ConfigureAwait(false);
+        var result = await client.Keyspace(keyspace).DeleteAsync(key, options, context.RequestAborted).ConfigureAwait(false);
+        await WriteAsync(context, client, result, options.IfHistory).ConfigureAwait(false);
     }
 
     private async Task CommitAsync(HttpContext context, Parameters parameters, string keyspace)
@@ -334,9 +340,11 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
         }
     }
 
-    private static Task WriteAsync(HttpContext context, IQuicksilverClient client, CommitResult result)
+    /// <param name="ofTag">The history of the tag in the condition; none without one.</param>
+    private static Task WriteAsync(HttpContext context, IQuicksilverClient client, CommitResult result, HistoryId ofTag = default)
     {
         var response = context.Response;
+        var history = client.Session?.Position.History ?? default;
         Tell(response, client);
         if (result.Status == CommitStatus.ConditionFailed)
         {
@@ -345,19 +353,24 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
             {
                 // An earlier request may have sent a write that the caller names, and may still arrive.
                 var isKnown = Parameters.ReadOperation(context.Request.Headers[Parameters.OperationHeader]) is not null;
-                var why = result.Revision == Revision.None ? "the key does not exist" : $"the key is at revision {result.Revision.Value}";
+                var isOldTag = !ofTag.IsNone && history.Replaces(ofTag);
+                var why = isOldTag ? "the ETag is from before the hub was restored"
+                    : result.Revision == Revision.None ? "the key does not exist" : $"the key is at revision {result.Revision.Value}";
                 JsonAnswers.WriteProblem(
                     json, StatusCodes.Status412PreconditionFailed, "ConditionFailed", $"A condition did not hold: {why}. Nothing was changed{(isKnown ? " by this request" : "")}.");
                 json.WriteString("outcome", (isKnown ? WriteOutcome.Unknown : WriteOutcome.NotCommitted).ToString());
                 json.WriteNumber("condition", result.FailedCondition);
-                json.WriteNumber("revision", result.Revision.Value);
+                if (!isOldTag)
+                {
+                    json.WriteNumber("revision", result.Revision.Value);
+                }
             });
         }
 
         // Unchanged has the revision that it was compared with, which need not be the key's.
         if (result.Status == CommitStatus.Committed && context.Request.Method != "DELETE")
         {
-            response.Headers.ETag = Parameters.TagOf(result.Revision);
+            response.Headers.ETag = EntityTag.Of(result.Revision, history).ToString();
         }
 
         return WriteJsonAsync(context, Json, json =>

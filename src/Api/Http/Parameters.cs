@@ -110,37 +110,33 @@ internal sealed class Parameters(HttpContext context, IReadOnlyList<(string Name
     public WriteOptions Write() => new() { SkipUnchanged = Flag("skipUnchanged"), OverrideGuard = Flag("overrideGuard"), Deadline = Seconds("timeout"), OperationId = ReadOperation(Header(OperationHeader)) };
 
     /// <summary>The conditions of a write that HTTP has headers for.</summary>
-    public WriteOptions Conditional(WriteOptions options)
+    /// <param name="takesRevisions">True if a tag without a history is a revision of whichever history the hub has.</param>
+    public WriteOptions Conditional(WriteOptions options, bool takesRevisions)
     {
         if (Header("If-None-Match") is { } absent)
         {
             options = absent.Trim() == "*" ? options with { IfAbsent = true } : throw new BadRequestException("If-None-Match of a write must be '*': only if the key does not exist.");
         }
 
-        return Header("If-Match") is { } match
-            ? options with { IfRevision = ParseTag(match) ?? throw new BadRequestException("If-Match must be the ETag of one response, for example '\"17\"'.") }
-            : options;
+        if (Header("If-Match") is not { } match)
+        {
+            return options;
+        }
+
+        var tag = EntityTag.Parse(match) ?? throw new BadRequestException("If-Match must be the ETag of one response, for example '\"17\"'.");
+
+        // Revision 0 is not the tag of a value: it asks that the key does not exist, which means the same in every history.
+        var isOfAnyHistory = !tag.History.IsRestored && (takesRevisions || tag.Revision.Value == 0);
+        return options with { IfRevision = tag.Revision, IfHistory = isOfAnyHistory ? default : tag.History };
     }
 
-    /// <summary>Whether the client has this revision already.</summary>
-    public bool HasRevision(Revision revision) =>
-        Header("If-None-Match") is { } tags && HasTag(tags, revision);
+    /// <summary>Whether the client has this value already.</summary>
+    public bool Has(EntityTag tag) => Header("If-None-Match") is { } tags && HasTag(tags, tag);
 
-    /// <summary>Whether the client wants another revision than this one.</summary>
-    public bool WantsOther(Revision revision) => Header("If-Match") is { } tags && !HasTag(tags, revision);
+    /// <summary>Whether the client wants another value than this one.</summary>
+    public bool WantsOther(EntityTag tag) => Header("If-Match") is { } tags && !HasTag(tags, tag);
 
-    private static bool HasTag(string tags, Revision revision) => tags.Split(',').Any(tag => tag.Trim() == "*" || ParseTag(tag) == revision);
-
-    public static string TagOf(Revision revision) => $"\"{revision.Value}\"";
-
-    private static Revision? ParseTag(string tag)
-    {
-        tag = tag.Trim();
-        tag = tag.StartsWith("W/", StringComparison.Ordinal) ? tag[2..] : tag;
-        return tag.Length > 2 && tag[0] == '"' && tag[^1] == '"' && long.TryParse(tag.AsSpan(1, tag.Length - 2), NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
-            ? new(revision)
-            : null;
-    }
+    private static bool HasTag(string tags, EntityTag own) => tags.Split(',').Any(tag => tag.Trim() == "*" || EntityTag.Parse(tag) == own);
 
     public void ThrowIfUnknown()
     {
