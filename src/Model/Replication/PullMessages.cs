@@ -35,6 +35,12 @@ public sealed record OpenPullRequest(
         out NodeId Child, out RegionName Region, out string Gateway, out ClusterUuid Cluster, out LogPosition Position, out ChainHash Chain,
         out PageEncoding Accepts, out string[]? Keyspaces) =>
         Deconstruct(out Child, out Region, out Gateway, out Cluster, out Position, out Chain, out Accepts, out Keyspaces, out _);
+
+    /// <summary>
+    /// The newest history of the cluster that the child has, or has heard of from another node. A source whose history was replaced by it stops serving.
+    /// None from older builds, and from a caller that is not a node.
+    /// </summary>
+    [Id(9)] public HistoryId Newest { get; init; }
 }
 
 /// <summary>How the records of a page are packed. On the wire: explicit numbers, append-only.</summary>
@@ -67,7 +73,9 @@ public enum OpenPullStatus : byte
     /// <summary>The child would pull from itself.</summary>
     Self = 6,
 
-    /// <summary>The source has no data yet, is stopping, or serves as many children as it may.</summary>
+    /// <summary>
+    /// The source has no data yet, is stopping, or serves as many children as it may. Or its data is from before a restore: the answer names the new history.
+    /// </summary>
     Unavailable = 7,
 
     /// <summary>The source pulls from the child, straight or over others.</summary>

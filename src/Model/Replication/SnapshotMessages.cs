@@ -57,6 +57,9 @@ public sealed record OpenSnapshotRequest(
         out NodeId Child, out RegionName Region, out ClusterUuid Cluster, out string[]? Keyspaces, out string[]? Except, out bool Adds,
         out Revision Applied) =>
         Deconstruct(out Child, out Region, out Cluster, out Keyspaces, out Except, out Adds, out Applied, out _);
+
+    /// <summary>As <see cref="OpenPullRequest.Newest"/>.</summary>
+    [Id(8)] public HistoryId Newest { get; init; }
 }
 
 /// <summary>Answer to whoever asks for a snapshot or a block of it. On the wire: explicit numbers, append-only.</summary>
