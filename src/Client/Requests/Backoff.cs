@@ -4,7 +4,8 @@ namespace Quicksilver.Client;
 
 /// <summary>The growing pause between two tries of one operation. Half of it is random, so that clients that failed together do not retry together.</summary>
 /// <param name="first">The longest first pause; each next one is twice as long, up to <see cref="Max"/>.</param>
-internal sealed class Backoff(TimeSpan first)
+/// <param name="jitter">Shortens a pause; null for <see cref="Jittered"/>. A simulation must be able to repeat its pauses.</param>
+internal sealed class Backoff(TimeSpan first, Func<TimeSpan, TimeSpan>? jitter = null)
 {
     /// <summary>The longest pause, unless a node asks for a longer one.</summary>
     public static readonly TimeSpan Max = TimeSpan.FromMilliseconds(500);
@@ -20,7 +21,7 @@ internal sealed class Backoff(TimeSpan first)
     /// <param name="left">What is left of the operation's time.</param>
     public TimeSpan? Next(TimeSpan? atLeast, TimeSpan left)
     {
-        var pause = Jittered(_pause);
+        var pause = (jitter ?? Jittered)(_pause);
         if (atLeast > pause)
         {
             // A node tells all its callers the same time.

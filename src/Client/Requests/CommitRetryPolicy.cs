@@ -18,9 +18,12 @@ internal readonly record struct RetryDecision(QuicksilverException? Failure, Tim
 /// <param name="options">Pauses.</param>
 /// <param name="limit">The deadline of the write, for people; null for that of the options.</param>
 /// <param name="ifUnknown">What the caller can do where the outcome is not known; null: send the write again with its operation id.</param>
-internal sealed class CommitRetryPolicy(OperationId operationId, bool isKnownId, QuicksilverClientOptions options, TimeSpan? limit = null, string? ifUnknown = null)
+/// <param name="jitter">As for <see cref="Backoff"/>.</param>
+internal sealed class CommitRetryPolicy(
+    OperationId operationId, bool isKnownId, QuicksilverClientOptions options, TimeSpan? limit = null, string? ifUnknown = null,
+    Func<TimeSpan, TimeSpan>? jitter = null)
 {
-    private readonly Backoff _backoff = new(options.MinBackoff);
+    private readonly Backoff _backoff = new(options.MinBackoff, jitter);
 
     /// <summary>True once a try of this call was sent and not answered: a copy of it may still be on its way.</summary>
     public bool MayHaveHappened { get; private set; }

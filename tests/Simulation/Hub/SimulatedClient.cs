@@ -117,7 +117,9 @@ internal sealed class SimulatedClient(
     private void Send(Write write, bool isKnown)
     {
         simulator.Note($"client {number}: {write.Asked.Kind} {write.Asked.Key} if {write.Asked.Expected}, {write.Id}{(isKnown ? ", again" : "")}");
-        Try(write, new(write.Id, isKnown, _options), isKnown, simulator.Now + _options.Deadline);
+
+        // Without jitter: a seed must be the same history each time, and the network has random delays of its own.
+        Try(write, new(write.Id, isKnown, _options, jitter: static pause => pause), isKnown, simulator.Now + _options.Deadline);
     }
 
     private void Try(Write write, CommitRetryPolicy tries, bool isKnown, TimeSpan deadline)
