@@ -94,6 +94,18 @@ public sealed class UpstreamPolicyTests : IDisposable
         Assert.Null(await FailoverAsync());
     }
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(100)]
+    public async Task A_preferred_member_is_not_returned_to_before_it_has_a_leader_nor_because_of_an_election(double seconds)
+    {
+        // The third source of a process: it is not left for a preferred one for 30 s.
+        _policy.OnConnected(Session("b:1"), isReturn: false);
+        _policy.OnConnected(Session("b:1"), isReturn: false);
+        _age = _ => Now < seconds ? Now : 0;
+        Assert.Null(await FailoverAsync());
+    }
+
     [Fact]
     public async Task A_member_from_before_a_restore_is_never_better()
     {

@@ -22,6 +22,7 @@ internal sealed class UpstreamPolicy(
     private readonly SourcePulse _pulse = new();
     private TimeSpan _connectedAt;
     private LinkSession? _session;
+    private bool _looksInTrouble;
 
     /// <summary>True for the gateway of a node that pulls from this one.</summary>
     public Func<string, bool> IsDownstream { get; init; } = static _ => false;
@@ -85,7 +86,8 @@ internal sealed class UpstreamPolicy(
         return Locked(() =>
         {
             choice.SetCandidates(Gateways);
-            return IsInTrouble ? choice.NextLooksInTrouble(Now) : choice.NextLook(Now) is { } look ? [look] : [];
+            _looksInTrouble = IsInTrouble;
+            return _looksInTrouble ? choice.NextLooksInTrouble(Now) : choice.NextLook(Now) is { } look ? [look] : [];
         }).Where(gateway => !IsDownstream(gateway)).ToList();
     }
 
@@ -145,7 +147,7 @@ internal sealed class UpstreamPolicy(
             {
                 if (!IsInTrouble || seen.Cluster.IsNone || seen.Cluster != cluster() || seen.Node == self)
                 {
-                    return choice.OnDescribed(other.Gateway, seen, self, cluster(), Now);
+                    return IsPreferred(other, seen);
                 }
 
                 // Twice in a row, with a question to the current source in between: after an election, members learn of the leader one by one.
@@ -160,7 +162,7 @@ internal sealed class UpstreamPolicy(
                 // Only a member is worth waiting for. A replica gets its news seconds later.
                 if (!isBetter && (Now >= until || other.Hello.Role != NodeRole.Hub))
                 {
-                    return choice.OnDescribed(other.Gateway, seen, self, cluster(), Now);
+                    return IsPreferred(other, seen);
                 }
 
                 wasBetter = isBetter;
@@ -174,6 +176,13 @@ internal sealed class UpstreamPolicy(
                 await asked.WaitAsync(SourcePulse.AskAfter, Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
+    }
+
+    /// <summary>Under the lock. Neither an election nor a member without a leader is a reason to fail back.</summary>
+    private bool IsPreferred(LinkSession other, SourceDescription seen)
+    {
+        var isLeaderless = other.Hello.Role == NodeRole.Hub && seen.Age >= SourcePulse.MaxLeaderless;
+        return (choice.IsStale(Now) || !(_looksInTrouble || isLeaderless)) && choice.OnDescribed(other.Gateway, seen, self, cluster(), Now);
     }
 
     private void Locked(Action action)

@@ -114,7 +114,7 @@ public sealed class SourceSelector(SourceOptions options, Random random)
         }
     }
 
-    private bool IsStale(TimeSpan now) => AgeAt(now) > options.StaleAfter;
+    internal bool IsStale(TimeSpan now) => AgeAt(now) > options.StaleAfter;
 
     /// <summary>Age of the current source now: what it said last, and the time since. One that never knew its age is as old as the link.</summary>
     private TimeSpan AgeAt(TimeSpan now) => _age is { } age ? age + (now - _heardAt) : now - (_staleSince ?? _upSince);
