@@ -13,7 +13,7 @@ internal sealed class PausedTime : FakeTimeProvider
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        var timer = new Armed(this, base.CreateTimer(callback, state, dueTime, period));
+        var timer = new Armed(this, base.CreateTimer(callback, state, dueTime, period)) { WaitsForAnswer = state is Task && state.GetType().IsGenericType };
         Note(timer, dueTime);
         return timer;
     }
@@ -26,7 +26,7 @@ internal sealed class PausedTime : FakeTimeProvider
         TimeSpan left;
         lock (_gate)
         {
-            left = _due.Values.Where(due => due > now && !(due >= deadline)).Select(due => due - now).DefaultIfEmpty().Min();
+            left = Pauses(now, deadline).Select(due => due - now).DefaultIfEmpty().Min();
         }
 
         // Outside of the lock: what waited for this goes on here, and may pause again.
@@ -42,9 +42,12 @@ internal sealed class PausedTime : FakeTimeProvider
         var now = GetUtcNow();
         lock (_gate)
         {
-            return _due.Values.Any(due => due > now && due < deadline);
+            return Pauses(now, deadline).Any();
         }
     }
+
+    private IEnumerable<DateTimeOffset> Pauses(DateTimeOffset now, DateTimeOffset? deadline) =>
+        _due.Where(due => due.Value > now && (deadline is null || (due.Value < deadline && !due.Key.WaitsForAnswer))).Select(due => due.Value);
 
     private void Note(Armed timer, TimeSpan dueTime)
     {
@@ -72,6 +75,9 @@ internal sealed class PausedTime : FakeTimeProvider
 
     private sealed class Armed(PausedTime time, ITimer timer) : ITimer
     {
+        /// <summary>True for the timer of <see cref="Task.WaitAsync(TimeSpan, TimeProvider)"/>. Its state is a task with a result, unlike that of a delay.</summary>
+        public bool WaitsForAnswer { get; init; }
+
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
             time.Note(this, dueTime);

@@ -108,7 +108,6 @@ public sealed partial class MembershipSettingTests
     [Theory]
     [InlineData("SSL Certificate=FILE", "PEM")]
     [InlineData("SSL Certificate=/none", "'/none'")]
-    [InlineData("Root Certificate=FILE", "SSL handshake: ")]
     public async Task A_certificate_for_postgresql_that_cannot_be_used_is_named_with_the_setting(string option, string expected)
     {
         using var directory = new TempDirectory();

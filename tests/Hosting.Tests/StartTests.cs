@@ -76,6 +76,9 @@ public sealed class StartTests : IDisposable
                 Membership = MembershipStore.Directory(table),
             },
             TimeProvider.System, logging => logging.SetMinimumLevel(LogLevel.None), TestContext.Current.CancellationToken);
+        await Eventually.TrueAsync(
+            () => Directory.EnumerateFiles(table, "*.json").Any(file => File.ReadAllText(file).Contains("hub-0", StringComparison.Ordinal)), "the row of hub-0",
+            TestContext.Current.CancellationToken);
         await EndsAsync(
             ExitCode.Configuration, "the membership table has another node of this hub", "--Quicksilver:Role=hub", "--Quicksilver:NodeId=hub-1",
             $"--Quicksilver:DataDirectory={_directory.Sub("hub-1")}", $"--Quicksilver:Hub:Members=hub-1=127.0.0.1:{Ports.Free()}", $"--Quicksilver:Membership:Directory={table}",

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Storage;
@@ -24,7 +23,6 @@ internal sealed class NodeRoster(string directory, RosterEntry self)
     public const int MaxEntries = 20_000;
 
     private const string Heading = "quicksilver nodes 1";
-    private const int MaxGatewayLength = 300;
 
     private readonly string _path = Path.Combine(directory, FileName);
     private readonly Lock _gate = new();
@@ -102,13 +100,12 @@ internal sealed class NodeRoster(string directory, RosterEntry self)
 
     private static bool IsValid(RosterEntry entry) =>
         NodeId.TryParse(entry.Node.Value, out _) && RegionName.TryParse(entry.Region.Value, out _) && entry.Role is NodeRole.Hub or NodeRole.Replica
-        && IsGateway(entry.Gateway) && IsGateway(entry.LocalGateway) && entry.Version is > 0 and < long.MaxValue;
-
-    private static bool IsGateway(string? text) => text?.Length <= MaxGatewayLength && GatewayAddress.TryParse(text, out _);
+        && ReportCheck.IsGateway(entry.Gateway) && ReportCheck.IsGateway(entry.LocalGateway) && entry.Version is > 0 and < long.MaxValue;
 
     private static string Format(RosterEntry entry) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{entry.Node} {entry.Region} {NodeStatusJson.Name(entry.Role)} {entry.Gateway} {entry.LocalGateway} {entry.Version} {(entry.IsRetired ? "retired" : "active")}");
+        $"{entry.Node} {entry.Region} {(entry.Role == NodeRole.Hub ? "hub" : "replica")} "
+        + $"{entry.Gateway} {entry.LocalGateway} {entry.Version} {(entry.IsRetired ? "retired" : "active")}");
 
     private static RosterEntry? Parse(string line) =>
         line.Split(' ') is [var name, var place, var role, var gateway, var local, var number, var state]

@@ -31,7 +31,7 @@ internal static class ReportCheck
         Nodes = Math.Max(0, region.Nodes),
         SilentNodes = Math.Max(0, region.SilentNodes),
         ReadsPerSecond = double.IsFinite(region.ReadsPerSecond) ? Math.Max(0, region.ReadsPerSecond) : 0,
-        Gateways = [.. (region.Gateways ?? []).Where(gateway => gateway?.Length <= MaxGatewayLength && GatewayAddress.TryParse(gateway, out _)).Take(OverviewSummary.MaxGateways)],
+        Gateways = [.. (region.Gateways ?? []).Where(IsGateway).Take(OverviewSummary.MaxGateways)],
         Problems = [.. (region.Problems ?? []).Where(problem => problem is not null).Take(OverviewSummary.MaxRegionProblems).Select(problem => Clean(problem, region.Region))],
         Age = region.Age < TimeSpan.Zero ? TimeSpan.Zero : region.Age,
         Details = region.Details is null ? null : [.. region.Details.Where(node => node is not null && NodeId.TryParse(node.Node.Value, out _)).Take(MaxNodes).Select(node => Clean(node, region.Region))],
@@ -65,4 +65,7 @@ internal static class ReportCheck
         var kept = text is null ? "" : text.Length <= length ? text : text[..length];
         return kept.Any(char.IsControl) ? new([.. kept.Select(letter => char.IsControl(letter) ? ' ' : letter)]) : kept;
     }
+
+    /// <summary>True for a text of another node that can be kept and shown as the address of a gateway.</summary>
+    public static bool IsGateway(string? text) => text?.Length <= MaxGatewayLength && GatewayAddress.TryParse(text, out _);
 }
