@@ -1,0 +1,68 @@
+using System.Globalization;
+using System.Text;
+using Quicksilver.Testing.Hosts;
+using Xunit.Sdk;
+
+namespace Quicksilver.Cluster.Tests.Hosts;
+
+/// <summary>
+/// Base of the tests on a cluster of hosts. It starts one for each test, ends each with the checks of safety, and reports a failure with
+/// all that is needed to understand and replay it.
+/// </summary>
+public abstract class HostTest(bool withStore)
+{
+    private const string SeedVariable = "QS_SEED";
+    private const int LogLines = 15;
+    private const int LogColumns = 300;
+
+    private protected static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    private protected bool HasStore => withStore;
+
+    private protected async Task RunAsync(Func<HostRun, Task> test)
+    {
+        var missing = HostCluster.Missing(withStore);
+        Assert.SkipWhen(missing is not null, $"A cluster of hosts needs {missing}.");
+        var seed = Environment.GetEnvironmentVariable(SeedVariable) is { } given ? int.Parse(given, CultureInfo.InvariantCulture) : new Random().Next();
+        var journal = new Journal();
+        journal.Say($"{GetType().DeclaringType?.Name}+{GetType().Name}.{TestContext.Current.TestMethod?.MethodName}, seed {seed}");
+        await using var cluster = await HostCluster.CreateAsync(withStore, journal.Say, Stop);
+        var run = new HostRun(cluster, journal, seed, Stop);
+        try
+        {
+            await run.StartAsync();
+            await test(run);
+            await run.CheckDataAsync();
+        }
+        catch (Exception e) when (!Stop.IsCancellationRequested)
+        {
+            run.Fail(e is TimeoutException or XunitException ? e.Message : e.ToString());
+        }
+        finally
+        {
+            await run.StopLoadAsync();
+        }
+
+        run.CheckReplies();
+        if (run.Failures.Count > 0)
+        {
+            Assert.Fail(Report(run));
+        }
+    }
+
+    private string Report(HostRun run)
+    {
+        var report = new StringBuilder().AppendJoin('\n', run.Failures).Append($"\n\n--- seed {run.Seed}, so far\n{run.Journal}\n");
+        foreach (var host in run.Cluster.Hosts)
+        {
+            var tail = host.Service.Log.TakeLast(LogLines).Select(line => line[..Math.Min(line.Length, LogColumns)]);
+            report.Append($"\n--- {host} at {host.Address}\n").AppendJoin('\n', tail).Append('\n');
+        }
+
+        var variables = ((string[])["QS_SOAK", HostPrograms.Variable, Limits.Variable])
+            .Select(name => Environment.GetEnvironmentVariable(name) is { } value ? $"{name}={value} " : "");
+        return report
+            .Append($"\nTo replay it, and keep the logs: {string.Concat(variables)}{SeedVariable}={run.Seed} QS_KEEP=1 {Environment.ProcessPath} ")
+            .Append($"-explicit only -class '{GetType().FullName}' -method '*.{TestContext.Current.TestMethod?.MethodName}'").ToString();
+    }
+}

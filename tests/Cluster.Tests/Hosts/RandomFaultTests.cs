@@ -1,0 +1,37 @@
+using Quicksilver.Testing;
+
+namespace Quicksilver.Cluster.Tests.Hosts;
+
+/// <summary>
+/// Goal: under any fault a cluster of hosts loses nothing, serves what it can, reports the truth and recovers by itself.
+/// Method: a seeded <see cref="Schedule"/> of <c>QS_SOAK</c> faults, each with all checks of <see cref="HostRun"/>.
+/// </summary>
+public abstract class RandomFaultTests(bool withStore) : HostTest(withStore)
+{
+    [Fact(Explicit = true)]
+    public Task Cluster_stays_safe_and_available_under_random_faults() => RunAsync(async run =>
+    {
+        var (schedule, count) = (new Schedule(run.Seed, HasStore), Soak.Rounds(50));
+        var times = new List<(TimeSpan Took, string After)>();
+        for (var done = 0; done < count;)
+        {
+            var step = schedule.Next();
+            done += step.Faults.Count;
+            run.Journal.Say($"fault {done} of {count}, for {Journal.Text(step.Duration)}");
+            await run.InjectAsync(step.Faults);
+            var status = StatusCheck.AgreesAsync(run, Expectations.Of(run.Cluster, run.Waiting));
+            await Task.WhenAll(run.HoldAsync(step.Duration), status);
+            times.Add((await run.HealAndSettleAsync(), string.Join(" and ", step.Faults)));
+        }
+
+        times.Sort();
+        run.Journal.Say(
+            $"in sync after the healing: median {Journal.Text(times[times.Count / 2].Took)}, maximum {Journal.Text(times[^1].Took)} ({times[^1].After})");
+    });
+
+    [Collection(Alone.Name)]
+    public sealed class WithStore() : RandomFaultTests(withStore: true);
+
+    [Collection(Alone.Name)]
+    public sealed class WithoutStore() : RandomFaultTests(withStore: false);
+}

@@ -1,0 +1,51 @@
+namespace Quicksilver.Cluster.Tests.Hosts;
+
+/// <summary>Random faults. The seed determines all of them, whatever the cluster does.</summary>
+internal sealed class Schedule(int seed, bool withStore)
+{
+    private static readonly string[] Members = ["leader", "leader", "hub-0", "hub-1", "hub-2"];
+    private static readonly string[] Nodes = [.. Members, "eu-0", "eu-1", "us-0"];
+
+    private readonly Random _random = new(seed);
+
+    /// <summary>Faults that are injected together, and for how long at least.</summary>
+    internal sealed record Step(IReadOnlyList<IFault> Faults, TimeSpan Duration);
+
+    /// <summary>Most steps are short. One in 12 outlasts the timeouts of membership and replication.</summary>
+    public Step Next()
+    {
+        IFault[] faults = Pick<IFault[]>(
+            (8, () => [OfNetwork()]),
+            (6, () => [OfProcess()]),
+            (4, () => [OfNetwork(), OfProcess()]),
+            (1, () => [new LostDisk(Any(Nodes))]),
+            (1, () => [new Restore(keepsOldDisks: _random.Next(2) == 0)]));
+        return new(faults, TimeSpan.FromSeconds(_random.Next(12) == 0 ? _random.Next(20, 31) : _random.Next(3, 9)));
+    }
+
+    private Cut OfNetwork() => Pick<Cut>(
+        (3, () => Cut.Drop(Any(Nodes))),
+        (2, () => new(Any(Members), Any("hub", "hub store"))),
+        (2, () => new(Any("eu", "us"), Any("hub", "hub store"))),
+        (1, () => new("leader", "follower")),
+        (1, () => new("eu-0", "eu-1")),
+        (1, () => new(Any(Members), "eu us")),
+        (2, () => new(Any(Nodes), "hosts", isOneWay: true)),
+        (2, () => new("hosts", Any(Nodes), isOneWay: true)),
+        (withStore ? 1 : 0, () => new("store", "hosts")));
+
+    private IFault OfProcess() => Pick<IFault>(
+        (4, () => new Kill(Any(Nodes))),
+        (1, () => new Kill(Any(Nodes), isGraceful: true)),
+        (1, () => new Kill(Any("hub", "eu", "leader follower"))),
+        (4, () => new Pause(Any(Nodes))),
+        (withStore ? 2 : 0, () => new Kill("store")));
+
+    private string Any(params string[] words) => words[_random.Next(words.Length)];
+
+    private T Pick<T>(params (int Weight, Func<T> Make)[] choices)
+    {
+        var lot = _random.Next(choices.Sum(choice => choice.Weight));
+        return choices.First(choice => (lot -= choice.Weight) < 0).Make();
+    }
+}

@@ -1,0 +1,262 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+
+namespace Quicksilver.Testing.Hosts;
+
+/// <summary>
+/// A cluster as an operator sets it up on several hosts: a hub of three, the region eu with two nodes, us with one, TLS everywhere, and
+/// optionally Redis as the membership store of the hub and eu. Each host is a network namespace. One per process at a time; needs root.
+/// </summary>
+public sealed class HostCluster : IAsyncDisposable
+{
+    /// <summary>Exists, and <see cref="Credentials"/> may read and write it.</summary>
+    public const string Keyspace = "hosts";
+
+    /// <summary>The one of <see cref="Host.Settings"/> that has the connection string of the store.</summary>
+    public const string StoreSetting = "Quicksilver__Membership__Redis";
+
+    /// <summary>Six nodes, the store, and three more hosts for <see cref="ReplaceHubHosts"/>.</summary>
+    private const int Places = 10;
+    private const int StorePlace = 6;
+    private const int FirstSparePlace = 7;
+    private const int StorePort = 6_380;
+
+    private static readonly string[] Names = ["hub-0", "hub-1", "hub-2", "eu-0", "eu-1", "us-0"];
+
+    private readonly TempDirectory _directory = new();
+    private readonly ServiceRules _rules = ServiceRules.OfUnit();
+    private readonly List<Host> _hosts = [];
+    private readonly Action<string> _say;
+    private HostHttp? _http;
+
+    /// <param name="say">Gets a line for each exit of a process that no caller asked for.</param>
+    private HostCluster(HostNetwork network, Action<string> say) => (Network, _say) = (network, say);
+
+    /// <summary>What is missing to run one, for people; null if nothing is.</summary>
+    public static string? Missing(bool withStore) => MemberNetwork.Missing ?? (withStore ? MembershipServer.Missing("Redis") : null);
+
+    public HostNetwork Network { get; }
+
+    /// <summary>The nodes of the cluster, hub members first.</summary>
+    public IReadOnlyList<Host> Nodes { get; private set; } = [];
+
+    public IReadOnlyList<Host> Hubs => [.. Nodes.Where(node => node.IsHub)];
+
+    public IReadOnlyList<Host> Replicas => [.. Nodes.Where(node => !node.IsHub)];
+
+    public Host? Store { get; private set; }
+
+    /// <summary>All hosts: also the store, and those that were replaced.</summary>
+    public IReadOnlyList<Host> Hosts => _hosts;
+
+    public Host this[string name] => Nodes.Single(node => node.Name == name);
+
+    public HostHttp Http => _http ??= new(Certificate);
+
+    /// <summary>The certificate of an application.</summary>
+    public string Certificate => CertificateOf("admin");
+
+    public string Authority => CertificateOf("ca");
+
+    public string Credentials => PathOf("application.key");
+
+    public string PathOf(string name) => _directory.Sub(name);
+
+    private string CertificateOf(string name) => Path.Combine(PathOf("certificates"), $"{name}.pem");
+
+    /// <summary>Makes the hosts and their certificates. No service runs yet.</summary>
+    public static async Task<HostCluster> CreateAsync(bool withStore, Action<string> say, CancellationToken stop)
+    {
+        var cluster = new HostCluster(new(await MemberNetwork.CreateAsync(Places, stop)), say);
+        try
+        {
+            await cluster.MakeCertificatesAsync(stop);
+            cluster.Store = withStore ? cluster.AddStore() : null;
+            cluster.Nodes = [.. Names.Select(cluster.AddNode)];
+            cluster.ConfigureHub();
+            return cluster;
+        }
+        catch
+        {
+            await cluster.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>The first start of all services. Returns when the nodes are ready and have the keyspace and the credentials.</summary>
+    public async Task StartAsync(CancellationToken stop)
+    {
+        if (Store is not null)
+        {
+            Store.Service.Start();
+            await Eventually.TrueAsync(
+                () => Store.Service.Log.Any(line => line.Contains("Ready to accept", StringComparison.Ordinal)), "the store", stop);
+        }
+
+        foreach (var node in Nodes)
+        {
+            node.Service.Start();
+        }
+
+        await ReadyAsync(Nodes, stop);
+        string[] patient = ["--timeout", "60"];
+        (await QsAsync(Hubs, ["keyspace", "create", Keyspace, .. patient], stop)).Success();
+        var key = await QsAsync(Hubs, ["access", "add", "application", "--read", Keyspace, "--write", Keyspace, .. patient], stop);
+        await File.WriteAllTextAsync(Credentials, key.Success(), stop);
+        if (OperatingSystem.IsLinux())
+        {
+            File.SetUnixFileMode(Credentials, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        }
+    }
+
+    public Task<HostAnswer> ReadinessAsync(Host node) => Http.GetAsync(node, "/healthz/ready", TimeSpan.FromSeconds(3));
+
+    /// <summary>Waits until nodes are ready; fails at once if a supervisor has given one up.</summary>
+    public async Task ReadyAsync(IEnumerable<Host> nodes, CancellationToken stop)
+    {
+        foreach (var node in nodes)
+        {
+            HostAnswer? last = null;
+            await Eventually.TrueAsync(
+                async () => node.Service.Exits.Any(_rules.Final.Contains)
+                    ? throw new InvalidOperationException($"{node} exited with {node.Service.Exits.Last()}: {node.Service.Log.LastOrDefault()}")
+                    : (last = await ReadinessAsync(node)).IsOk,
+                $"{node} to be ready", stop, ChildProcess.Limit, () => last);
+        }
+    }
+
+    /// <summary>The member that leads the hub; waits for one.</summary>
+    public async Task<Host> LeaderAsync(CancellationToken stop)
+    {
+        Host? leader = null;
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                var metrics = await Task.WhenAll(Hubs.Select(hub => Http.GetAsync(hub, "/metrics", TimeSpan.FromSeconds(3))));
+                var leaders = Hubs.Where((_, i) => metrics[i].Body.Split('\n').Any(IsOfLeader)).ToList();
+                leader = leaders.FirstOrDefault();
+                return leaders.Count == 1;
+            },
+            "one leader of the hub", stop);
+        return leader!;
+
+        static bool IsOfLeader(string line) => Regex.IsMatch(line, @"^quicksilver_raft_leader(\{.*\})? 1\b");
+    }
+
+    /// <summary>Starts <c>qs</c> with the certificate, and with the gateways of some nodes.</summary>
+    public ChildProcess StartQs(IEnumerable<Host> gateways, IEnumerable<string> args) => ChildProcess.StartFile(
+        HostPrograms.Qs, args,
+        new Dictionary<string, string>(HostPrograms.Runtime)
+        {
+            ["QUICKSILVER_GATEWAY"] = string.Join(',', gateways.Select(node => node.Gateway)),
+            ["QUICKSILVER_CERTIFICATE"] = File.Exists(Certificate) ? Certificate : "",
+        },
+        _directory.Path);
+
+    public async Task<QsResult> QsAsync(IEnumerable<Host> gateways, string[] args, CancellationToken stop)
+    {
+        await using var qs = StartQs(gateways, args);
+        return new(string.Join(' ', args), await qs.WaitAsync(stop), qs.Output, qs.Errors);
+    }
+
+    /// <summary>Writes a new backup. Returns its directory and its revision.</summary>
+    public async Task<(string Path, long Revision)> BackUpAsync(CancellationToken stop)
+    {
+        var path = PathOf($"backup-{Directory.GetDirectories(_directory.Path, "backup-*").Length}");
+        var written = (await QsAsync(Hubs, ["backup", path, "--json", "--timeout", "60"], stop)).Success();
+        return (path, JsonSerializer.Deserialize<JsonElement>(written).GetProperty("revision").GetInt64());
+    }
+
+    /// <summary>
+    /// Puts three new hosts with the same names and empty disks in the place of the hub's, and returns those. These keep their settings.
+    /// Replicas use the new ones from their next start on.
+    /// </summary>
+    public IReadOnlyList<Host> ReplaceHubHosts()
+    {
+        var old = Hubs;
+        Nodes = [.. old.Select((hub, i) => AddNode(hub.Name, FirstSparePlace + i)), .. Replicas];
+        ConfigureHub();
+        return old;
+    }
+
+    private async Task MakeCertificatesAsync(CancellationToken stop)
+    {
+        await MakeAsync("init", "hosts");
+        await MakeAsync("application", "store", "--host", Network.AddressOf(StorePlace));
+        foreach (var (place, name) in Names.Index())
+        {
+            var region = name.Split('-')[0];
+            string[] spare = region == "hub" ? ["--host", Network.AddressOf(FirstSparePlace + place)] : [];
+            await MakeAsync(["node", name, "--region", region, "--host", Network.AddressOf(place), .. spare]);
+        }
+
+        await MakeAsync("application", "admin");
+
+        async Task MakeAsync(params string[] args) => (await QsAsync([], ["certificates", .. args], stop)).Success();
+    }
+
+    private Host AddStore()
+    {
+        var data = Directory.CreateDirectory(PathOf("store")).FullName;
+        return Add(
+            "store", StorePlace, data, [],
+            [
+                "redis-server", "--bind", Network.AddressOf(StorePlace), "--port", "0", "--tls-port", $"{StorePort}", "--tls-auth-clients", "no",
+                "--tls-cert-file", CertificateOf("store"), "--tls-key-file", Path.ChangeExtension(CertificateOf("store"), "key"),
+                "--protected-mode", "no", "--dir", data, "--appendonly", "yes", "--save", "",
+            ]);
+    }
+
+    private Host AddNode(string name, int place)
+    {
+        var data = PathOf($"{name}.{place}");
+        var settings = new Dictionary<string, string>(HostPrograms.Runtime)
+        {
+            ["DOTNET_ENVIRONMENT"] = "Production",
+            ["Quicksilver__NodeId"] = name,
+            ["Quicksilver__DataDirectory"] = data,
+            ["Quicksilver__Address"] = Network.AddressOf(place),
+            ["Quicksilver__Security__Certificate"] = CertificateOf(name),
+        };
+        var node = Add(name, place, data, settings, [HostPrograms.Node]);
+        settings["Quicksilver__Role"] = node.IsHub ? "hub" : "replica";
+        settings["Quicksilver__Region"] = node.Region;
+        if (Store is not null && node.Region != "us")
+        {
+            settings[StoreSetting] = $"{Store.Address}:{StorePort},ssl=true,checkCertificateRevocation=false";
+            settings["SSL_CERT_FILE"] = Authority;
+        }
+
+        return node;
+    }
+
+    private Host Add(string name, int place, string data, Dictionary<string, string> settings, string[] command)
+    {
+        var service = new Service([.. Network.Under(place), .. command], settings, $"{data}.log", _rules, text => _say($"{name} {text}"));
+        _hosts.Add(new(name, place, Network.AddressOf(place), data, settings, service));
+        return _hosts[^1];
+    }
+
+    private void ConfigureHub()
+    {
+        foreach (var node in Nodes)
+        {
+            node.Settings[node.IsHub ? "Quicksilver__Hub__Members" : "Quicksilver__Upstreams"] =
+                string.Join(',', Hubs.Select(hub => node.IsHub ? $"{hub.Name}={hub.Address}:{Host.RaftPort}" : hub.Gateway));
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        try
+        {
+            await Task.WhenAll(_hosts.Select(host => host.Service.KillAsync()));
+        }
+        finally
+        {
+            _http?.Dispose();
+            await Network.DisposeAsync();
+            _directory.Dispose();
+        }
+    }
+}
