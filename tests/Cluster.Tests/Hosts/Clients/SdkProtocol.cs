@@ -17,7 +17,7 @@ internal sealed class SdkProtocol : IProtocol
         Connect(new() { Certificate = cluster.Certificate, FollowLeader = nodes.Count > 1 }, nodes.Select(node => node.Gateway));
 
     public static SdkProtocol WithCredentials(HostCluster cluster, Host node) =>
-        Connect(new() { Credentials = cluster.Credentials, Authorities = cluster.Authority }, [node.Http]);
+        Connect(new() { Credentials = cluster.Credentials }, [node.Http]);
 
     private static SdkProtocol Connect(QuicksilverClientOptions options, IEnumerable<string> gateways)
     {
