@@ -5,7 +5,9 @@ namespace Quicksilver.Hosts;
 /// <summary>Makes one call after the other, and measures the longest time without a success.</summary>
 internal sealed class Caller : IAsyncDisposable
 {
-    /// <summary>The deadline of each call, for all kinds of client: a call that hangs must not hide that the next one would succeed.</summary>
+    /// <summary>
+    /// The deadline of each call, for all kinds of client: a call that hangs must not hide that the next one would succeed.
+    /// </summary>
     public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(100);
@@ -31,7 +33,9 @@ internal sealed class Caller : IAsyncDisposable
         return caller;
     }
 
-    /// <summary>Waits until calls succeed steadily again. Returns the longest time between two successes, from the last one before a fault on.</summary>
+    /// <summary>
+    /// Waits until calls succeed steadily again. Returns the longest time between two successes, from the last one before a fault on.
+    /// </summary>
     public async Task<TimeSpan> LongestPauseAsync(long fault, CancellationToken stop)
     {
         await Eventually.TrueAsync(() => _loop.IsFaulted ? throw _loop.Exception : IsSteadySince(fault), "calls to succeed", stop, Limit);

@@ -19,7 +19,8 @@ internal static class DroppedLeader
         await using var us = await WriteThroughAsync(cluster["us-0"]);
         await using var hub = await WriteThroughAsync(follower);
         await using var peer = await Caller.StartAsync(() => etcd.PutAsync(follower), stop);
-        (string What, Caller Caller)[] callers = [("through region eu", eu), ("through region us", us), ("through a hub member", hub), ("etcd", peer)];
+        (string What, Caller Caller)[] callers =
+            [("through region eu", eu), ("through region us", us), ("through a hub member", hub), ("etcd", peer)];
         for (var round = 0; round < rounds; round++)
         {
             await PrepareAsync(cluster, leader, stop);
@@ -39,7 +40,8 @@ internal static class DroppedLeader
         return figures;
 
         Task<Caller> WriteThroughAsync(Host node) =>
-            Caller.StartAsync(async () => (await cluster.Http.PutAsync(node, $"/v1/{HostCluster.Keyspace}/{node}", "v", Caller.Deadline)).IsOk, stop);
+            Caller.StartAsync(
+                async () => (await cluster.Http.PutAsync(node, $"/v1/{HostCluster.Keyspace}/{node}", "v", Caller.Deadline)).IsOk, stop);
 
         Task<TimeSpan[]> PausesAsync(long since) => Task.WhenAll(callers.Select(caller => caller.Caller.LongestPauseAsync(since, stop)));
     }

@@ -5,7 +5,9 @@ using Quicksilver.Testing.Hosts;
 
 namespace Quicksilver.Hosts;
 
-/// <summary>Three members of etcd with its default timeouts and without TLS, one on each host of the hub, so that one cut hits both.</summary>
+/// <summary>
+/// Three members of etcd with its default timeouts and without TLS, one on each host of the hub, so that one cut hits both.
+/// </summary>
 internal sealed class EtcdHosts(HostCluster cluster) : IAsyncDisposable
 {
     private const int ClientPort = 2_379;

@@ -16,9 +16,12 @@ root.SetAction(async (parsed, stop) =>
     var count = parsed.GetValue(rounds);
     await using var cluster = await HostCluster.CreateAsync(parsed.GetValue(store), Console.Error.WriteLine, stop);
     await cluster.StartAsync(stop);
-    (await DroppedLeader.MeasureAsync(cluster, count, stop)).Print("Host of the leader dropped, longest pause of writes (goal: 4 s through regions)");
-    (await SilentConnections.OfLostHostAsync(cluster, count, stop)).Print("First of two gateways silent, longest pause of reads (goal: 10 s)");
-    (await SilentConnections.OfOneAddressAsync(cluster, count, stop)).Print("Open connections silent, new ones work, longest pause of reads (goal: 10 s)");
+    (await DroppedLeader.MeasureAsync(cluster, count, stop))
+        .Print("Host of the leader dropped, longest pause of writes (goal: 4 s through regions)");
+    (await SilentConnections.OfLostHostAsync(cluster, count, stop))
+        .Print("First of two gateways silent, longest pause of reads (goal: 10 s)");
+    (await SilentConnections.OfOneAddressAsync(cluster, count, stop))
+        .Print("Open connections silent, new ones work, longest pause of reads (goal: 10 s)");
     return 0;
 });
 return await root.Parse(args).InvokeAsync();

@@ -22,9 +22,11 @@ internal static class SilentConnections
 
     /// <summary>No packet reaches the node any more. Clients know the other node too.</summary>
     public static Task<Figures> OfLostHostAsync(HostCluster cluster, int rounds, CancellationToken stop) => MeasureAsync(
-        cluster, [cluster["eu-0"], cluster["eu-1"]], rounds, node => cluster.Network.CutAsync([node.Place], [HostNetwork.Clients], stop), stop);
+        cluster, [cluster["eu-0"], cluster["eu-1"]], rounds,
+        node => cluster.Network.CutAsync([node.Place], [HostNetwork.Clients], stop), stop);
 
-    private static async Task<Figures> MeasureAsync(HostCluster cluster, Host[] nodes, int rounds, Func<Host, Task> silence, CancellationToken stop)
+    private static async Task<Figures> MeasureAsync(
+        HostCluster cluster, Host[] nodes, int rounds, Func<Host, Task> silence, CancellationToken stop)
     {
         var figures = new Figures();
         for (var round = 0; round < rounds; round++)

@@ -2,7 +2,9 @@ using Quicksilver.Testing.Hosts;
 
 namespace Quicksilver.Cluster.Tests.Hosts;
 
-/// <summary>A cluster of hosts under load, and the steps of a test: inject faults, hold them, heal them, wait until all is in sync.</summary>
+/// <summary>
+/// A cluster of hosts under load, and the steps of a test: inject faults, hold them, heal them, wait until all is in sync.
+/// </summary>
 internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, CancellationToken stop)
 {
     private static readonly TimeSpan ProbePeriod = TimeSpan.FromSeconds(1);
@@ -130,7 +132,9 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
         journal.Say("healed");
     }
 
-    /// <summary>Waits until all nodes are in sync, all clients work, and <c>qs status</c> agrees. Returns how long the nodes took.</summary>
+    /// <summary>
+    /// Waits until all nodes are in sync, all clients work, and <c>qs status</c> agrees. Returns how long the nodes took.
+    /// </summary>
     public async Task<TimeSpan> SettleAsync()
     {
         var start = TimeProvider.System.GetTimestamp();
@@ -177,7 +181,7 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
         if (!holds)
         {
             _failures.Add($"{name}: violated by {found}");
-            journal.Say($"VIOLATED: {name}");
+            journal.Say($"FAILED: {_failures[^1]}");
         }
     }
 
@@ -220,7 +224,7 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
         var calls = Log.Calls;
         var acknowledged = calls.Where(call => call.IsAcknowledgedWrite).ToList();
         journal.Say(
-            $"{calls.Count} calls: {acknowledged.Count} acknowledged writes, of which restores dropped {acknowledged.Count(Log.IsDropped)}; "
+            $"{calls.Count} calls: {acknowledged.Count} acknowledged writes, {acknowledged.Count(Log.IsDropped)} dropped by restores; "
             + $"{calls.Count(call => call.Reply.Outcome == CallOutcome.Unknown)} of unknown outcome; "
             + $"{calls.Count(call => call.Kind != CallKind.Write && call.Reply.IsDone)} answered reads");
     }

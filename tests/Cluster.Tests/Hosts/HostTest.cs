@@ -23,7 +23,9 @@ public abstract class HostTest(bool withStore)
     {
         var missing = HostCluster.Missing(withStore);
         Assert.SkipWhen(missing is not null, $"A cluster of hosts needs {missing}.");
-        var seed = Environment.GetEnvironmentVariable(SeedVariable) is { } given ? int.Parse(given, CultureInfo.InvariantCulture) : new Random().Next();
+        var seed = Environment.GetEnvironmentVariable(SeedVariable) is { } given
+            ? int.Parse(given, CultureInfo.InvariantCulture)
+            : new Random().Next();
         var journal = new Journal();
         journal.Say($"{GetType().DeclaringType?.Name}+{GetType().Name}.{TestContext.Current.TestMethod?.MethodName}, seed {seed}");
         await using var cluster = await HostCluster.CreateAsync(withStore, journal.Say, Stop);
@@ -62,7 +64,8 @@ public abstract class HostTest(bool withStore)
         var variables = ((string[])["QS_SOAK", HostPrograms.Variable, Limits.Variable])
             .Select(name => Environment.GetEnvironmentVariable(name) is { } value ? $"{name}={value} " : "");
         return report
-            .Append($"\nTo replay it, and keep the logs: {string.Concat(variables)}{SeedVariable}={run.Seed} QS_KEEP=1 {Environment.ProcessPath} ")
-            .Append($"-explicit only -class '{GetType().FullName}' -method '*.{TestContext.Current.TestMethod?.MethodName}'").ToString();
+            .Append($"\nTo replay it, and keep the logs: {string.Concat(variables)}{SeedVariable}={run.Seed} QS_KEEP=1 ")
+            .Append($"{Environment.ProcessPath} -explicit only -class '{GetType().FullName}' ")
+            .Append($"-method '*.{TestContext.Current.TestMethod?.MethodName}'").ToString();
     }
 }

@@ -26,7 +26,8 @@ public abstract class RandomFaultTests(bool withStore) : HostTest(withStore)
 
         times.Sort();
         run.Journal.Say(
-            $"in sync after the healing: median {Journal.Text(times[times.Count / 2].Took)}, maximum {Journal.Text(times[^1].Took)} ({times[^1].After})");
+            $"in sync after the healing: median {Journal.Text(times[times.Count / 2].Took)}, "
+            + $"maximum {Journal.Text(times[^1].Took)} ({times[^1].After})");
     });
 
     [Collection(Alone.Name)]

@@ -119,7 +119,8 @@ public sealed class HostCluster : IAsyncDisposable
             HostAnswer? last = null;
             await Eventually.TrueAsync(
                 async () => node.Service.Exits.Any(_rules.Final.Contains)
-                    ? throw new InvalidOperationException($"{node} exited with {node.Service.Exits.Last()}: {node.Service.Log.LastOrDefault()}")
+                    ? throw new InvalidOperationException(
+                        $"{node} exited with {node.Service.Exits.Last()}: {node.Service.Log.LastOrDefault()}")
                     : (last = await ReadinessAsync(node)).IsOk,
                 $"{node} to be ready", stop, ChildProcess.Limit, () => last);
         }
@@ -201,7 +202,8 @@ public sealed class HostCluster : IAsyncDisposable
         return Add(
             "store", StorePlace, data, [],
             [
-                "redis-server", "--bind", Network.AddressOf(StorePlace), "--port", "0", "--tls-port", $"{StorePort}", "--tls-auth-clients", "no",
+                "redis-server", "--bind", Network.AddressOf(StorePlace), "--port", "0", "--tls-port", $"{StorePort}",
+                "--tls-auth-clients", "no",
                 "--tls-cert-file", CertificateOf("store"), "--tls-key-file", Path.ChangeExtension(CertificateOf("store"), "key"),
                 "--protected-mode", "no", "--dir", data, "--appendonly", "yes", "--save", "",
             ]);

@@ -17,7 +17,8 @@ public sealed class HostHttp(string certificate) : IDisposable
             CertificateChainPolicy = new()
             {
                 TrustMode = X509ChainTrustMode.CustomRootTrust,
-                CustomTrustStore = { X509CertificateLoader.LoadCertificateFromFile(Path.Combine(Path.GetDirectoryName(certificate)!, "ca.pem")) },
+                CustomTrustStore =
+                    { X509CertificateLoader.LoadCertificateFromFile(Path.Combine(Path.GetDirectoryName(certificate)!, "ca.pem")) },
                 RevocationMode = X509RevocationMode.NoCheck,
             },
         },

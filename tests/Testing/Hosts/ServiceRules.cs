@@ -18,7 +18,8 @@ public sealed record ServiceRules(TimeSpan Delay, IReadOnlySet<int> Final, int B
         }
 
         return new(
-            Time(unit["RestartSec"].Single()), unit["RestartPreventExitStatus"].SelectMany(codes => codes.Split(' ')).Select(Number).ToHashSet(),
+            Time(unit["RestartSec"].Single()),
+            unit["RestartPreventExitStatus"].SelectMany(codes => codes.Split(' ')).Select(Number).ToHashSet(),
             Number(unit["StartLimitBurst"].Single()), Time(unit["StartLimitIntervalSec"].Single()));
     }
 

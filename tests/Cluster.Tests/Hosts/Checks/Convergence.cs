@@ -24,7 +24,8 @@ internal static class Convergence
         {
             var mark = TimeProvider.System.GetTimestamp().ToString(CultureInfo.InvariantCulture);
             if ((await FindFailureAsync("is not ready", run.Cluster.ReadinessAsync, answer => answer.IsOk)
-                ?? await FindFailureAsync("takes no write", node => http.PutAsync(node, $"{Root}/sync/{node}", mark, Limits.Call), a => a.IsOk))
+                ?? await FindFailureAsync(
+                    "takes no write", node => http.PutAsync(node, $"{Root}/sync/{node}", mark, Limits.Call), a => a.IsOk))
                 is { } failure)
             {
                 return failure;

@@ -32,7 +32,8 @@ internal sealed class DashboardProcess(ChildProcess process) : IAsyncDisposable
             signIn.EnsureSuccessStatusCode();
             Overview? last = null;
             await Poll.UntilAsync(
-                async () => (last = await dashboard.ReadAsync(run.Stop)).SaysInSync, "a healthy dashboard", Limits.GiveUp, () => last, run.Stop);
+                async () => (last = await dashboard.ReadAsync(run.Stop)).SaysInSync, "a healthy dashboard",
+                Limits.GiveUp, () => last, run.Stop);
             return dashboard;
         }
         catch
@@ -45,9 +46,9 @@ internal sealed class DashboardProcess(ChildProcess process) : IAsyncDisposable
     public async Task<Overview> ReadAsync(CancellationToken stop)
     {
         var json = await _http.GetFromJsonAsync<JsonElement>("/api/overview", stop);
-        return new(
-            json.GetProperty("headline").GetString()!,
-            [.. json.GetProperty("problems").EnumerateArray().Select(problem => $"{problem.GetProperty("text")} [{problem.GetProperty("command")}]")]);
+        var problems = json.GetProperty("problems").EnumerateArray()
+            .Select(problem => $"{problem.GetProperty("text")} [{problem.GetProperty("command")}]");
+        return new(json.GetProperty("headline").GetString()!, [.. problems]);
     }
 
     public ValueTask DisposeAsync()

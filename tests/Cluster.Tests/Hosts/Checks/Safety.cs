@@ -14,7 +14,8 @@ internal static class Safety
 
     private static IEnumerable<string> OfLinearizableCalls(IEnumerable<Call> calls)
     {
-        var history = calls.Where(call => call is { Kind: CallKind.Write or CallKind.LinearizableRead, Reply.Outcome: not CallOutcome.Failed })
+        var history = calls
+            .Where(call => call is { Kind: CallKind.Write or CallKind.LinearizableRead, Reply.Outcome: not CallOutcome.Failed })
             .Select(call => new Operation(
                 call.Client, call.Key, call.Kind == CallKind.Write ? OperationKind.Put : OperationKind.Get, call.Argument, default,
                 call.Reply.IsDone ? OperationResult.Done : OperationResult.Unknown, call.Reply.Value, call.Reply.Revision, call.Called,
@@ -50,7 +51,8 @@ internal static class Safety
     public static async Task<IEnumerable<string>> OfDataAsync(HostCluster cluster, Host node, CallLog log)
     {
         var rows = await ScanAsync(cluster, node);
-        var writes = log.Calls.Where(call => call.Kind == CallKind.Write && call.Key.Contains(CallLog.Unique, StringComparison.Ordinal)).ToList();
+        var writes = log.Calls.Where(call => call.Kind == CallKind.Write && call.Key.Contains(CallLog.Unique, StringComparison.Ordinal))
+            .ToList();
         var lost = writes.Where(write => write.Reply.IsDone && !log.IsDropped(write)
             && rows.GetValueOrDefault(write.Key) != (write.Argument, write.Reply.Revision.Value));
         var stray = writes.Where(write => rows.ContainsKey(write.Key)
@@ -69,11 +71,13 @@ internal static class Safety
         var rows = new Dictionary<string, (string?, long)>();
         for (var cursor = ""; cursor is not null;)
         {
-            var answer = await cluster.Http.GetAsync(node, $"/v1/{HostCluster.Keyspace}?prefix=e&consistency=eventual{cursor}", Limits.Start);
+            var answer =
+                await cluster.Http.GetAsync(node, $"/v1/{HostCluster.Keyspace}?prefix=e&consistency=eventual{cursor}", Limits.Start);
             var page = answer.IsOk ? answer.Json : throw new InvalidOperationException($"The scan at {node} failed: {answer}");
             foreach (var entry in page.GetProperty("entries").EnumerateArray())
             {
-                rows[entry.GetProperty("key").GetString()!] = (entry.GetProperty("value").GetString(), entry.GetProperty("revision").GetInt64());
+                rows[entry.GetProperty("key").GetString()!] =
+                    (entry.GetProperty("value").GetString(), entry.GetProperty("revision").GetInt64());
             }
 
             cursor = page.TryGetProperty("cursor", out var next) ? $"&cursor={Uri.EscapeDataString(next.GetString()!)}" : null;

@@ -23,6 +23,7 @@ internal static class StatusCheck
     public static async Task UntilAsync(HostRun run, string what, Func<QsResult, bool> isRight, IEnumerable<Host>? gateways = null)
     {
         QsResult? last = null;
-        await Poll.UntilAsync(async () => isRight(last = await AskAsync(run, gateways)), $"qs status to {what}", Limits.Status, () => last, run.Stop);
+        await Poll.UntilAsync(
+            async () => isRight(last = await AskAsync(run, gateways)), $"qs status to {what}", Limits.Status, () => last, run.Stop);
     }
 }

@@ -33,7 +33,8 @@ internal sealed record Reply(CallOutcome Outcome, string? Value = null, Revision
 /// <summary>One call of a client, with its reply.</summary>
 /// <param name="Era">How many restores preceded it.</param>
 /// <param name="Argument">The value of a write.</param>
-internal sealed record Call(int Client, string Where, int Era, CallKind Kind, string Key, string? Argument, Reply Reply, long Called, long Returned)
+internal sealed record Call(
+    int Client, string Where, int Era, CallKind Kind, string Key, string? Argument, Reply Reply, long Called, long Returned)
 {
     public bool IsAcknowledgedWrite => Kind == CallKind.Write && Reply.IsDone;
 }

@@ -9,7 +9,9 @@ internal sealed class HostLoad : IAsyncDisposable
 
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(800);
 
-    /// <summary>Each write of unknown outcome doubles the search of the checker for its key, so shared keys are replaced this often.</summary>
+    /// <summary>
+    /// Each write of unknown outcome doubles the search of the checker for its key, so shared keys are replaced this often.
+    /// </summary>
     private static readonly TimeSpan KeyLife = TimeSpan.FromSeconds(10);
 
     private readonly CancellationTokenSource _end = new();

@@ -2,7 +2,9 @@ using Quicksilver.Testing.Hosts;
 
 namespace Quicksilver.Cluster.Tests.Hosts;
 
-/// <summary>Packets between two groups of hosts are dropped silently. The word <c>clients</c> stands for all clients and <c>qs</c>.</summary>
+/// <summary>
+/// Packets between two groups of hosts are dropped silently. The word <c>clients</c> stands for all clients and <c>qs</c>.
+/// </summary>
 internal sealed class Cut(string one, string other, bool isOneWay = false) : IFault
 {
     /// <summary>A host loses its network.</summary>

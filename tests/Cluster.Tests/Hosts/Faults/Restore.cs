@@ -61,7 +61,9 @@ internal sealed class Restore(bool keepsOldDisks = false) : IFault
         run.Journal.Say("the regions follow the restored hub");
     }
 
-    /// <summary>Starts the other members with their old disks. Clients that know no other node cannot be protected, and are suspended.</summary>
+    /// <summary>
+    /// Starts the other members with their old disks. Clients that know no other node cannot be protected, and are suspended.
+    /// </summary>
     public static async Task StartOldMembersAsync(HostRun run)
     {
         var old = run.Cluster.Hubs.Skip(1).ToList();

@@ -73,7 +73,8 @@ public abstract class OutageScenarios(bool withStore) : HostTest(withStore)
         await run.InjectAsync(new Kill("hub"));
         await run.HoldAsync(TimeSpan.FromSeconds(20));
         var warnings = relay.Service.Log.Skip(before).Where(line => line.Contains(" warn: ", StringComparison.Ordinal)
-            && (line.Contains(downstream.Name, StringComparison.Ordinal) || line.Contains(downstream.Gateway, StringComparison.Ordinal))).ToList();
+            && (line.Contains(downstream.Name, StringComparison.Ordinal)
+                || line.Contains(downstream.Gateway, StringComparison.Ordinal))).ToList();
         run.Expect(warnings.Count <= 4, "At most 4 warnings about eu-1 in 20 s", $"{warnings.Count}, such as: {warnings.LastOrDefault()}");
         await run.HealAndSettleAsync();
     });

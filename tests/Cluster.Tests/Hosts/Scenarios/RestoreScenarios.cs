@@ -26,9 +26,8 @@ public abstract class RestoreScenarios(bool withStore) : HostTest(withStore)
         await Restore.DecidedAsync(run, old);
         await run.HoldAsync(Failover);
         var misled = run.Log.Calls.Where(call => call.Called > down && call.IsAcknowledgedWrite).ToList();
-        Assert.True(
-            misled.Count == 0,
-            $"The old members acknowledged {misled.Count} writes, through {string.Join(", ", misled.Select(call => call.Where).Distinct())}.");
+        var clients = string.Join(", ", misled.Select(call => call.Where).Distinct());
+        Assert.True(misled.Count == 0, $"The old members acknowledged {misled.Count} writes, through {clients}.");
 
         first.Service.Start();
         await run.SettleAsync();
@@ -64,7 +63,8 @@ public abstract class RestoreScenarios(bool withStore) : HostTest(withStore)
         await run.HoldAsync(Failover);
         var status = await cluster.QsAsync(cluster.Hubs, ["status", "--json"], Stop);
         run.Expect(
-            cluster.Hubs.All(hub => status.Output.Contains($"\"{hub.Gateway}\"", StringComparison.Ordinal)), "qs status shows the new members", status);
+            cluster.Hubs.All(hub => status.Output.Contains($"\"{hub.Gateway}\"", StringComparison.Ordinal)),
+            "qs status shows the new members", status);
 
         await Task.WhenAll(old.Select(hub => hub.Service.KillAsync()));
         await run.SettleAsync();
@@ -94,7 +94,8 @@ public abstract class RestoreScenarios(bool withStore) : HostTest(withStore)
         foreach (var replica in replicas)
         {
             var kept = Directory.GetDirectories(replica.Data, "quarantined-*");
-            run.Expect(kept.Length == 1, "A region keeps the dropped writes in quarantined-*", $"{kept.Length} such directories at {replica}");
+            run.Expect(
+                kept.Length == 1, "A region keeps the dropped writes in quarantined-*", $"{kept.Length} such directories at {replica}");
         }
 
         await run.SettleAsync();

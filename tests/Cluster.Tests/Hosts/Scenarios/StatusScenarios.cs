@@ -87,7 +87,7 @@ public abstract class StatusScenarios(bool withStore) : HostTest(withStore)
 
         var settled = seen.Where(look => look.After > Limits.Status).Select(look => look.Overview).ToList();
         var all = seen.ConvertAll(look => look.Overview);
-        Never("The dashboard does not report an outage of the hub", settled, o => Regex.IsMatch(o.Headline, "takes no writes|does not answer"));
+        Never("The dashboard reports no outage of the hub", settled, o => Regex.IsMatch(o.Headline, "takes no writes|does not answer"));
         Never("The dashboard names the member", settled, o => !o.ToString().Contains("hub-0", StringComparison.Ordinal));
         Never("The dashboard offers no repair", all, o => o.ToString().Contains("qs hub repair", StringComparison.Ordinal));
         Never("The dashboard shows no stack trace", all, o => Regex.IsMatch(o.ToString(), @"\sat (Orleans|System|Quicksilver)\."));
