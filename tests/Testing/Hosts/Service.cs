@@ -98,7 +98,9 @@ public sealed partial class Service(
     /// <summary>Runs one process. Returns its exit code, or null if a caller ended it.</summary>
     private async Task<int?> RunAsync(CancellationToken unwanted)
     {
-        await using var process = ChildProcess.StartFile("sh", ["-c", "exec \"$@\" >> \"$0\" 2>&1", log, .. command], environment);
+        // In a session of its own, as under systemd: the kernel shares the cores among sessions, so a busy node cannot starve the others.
+        string[] logged = ["sh", "-c", "exec \"$@\" >> \"$0\" 2>&1", log, .. command];
+        await using var process = ChildProcess.StartFile("setsid", logged, environment);
         _pid = process.Id;
         try
         {
