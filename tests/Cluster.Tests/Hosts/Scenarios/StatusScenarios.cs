@@ -76,27 +76,13 @@ public abstract class StatusScenarios(bool withStore) : HostTest(withStore)
         await StatusCheck.HealthyAsync(run);
     });
 
+    /// <summary>The member is the first gateway of the dashboard, which must not take its view for that of the cluster.</summary>
     [Fact(Explicit = true)]
-    public Task Dashboard_reports_a_partitioned_member_as_that_and_no_more() => RunAsync(async run =>
-    {
-        await using var dashboard = await DashboardProcess.StartAsync(run);
-        var seen = new List<(TimeSpan After, DashboardProcess.Overview Overview)>();
-        await run.InjectAsync(new Cut("hub-0", "hub store"));
-        await run.HoldAsync(Limits.Status + Forgotten, async after => seen.Add((after, await dashboard.ReadAsync(Stop))));
-        seen.Add((TimeSpan.MaxValue, await dashboard.ReadAsync(Stop)));
+    public Task Dashboard_reports_no_outage_if_one_member_is_partitioned() => WatchPartitionAsync("hub-0");
 
-        var settled = seen.Where(look => look.After > Limits.Status).Select(look => look.Overview).ToList();
-        var all = seen.ConvertAll(look => look.Overview);
-        Never("The dashboard reports no outage of the hub", settled, o => Regex.IsMatch(o.Headline, "takes no writes|does not answer"));
-        Never("The dashboard names the member", settled, o => !o.ToString().Contains("hub-0", StringComparison.Ordinal));
-        Never("The dashboard offers no repair", all, o => o.ToString().Contains("qs hub repair", StringComparison.Ordinal));
-        Never("The dashboard shows no stack trace", all, o => Regex.IsMatch(o.ToString(), @"\sat (Orleans|System|Quicksilver)\."));
-        await run.ExpectAsync("qs status names the member", StatusCheck.AgreesAsync(run, Expectations.Of(run.Cluster, run.Waiting)));
-        await run.HealAndSettleAsync();
-
-        void Never(string name, List<DashboardProcess.Overview> overviews, Predicate<DashboardProcess.Overview> isWrong) =>
-            run.Expect(!overviews.Exists(isWrong), name, overviews.Find(isWrong));
-    });
+    /// <summary>The dashboard asks a member of the majority, for which the partitioned one is missing.</summary>
+    [Fact(Explicit = true)]
+    public Task Dashboard_offers_no_repair_for_a_partitioned_member() => WatchPartitionAsync("hub-2");
 
     [Fact(Explicit = true)]
     public Task Status_gives_the_reason_why_a_starting_node_waits() => RunAsync(async run =>
@@ -114,6 +100,27 @@ public abstract class StatusScenarios(bool withStore) : HostTest(withStore)
                 status => status.Code != 0 && $"{status.Output}{status.Errors}".Contains(Reason, StringComparison.Ordinal)
                     && !Regex.IsMatch(status.Errors, "Connection refused|Start it")));
         await run.HealAndSettleAsync();
+    });
+
+    private Task WatchPartitionAsync(string member) => RunAsync(async run =>
+    {
+        await using var dashboard = await DashboardProcess.StartAsync(run);
+        var seen = new List<(TimeSpan After, DashboardProcess.Overview Overview)>();
+        await run.InjectAsync(new Cut(member, "hub store"));
+        await run.HoldAsync(Limits.Status + Forgotten, async after => seen.Add((after, await dashboard.ReadAsync(Stop))));
+        seen.Add((TimeSpan.MaxValue, await dashboard.ReadAsync(Stop)));
+
+        var settled = seen.Where(look => look.After > Limits.Status).Select(look => look.Overview).ToList();
+        var all = seen.ConvertAll(look => look.Overview);
+        Never("The dashboard reports no outage of the hub", settled, o => Regex.IsMatch(o.Headline, "takes no writes|does not answer"));
+        Never("The dashboard names the member", settled, o => !o.ToString().Contains(member, StringComparison.Ordinal));
+        Never("The dashboard offers no repair", all, o => o.ToString().Contains("qs hub repair", StringComparison.Ordinal));
+        Never("The dashboard shows no stack trace", all, o => Regex.IsMatch(o.ToString(), @"\sat (Orleans|System|Quicksilver)\."));
+        await run.ExpectAsync("qs status names the member", StatusCheck.AgreesAsync(run, Expectations.Of(run.Cluster, run.Waiting)));
+        await run.HealAndSettleAsync();
+
+        void Never(string name, List<DashboardProcess.Overview> overviews, Predicate<DashboardProcess.Overview> isWrong) =>
+            run.Expect(!overviews.Exists(isWrong), name, overviews.Find(isWrong));
     });
 
     [Collection(Alone.Name)]
