@@ -13,7 +13,7 @@ public sealed class LostAnswerTests : IAsyncDisposable
     private static readonly CommitOutcome Committed = CommitOutcome.Committed(new(5));
     private static readonly CommitOutcome Failed = CommitOutcome.ConditionFailed(0, new(7));
 
-    private readonly PausedTime _time = new();
+    private readonly PausedTime _time = new() { LosesAnswers = true };
     private readonly HeldNode _node = new();
     private readonly TestLink _link;
     private readonly RequestExecutor _requests;

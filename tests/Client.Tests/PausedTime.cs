@@ -11,6 +11,9 @@ internal sealed class PausedTime : FakeTimeProvider
     private readonly Lock _gate = new();
     private readonly Dictionary<Armed, DateTimeOffset> _due = [];
 
+    /// <summary>True if the wait for an answer is a pause too. Otherwise a call that this machine is slow to answer would be repeated.</summary>
+    public bool LosesAnswers { get; init; }
+
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
         var timer = new Armed(this, base.CreateTimer(callback, state, dueTime, period)) { WaitsForAnswer = state is Task && state.GetType().IsGenericType };
@@ -47,7 +50,7 @@ internal sealed class PausedTime : FakeTimeProvider
     }
 
     private IEnumerable<DateTimeOffset> Pauses(DateTimeOffset now, DateTimeOffset? deadline) =>
-        _due.Where(due => due.Value > now && (deadline is null || (due.Value < deadline && !due.Key.WaitsForAnswer))).Select(due => due.Value);
+        _due.Where(due => due.Value > now && (deadline is null || (due.Value < deadline && (LosesAnswers || !due.Key.WaitsForAnswer)))).Select(due => due.Value);
 
     private void Note(Armed timer, TimeSpan dueTime)
     {

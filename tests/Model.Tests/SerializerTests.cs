@@ -24,7 +24,7 @@ public sealed class SerializerTests : IDisposable
     private static readonly AnswerContext Context = new(Cluster, Position, new(99), "hub:5022");
     private static readonly KeyspaceSettings Settings = new() { ShardCount = 1024, SkipUnchanged = true };
     private static readonly KeyspaceInfo Keyspace = new(new(uint.MaxValue), KeyspaceName.Parse("flags"), Settings, new(12));
-    private static readonly ReadRequirement Requirement = new(ReadConsistency.Linearizable, Cluster, Position, true) { OnBehalf = "checkout" };
+    private static readonly ReadRequirement Requirement = new(ReadConsistency.Linearizable, Cluster, Position, true) { OnBehalf = "checkout", IsContinuation = true };
     private static readonly ChildStatus Child = new(Node, Region, "eu:5022", new(44));
     private static readonly NodeStatus Status = new(
         Node, NodeRole.Replica, Region, "eu:5022", Cluster, Position, Chain, RaftRole.Candidate, new(5), 17, TimeSpan.FromTicks(123), "pulling",
@@ -43,16 +43,16 @@ public sealed class SerializerTests : IDisposable
         CommitOutcome.Committed(new(5)), CommitOutcome.Unchanged(new(6)), CommitOutcome.ConditionFailed(3, new(7)), CommitOutcome.OperationIdReused,
         CommitOutcome.Expired, CommitOutcome.FromFuture, CommitOutcome.KeyspaceNotFound, CommitOutcome.KeyspaceExists(new(8)),
         CommitOutcome.Invalid("because"), CommitOutcome.Overloaded(TimeSpan.FromMilliseconds(50)), CommitOutcome.Unavailable, CommitOutcome.Unknown, CommitOutcome.TooManyRows(new(9)), CommitOutcome.Guarded("no"), CommitOutcome.UploadAgain,
-        new OpenPullRequest(Node, Region, "eu:1", Cluster, Position, Chain, PageEncoding.Zstd, ["flags", "route-*"], Proof),
+        new OpenPullRequest(Node, Region, "eu:1", Cluster, Position, Chain, PageEncoding.Zstd, ["flags", "route-*"], Proof) { Newest = Position.History },
         new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [Node], Chain),
         new SourceDescription(Node, Cluster, Position, new(4), TimeSpan.FromSeconds(3), [Node]), new SourceDescription(Node, Cluster, Position, new(4), null, []),
         new NextPageRequest(5, 6, new(7), 8, TimeSpan.FromSeconds(3), TimeSpan.FromMilliseconds(4)),
         new LogPage(PageStatus.SourceDamaged, Cluster, Position, new(4), new(99), TimeSpan.MaxValue, new(10), new(20), Bytes),
         new LogPage(PageStatus.Ok, default, default, default, default, default, new(1), new(1), default),
         new LogPage(PageStatus.Ok, Cluster, Position, new(4), new(99), TimeSpan.Zero, new(10), new(20), Bytes, [Node, Node], PageEncoding.Zstd, 99, Chain, 7),
-        new OpenSnapshotRequest(Node, Region, Cluster, ["flags"], ["routes"], true, new(7), Proof), Proof, new OpenSnapshotAnswer(SnapshotStatus.Ok, 5, Bytes),
+        new OpenSnapshotRequest(Node, Region, Cluster, ["flags"], ["routes"], true, new(7), Proof) { Newest = Position.History }, Proof, new OpenSnapshotAnswer(SnapshotStatus.Ok, 5, Bytes),
         new NextBlockRequest(5, SnapshotSection.Records, Bytes, 8), new NextBlockAnswer(SnapshotStatus.SourceDamaged, Bytes),
-        Context, Context with { WriteGateway = null }, new NodeHealth(Context, "lags"), new NodeHealth(Context, null), new CallId(7, 9), new CommitManyRequest(Bytes) { Call = new(7, 9), Cluster = Cluster, OnBehalf = "checkout" },
+        Context, Context with { WriteGateway = null }, new NodeHealth(Context, "lags"), new NodeHealth(Context, null), new CallId(7, 9), new CommitManyRequest(Bytes) { Call = new(7, 9), Cluster = Cluster, OnBehalf = "checkout", History = Position.History },
         new CommitManyAnswer([CommitOutcome.Committed(new(5)), CommitOutcome.Invalid("x")], Context), new CommitManyAnswer([], Context),
         Requirement, new GetManyRequest(Requirement, Bytes), new GetManyAnswer(ReadStatus.Overloaded, Context, Bytes, "problem"),
         new GetManyAnswer(ReadStatus.Ok, Context, default, null), new ScanRequest(Requirement, Bytes, Bytes, Bytes, 10, Bytes) { Flags = ScanFlags.KeysOnly | ScanFlags.Reverse },
@@ -72,7 +72,9 @@ public sealed class SerializerTests : IDisposable
         new HubMembersAnswer(HubAnswerStatus.Ok, [new(NodeId.Parse("hub-1"), "127.0.0.1:2")], NodeId.Parse("hub-0"), new(77), "problem", [new(NodeId.Parse("hub-3"), "127.0.0.1:3")], Cluster), new HubMemberInfo(NodeId.Parse("hub-1"), "127.0.0.1:1"),
         new HubChangeAnswer(HubAnswerStatus.UnderWay, "problem"),
         new HubProgress(Cluster, Position, Chain, new(3), new(88), new(99), 1, new(7), new(55), [new(NodeId.Parse("hub-1"), "127.0.0.1:1")], new(66), [new(NodeId.Parse("hub-3"), "127.0.0.1:3")]) { AppliedTerm = new(7) },
-        new ClusterStatus(Context, [Status, Status with { Lag = null }], ["silent-0"]),
+        new ClusterStatus(Context, [Status, Status with { Lag = null }], ["silent-0"]) { Starting = [new(Node, "opening")] }, new StartingNode(Node, "opening"),
+        new PeerRequest(Node, NodeId.Parse("eu-1"), Cluster, Position.History, Proof), new PeerAnswer(Cluster, Position.History, "problem"),
+        new RosterEntry(Node, Region, NodeRole.Replica, "eu:5022", "10.0.0.1:5022", 3, IsRetired: true),
         Copy, Scrub, Status with { Condition = NodeCondition.Pulling, ReadsPerSecond = 1.5, Copy = Copy, Scrub = Scrub },
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
         new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, new([Bytes], Bytes), [Below]),

@@ -92,7 +92,11 @@ public sealed class HubPeersTests : IDisposable
     public async Task Status_says_that_a_member_waits_for_its_repair_and_the_repair_needs_no_membership_store()
     {
         await using var cluster = await LiveCluster.StartAsync(Stop, hubs: 3);
-        await cluster.EqualAsync("hub-0", Stop);
+        await using (var client = cluster.Connect("hub-0"))
+        {
+            await client.Catalog.CreateAsync("flags", cancellation: Stop);
+        }
+
         await cluster.StopAsync("hub-2");
         cluster.Change("hub-2", settings => settings with { DataDirectory = _directory.Sub("empty") });
         var waiting = cluster.StartAsync("hub-2", Stop);

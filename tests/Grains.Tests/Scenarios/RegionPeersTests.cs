@@ -75,7 +75,10 @@ public sealed class RegionPeersTests : IDisposable
         }
 
         await SurveyAsync(cluster["eu-1"], $"eu@{cluster.Gateway("eu")}", $"eu-1@{cluster.Gateway("eu-1")}");
-        await Eventually.TrueAsync(() => cluster["eu-1"].Status.Path is [{ Value: "eu" }, ..], "eu-1 that replicates from eu", Stop);
+
+        // Without the hub, whichever asks first replicates from the other.
+        await Eventually.TrueAsync(
+            () => cluster["eu-1"].Status.Path is [{ Value: "eu" }, ..] || cluster["eu"].Status.Path is [{ Value: "eu-1" }, ..], "one that replicates from the other", Stop);
 
         // One gateway answers for the grains of both.
         await using var link = new GatewayLink(new() { Gateways = [cluster.Gateway("eu-1")], ResponseTimeout = Eventually.Deadline }, TimeProvider.System, NullLoggerFactory.Instance);

@@ -270,7 +270,11 @@ public sealed class SecuredCluster : IAsyncLifetime
         Cluster = await LiveCluster.StartAsync(CancellationToken.None, hubs: 3, change: settings =>
         {
             Authority.IssueNode(settings.NodeId.Value, settings.Region.Value, [], CertificateAuthority.DefaultLife).Dispose();
-            return settings with { Certificate = CertificateFiles.Of(PathOf($"{settings.NodeId}.pem")) };
+            return settings with
+            {
+                Certificate = CertificateFiles.Of(PathOf($"{settings.NodeId}.pem")),
+                Membership = settings.Region.Value == "eu" ? MembershipStore.Directory(Directory.Sub("membership")) : null,
+            };
         });
     }
 
