@@ -136,7 +136,7 @@ internal sealed partial class NodeEngines : IAsyncDisposable
                     throw new MemberRemovedException("The hub was restored from a backup.");
                 }
 
-                if (settings.HubMembers is [var alone] && store.Progress.Cluster.IsNone && await peers.FindRunningAsync(cancellation) is { } other)
+                if (settings.HubMembers is [var alone] && store.Progress.Cluster.IsNone && await peers.FindRunningAsync(report, cancellation) is { } other)
                 {
                     // It would form a second hub, and clients that prefer its gateway would write there.
                     throw new ConfigurationException(
@@ -207,8 +207,17 @@ internal sealed partial class NodeEngines : IAsyncDisposable
 
     /// <summary>What answers the SDK on this node. To be called once.</summary>
     /// <param name="findPeer">Another hub member, if it can be called now.</param>
-    public NodeAnswers Answer(Func<NodeId, Peer?> findPeer) =>
-        _hub is null ? _runtime.Answers! : _runtime.Answer(new HubRouter(Node, _hub.Sequencer, findPeer, _time));
+    public NodeAnswers Answer(Func<NodeId, Peer?> findPeer)
+    {
+        if (_hub is null)
+        {
+            return _runtime.Answers!;
+        }
+
+        var router = new HubRouter(Node, _hub.Sequencer, findPeer, _time);
+        _runtime.Monitor.LeaderLinkProblem = router.CheckLeaderLink;
+        return _runtime.Answer(router);
+    }
 
     /// <summary>Begins to cut the log, and to look after the peers; a replica begins to pull.</summary>
     public async Task StartWorkAsync(CancellationToken cancellation)

@@ -76,6 +76,18 @@ public sealed class LostAnswerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_write_is_not_sent_again_after_its_deadline()
+    {
+        var calls = 0;
+        var lost = new TaskCompletionSource<CommitManyAnswer>();
+        var merger = new CommitMerger(_ => ++calls == 1 ? lost.Task : Task.FromResult(new CommitManyAnswer([Failed], default))) { Time = _time };
+        var commit = merger.CommitAsync([new byte[] { 1 }], new Deadline(_time, TimeSpan.FromSeconds(1)), Stop);
+        _time.Advance(TimeSpan.FromSeconds(3));
+        lost.SetResult(new([Committed], default));
+        Assert.Equal((Committed, 1), ((await commit).Outcomes[0], calls));
+    }
+
+    [Fact]
     public async Task A_refusal_of_the_copy_is_unknown_if_the_first_call_stays_unanswered()
     {
         var commit = await SendTwiceAsync();

@@ -117,11 +117,12 @@ public sealed class CommitHandlerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_client_that_names_a_restored_history_is_refused_and_a_region_that_does_stops_all_writes()
+    public async Task A_write_that_names_a_restored_history_is_refused_and_only_the_fence_stops_all_writes()
     {
         Assert.Equal((CommitKind.Unavailable, Own), await CommitInAsync(Restored));
+        Assert.Equal((CommitKind.Unavailable, Own), await CommitInAsync(Restored, isOfRegion: true));
         Assert.Equal(CommitKind.Committed, (await CommitInAsync(Own)).Kind);
-        Assert.Equal((CommitKind.Unavailable, Restored), await CommitInAsync(Restored, isOfRegion: true));
+        _hub.Store.Fence.Hear(_hub.Store.Progress.Cluster, Restored);
         foreach (var history in new[] { default, Own, Restored })
         {
             Assert.Equal((CommitKind.Unavailable, Restored), await CommitInAsync(history));

@@ -47,7 +47,10 @@ public sealed class EndpointSelectorTests
         Assert.Equal("a", Probes(10));
         Assert.Equal("", Probes(19));
         Assert.Equal("a", Probes(20));
-        Assert.Equal("c", Probes(21, isUnfit: true));
+
+        // The probe for a return does not delay a failover.
+        Assert.Equal("ac", Probes(21, isUnfit: true));
+        Assert.Equal("", Probes(22, isUnfit: true));
         Assert.Equal("a", Probes(30, isUnfit: true, max: 1));
         Assert.Equal("c", Probes(30, isUnfit: true, max: 1));
         _selector.Avoid("a", At(10), At(30));

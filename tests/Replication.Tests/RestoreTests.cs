@@ -75,21 +75,21 @@ public sealed class RestoreTests : IDisposable
     [InlineData("eu:1", true, true)]
     [InlineData("eu:1", false, false)]
     [InlineData("", true, false)]
-    public async Task The_position_of_an_admitted_node_is_believed_and_that_of_a_backup_is_not(string gateway, bool isAdmitted, bool isBelieved)
+    public async Task The_position_of_an_admitted_node_is_believed_and_that_of_an_application_is_not(string gateway, bool isAdmitted, bool isBelieved)
     {
         using var source = Source(isAdmitted);
-        await source.OpenAsync(Request(New, gateway), Stop);
+        await source.OpenAsync(Request(New, gateway) with { Newest = gateway.Length == 0 ? New : default }, Stop);
         Assert.Equal(isBelieved, Fence.IsReplaced);
     }
 
     [Theory]
     [InlineData(true, SnapshotStatus.Unavailable)]
     [InlineData(false, SnapshotStatus.Refused)]
-    public async Task An_admitted_child_that_asks_for_a_snapshot_fences_a_source_from_before_the_restore(bool isAdmitted, SnapshotStatus status)
+    public async Task A_child_that_knows_of_a_restore_gets_no_snapshot_from_before_it(bool isAdmitted, SnapshotStatus status)
     {
         using var source = new SnapshotSource(NodeId.Parse("hub-0"), _hub.Store, null, new(), _time, (_, _) => isAdmitted);
         Assert.Equal(status, (await source.OpenAsync(new(Child, RegionName.Parse("eu"), Cluster) { Newest = New }, Stop)).Status);
-        Assert.Equal(isAdmitted, Fence.IsReplaced);
+        Assert.False(Fence.IsReplaced);
     }
 
     [Fact]

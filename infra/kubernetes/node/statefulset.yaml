@@ -54,7 +54,7 @@ spec:
             httpGet: { path: /healthz/ready, port: http, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
-          # No limit for processor time: a node that is stopped for seconds is declared dead.
+          # No limit for processor time: a leader that is stopped for a second loses its term.
           resources:
             requests: { cpu: "1", memory: 4Gi }
             limits: { memory: 4Gi }

@@ -139,7 +139,7 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
             {
                 var link = await _link.ConnectAsync(deadline.Left, cancellation).ConfigureAwait(false);
                 sentTo = link;
-                var sent = MergerOf(link, command).CommitAsync([command.Bytes], cancellation);
+                var sent = MergerOf(link, command).CommitAsync([command.Bytes], deadline, cancellation);
                 var answer = await sent.WaitOrAbandonAsync(link, deadline.Left, requests.Time, cancellation).ConfigureAwait(false);
                 next = tries.OnAnswer(answer.Outcomes[0], deadline.Left);
                 if (next is { Failure: null, Pause: null })

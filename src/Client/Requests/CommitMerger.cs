@@ -45,10 +45,13 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
     /// <summary>If set, a call whose answer is late is overtaken and repeated. Null: calls are made strictly one after the other, each once.</summary>
     internal TimeProvider? Time { get; init; }
 
-    private sealed class Waiting(IReadOnlyList<ReadOnlyMemory<byte>> commands, CancellationToken cancellation)
+    private sealed class Waiting(IReadOnlyList<ReadOnlyMemory<byte>> commands, Deadline? deadline, CancellationToken cancellation)
     {
         /// <summary>True where the caller is gone: what was not sent by then is not sent any more.</summary>
         public bool IsAbandoned => cancellation.IsCancellationRequested;
+
+        /// <summary>False once the caller may have gone on to its next write, which a copy of this one would overwrite.</summary>
+        public bool MayBeRepeated => !IsAbandoned && deadline?.Left != TimeSpan.Zero;
 
         public IReadOnlyList<ReadOnlyMemory<byte>> Commands { get; } = commands;
 
@@ -63,10 +66,14 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
     /// Commits commands in this order, possibly together with others'. Cancelling means that the caller stops waiting; they may
     /// be committed all the same. Throws what the call threw.
     /// </summary>
-    public Task<MergedOutcomes> CommitAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, CancellationToken cancellation)
+    public Task<MergedOutcomes> CommitAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, CancellationToken cancellation) =>
+        CommitAsync(commands, null, cancellation);
+
+    /// <param name="deadline">When the caller stops waiting; null if only its token says so.</param>
+    internal Task<MergedOutcomes> CommitAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, Deadline? deadline, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(commands);
-        var waiting = new Waiting(commands, cancellation);
+        var waiting = new Waiting(commands, deadline, cancellation);
         List<Waiting>? batch = null;
         lock (_gate)
         {
@@ -145,7 +152,7 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
             var call = send(request);
             if (Time is { } time
                 && !await EndsAsync(call, RepeatAfter + TimeSpan.FromSeconds(request.Commands.Length / SlowestLink), time).ConfigureAwait(false)
-                && !batch.TrueForAll(waiting => waiting.IsAbandoned))
+                && batch.TrueForAll(waiting => waiting.MayBeRepeated))
             {
                 call = RepeatedCall.AnswerAsync(
                     call, RepeatAsync(request), commands.Count, early => Answer(batch, commands.Count, early, onlySettled: true), time);

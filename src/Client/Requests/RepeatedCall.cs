@@ -30,8 +30,10 @@ internal static class RepeatedCall
             return answer;
         }
 
+        // A node that has no room for the copy is slow, and probably still has the original.
         var later = sooner == original ? copy : original;
-        await ((Task)later).WaitAsync(later == original ? Grace : Timeout.InfiniteTimeSpan, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var isLost = later == original && !Array.TrueForAll(answer.Outcomes, static outcome => outcome.Kind == CommitKind.Overloaded);
+        await ((Task)later).WaitAsync(isLost ? Grace : Timeout.InfiniteTimeSpan, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var other = later.IsCompleted ? await later.ConfigureAwait(false) : new(CommitOutcome.Unknown.Repeat(commands), default);
 
         // A session takes the history of a commit from the context, so that must be the hub's if either copy was committed.

@@ -14,13 +14,16 @@ internal sealed class PeerGate(NodeContext node, PeerTransport? transport, TimeP
     /// <summary>More nodes than a region has.</summary>
     private const int MaxPeers = 10_000;
 
+    /// <summary>More than one, because the request of a connection that a peer has given up can arrive after that of its next one.</summary>
+    private const int ClientsPerPeer = 4;
+
     private readonly Lock _gate = new();
-    private readonly Dictionary<NodeId, GrainId> _clientOf = [];
+    private readonly Dictionary<NodeId, Queue<GrainId>> _clientsOf = [];
     private readonly ConcurrentDictionary<GrainId, bool> _admitted = new();
 
     public bool IsAdmitted(GrainId client) => _admitted.ContainsKey(client);
 
-    /// <summary>Admits an Orleans client as a peer, in place of the earlier client of that peer, or says why not.</summary>
+    /// <summary>Admits an Orleans client as a peer, in place of the oldest client of that peer, or says why not.</summary>
     public PeerAnswer Open(PeerRequest request, GrainId client)
     {
         var problem = ProblemOfIdentity(request) ?? ProblemOfData(request) ?? Admit(request.From, client);
@@ -68,16 +71,22 @@ internal sealed class PeerGate(NodeContext node, PeerTransport? transport, TimeP
     {
         lock (_gate)
         {
-            if (_clientOf.Remove(peer, out var earlier))
+            if (!_clientsOf.TryGetValue(peer, out var clients))
             {
-                _admitted.TryRemove(earlier, out _);
-            }
-            else if (_clientOf.Count >= MaxPeers)
-            {
-                return $"it has {MaxPeers} peers already";
+                if (_clientsOf.Count >= MaxPeers)
+                {
+                    return $"it has {MaxPeers} peers already";
+                }
+
+                _clientsOf[peer] = clients = new();
             }
 
-            _clientOf[peer] = client;
+            if (clients.Count == ClientsPerPeer)
+            {
+                _admitted.TryRemove(clients.Dequeue(), out _);
+            }
+
+            clients.Enqueue(client);
             _admitted[client] = true;
             return null;
         }

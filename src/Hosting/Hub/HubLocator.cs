@@ -28,6 +28,9 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
     /// <summary>True if there may be another member to ask.</summary>
     public bool HasOthers => table is not null || Others().Count > 0;
 
+    /// <summary>True if there is a membership store, and it has not answered yet.</summary>
+    public bool IsTableUnread => table is { View: null };
+
     /// <summary>Waits a moment for the first read of the table.</summary>
     public async Task AwaitTableAsync(CancellationToken cancellation)
     {
@@ -53,7 +56,7 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
     /// <summary>Null if the member does not answer, or runs version 0.1.</summary>
     public async Task<MemberCard?> AskAsync(HubMember member, CancellationToken cancellation)
     {
-        if (table?.View?.IsOlder(member.Node) == true)
+        if (table?.IsOlder(member.Node) == true)
         {
             return null;
         }

@@ -77,11 +77,16 @@ internal sealed partial class HubPeers(
         }
     }
 
-    /// <summary>The gateway of another hub node that runs; null where there is none, or no membership table yet.</summary>
-    public async Task<string?> FindRunningAsync(CancellationToken cancellation)
+    /// <summary>The gateway of another hub node that runs; null where there is none, or no membership store. Waits until the store answers.</summary>
+    public async Task<string?> FindRunningAsync(Action<string> report, CancellationToken cancellation)
     {
+        while (locator.IsTableUnread)
+        {
+            report("it has no data, and waits for its membership store to say whether the hub exists already");
+            await Task.Delay(Pause, time, cancellation);
+        }
+
         // A killed node may still be in the table as one that runs.
-        await locator.AwaitTableAsync(cancellation);
         var gateways = locator.Listed.Select(node => node.Gateway).ToList();
         var answers = await Task.WhenAll(gateways.Select(gateway => AcceptsAsync(IPEndPoint.Parse(gateway), cancellation)));
         return gateways.Where((_, i) => answers[i]).FirstOrDefault();

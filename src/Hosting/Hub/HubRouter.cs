@@ -14,7 +14,11 @@ namespace Quicksilver.Hosting;
 /// </summary>
 internal sealed class HubRouter : ICommitRouter, IHubReader
 {
+    /// <summary>Longer than it takes to connect to a new leader.</summary>
+    private static readonly TimeSpan LinkPatience = TimeSpan.FromSeconds(3);
+
     private readonly NodeContext _node;
+    private readonly TimeProvider _time;
     private readonly ISequencer _sequencer;
     private readonly Func<NodeId, Peer?> _findPeer;
     private readonly LeaderCalls _leaders;
@@ -23,11 +27,13 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
     private ulong _calls;
     private readonly Lock _gate = new();
     private (Peer Leader, SingleFlight<Revision?> Round)? _barriers;
+    private long? _unreachableSince;
 
     /// <param name="findPeer">Another member, if it can be called now.</param>
     public HubRouter(NodeContext node, ISequencer sequencer, Func<NodeId, Peer?> findPeer, TimeProvider time)
     {
         _node = node;
+        _time = time;
         _sequencer = sequencer;
         _findPeer = findPeer;
         _leaders = new(() => sequencer.Leadership.Leader, time);
@@ -58,11 +64,26 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
     {
         if (FindLeader() is not { } leader)
         {
-            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, "The hub has no leader.", WriteOutcome.NotCommitted);
+            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"{Unreachable ?? "The hub has no leader"}.", WriteOutcome.NotCommitted);
         }
 
         // One call at a time, so the numbers arrive in order.
         return await _leaders.AnswerAsync(leader.Node, leader.Service.Sequence(request with { Call = new(_caller, ++_calls) }).WaitAsync(leader.Lost));
+    }
+
+    private string? Unreachable => _sequencer.Leadership.Leader is { } leader && leader != _node.Node && _findPeer(leader) is null
+        ? $"'{_node.Node}' cannot reach the gateway port of the leader '{leader}'"
+        : null;
+
+    /// <summary>Why this member cannot pass on writes although it has a leader, if that was also so when it was asked some seconds ago. Else null.</summary>
+    public string? CheckLeaderLink()
+    {
+        var problem = Unreachable;
+        lock (_gate)
+        {
+            _unreachableSince = problem is null ? null : _unreachableSince ?? _time.GetTimestamp();
+            return _unreachableSince is { } since && _time.GetElapsedTime(since) > LinkPatience ? problem : null;
+        }
     }
 
     private Peer? FindLeader() => _sequencer.Leadership.Leader is { } leader && leader != _node.Node ? _findPeer(leader) : null;

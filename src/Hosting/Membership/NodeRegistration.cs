@@ -1,13 +1,14 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Runtime;
 using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Hosting.Membership;
 
 /// <summary>The node whose row a <see cref="NodeRegistration"/> writes.</summary>
 internal interface IRegisteredNode
 {
-    /// <summary>A new copy of the row as it should be now; null while the node does not know its cluster.</summary>
+    /// <summary>A new copy of the row as it should be now; null while the node is not to be listed.</summary>
     MembershipEntry? NewRow();
 
     /// <summary>Gives the node's silo a new address. Silos of version 0.1 never talk again to one that they have declared dead.</summary>
@@ -38,6 +39,9 @@ internal sealed partial class NodeRegistration(
     /// <summary>After this silence any row is marked as dead, so that it is deleted in the end. Its node revives it if it still runs.</summary>
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromHours(1);
 
+    /// <summary>The same for a row of version 0.1, which counts as running until it is dead. After the upgrade no silo is left to declare that.</summary>
+    private static readonly TimeSpan OlderAbandonedAfter = TimeSpan.FromMinutes(5);
+
     private static readonly TimeSpan KeepDeadRowsFor = TimeSpan.FromDays(1);
 
     /// <summary>Writes in one step. Each can lose against that of another node.</summary>
@@ -46,6 +50,8 @@ internal sealed partial class NodeRegistration(
     private readonly ILogger _logger = logger;
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource<Exception?> _firstAttempt = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _firstRow = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _loop = Task.CompletedTask;
     private MembershipConnection? _connection;
     private volatile IRegisteredNode? _node;
@@ -65,19 +71,37 @@ internal sealed partial class NodeRegistration(
     /// <summary>For how long the store has not answered; null while it does.</summary>
     public TimeSpan? AwayFor => _outage is { IsReported: true } outage ? time.GetElapsedTime(outage.Since) : null;
 
+    /// <summary>Completes after the first attempt to write this node's row. <see cref="View"/> then has the nodes that wrote theirs before.</summary>
+    public Task FirstRow => _firstRow.Task;
+
+    /// <summary>True if a node is known to run version 0.1. While the store is away, it may have been upgraded.</summary>
+    public bool IsOlder(NodeId node) => AwayFor is null && _view?.IsOlder(node) == true;
+
     /// <summary>Starts to read the table.</summary>
     public void Start() => _loop = RunAsync();
 
     /// <summary>From now on the node has a row. Its gateway must be open.</summary>
-    public void Register(IRegisteredNode node) => _node = node;
+    public void Register(IRegisteredNode node)
+    {
+        _node = node;
+        _registered.TrySetResult();
+    }
 
     private async Task RunAsync()
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (!_stop.IsCancellationRequested)
         {
+            var hasRow = _node is not null;
             await StepAsync(_stop.Token);
-            await Task.Delay(_outage is null ? Period : 2 * Period, time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (hasRow)
+            {
+                _firstRow.TrySetResult();
+            }
+
+            var pause = _outage is null ? Period : 2 * Period;
+            var next = hasRow ? Task.Delay(pause, time, _stop.Token) : _registered.Task.WaitAsync(pause, time, _stop.Token);
+            await next.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -150,13 +174,13 @@ internal sealed partial class NodeRegistration(
             return await LimitAsync(table.InsertRowAsync(own, next, stop), stop);
         }
 
-        if (found.Status == SiloStatus.Active)
+        if (found.Status == own.Status)
         {
             await HeartbeatAsync(table, own, stop);
             return true;
         }
 
-        if (_view!.OlderSilos.Count == 0)
+        if (_view!.OlderSilos.Count == 0 || own.Status != SiloStatus.Active)
         {
             return await LimitAsync(table.UpdateRowAsync(own, tag, next, stop), stop);
         }
@@ -174,8 +198,9 @@ internal sealed partial class NodeRegistration(
         }
 
         var silence = tracker.SilenceOf(row);
-        var mayBeOwn = RowLabel.Of(row) is not { } label || label.Cluster == RowLabel.Of(own)?.Cluster;
-        return silence > AbandonedAfter
+        var label = RowLabel.Of(row);
+        var mayBeOwn = label is null || label.Cluster.IsNone || label.Cluster == RowLabel.Of(own)?.Cluster;
+        return silence > (label is null ? OlderAbandonedAfter : AbandonedAfter)
             || (row.SiloAddress.Endpoint.Equals(own.SiloAddress.Endpoint) && (mayBeOwn || silence > ReplacedAfter))
             || (row.SiloName == own.SiloName && mayBeOwn && silence > ReplacedAfter);
     }

@@ -14,8 +14,11 @@ internal sealed record TableNode(NodeId Node, string Gateway, RowLabel? Label);
 /// <param name="Version">Of the table.</param>
 internal sealed record TableView(IReadOnlyList<TableNode> Running, IReadOnlyList<MembershipEntry> OlderSilos, int Version)
 {
+    /// <summary>The nodes of version 0.1 whose heartbeats arrive.</summary>
+    public IReadOnlyList<string> HeardOlder { get; init; } = [];
+
     /// <summary>True if a node runs version 0.1. The row of one that was killed stays for a while beside that of its upgraded successor.</summary>
-    public bool IsOlder(NodeId node) => OlderSilos.Any(row => row.SiloName == node.Value) && !Running.Any(other => other.Node == node && other.Label is not null);
+    public bool IsOlder(NodeId node) => HeardOlder.Contains(node.Value) && !Running.Any(other => other.Node == node && other.Label is not null);
 }
 
 /// <summary>
@@ -79,11 +82,14 @@ internal sealed class TableTracker(NodeId self, IPEndPoint own, TimeProvider tim
         return new(
             [
                 .. from other in others
-                   where other.Row is { Status: SiloStatus.Active, ProxyPort: > 0 } && (other.Label is null || other.IsHeard)
+                   where other.Row.ProxyPort > 0 && (other.Label is null ? other.Row.Status == SiloStatus.Active : other.IsHeard)
                    let gateway = new IPEndPoint(other.Row.SiloAddress.Endpoint.Address, other.Row.ProxyPort)
                    select new TableNode(NodeId.Parse(other.Row.SiloName), gateway.ToString(), other.Label),
             ],
             [.. others.Where(other => other.Label is null && other.Row.SiloName != self.Value).Select(other => other.Row)],
-            table.Version.Version);
+            table.Version.Version)
+        {
+            HeardOlder = [.. others.Where(other => other.Label is null && other.IsHeard).Select(other => other.Row.SiloName)],
+        };
     }
 }

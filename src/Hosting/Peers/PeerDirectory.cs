@@ -42,17 +42,20 @@ internal sealed class PeerDirectory(NodeSettings settings, NodeStore store, Node
     private IEnumerable<TableNode> Listed => table?.View?.Running.Where(node => node.Node != settings.NodeId && IsOfThisCluster(node.Label)) ?? [];
 
     private bool IsOfThisCluster(RowLabel? label) =>
-        label is null || (store.Progress.Cluster is { IsNone: false } own ? label.Cluster == own : label.Upstreams == _upstreams);
+        label is null || (store.Progress.Cluster is { IsNone: false } own && !label.Cluster.IsNone ? label.Cluster == own : label.Upstreams == _upstreams);
 
     /// <summary>True if the table says that a node runs version 0.1.</summary>
-    public bool IsOlder(NodeId node) => table?.View?.IsOlder(node) == true;
+    public bool IsOlder(NodeId node) => table?.IsOlder(node) == true;
 
     /// <summary>The last known gateway of a peer, or null.</summary>
     public string? GatewayOf(NodeId node)
     {
         // Members from before a restore have the same names as the present ones, so the rows of a hub say nothing.
         var listed = hub is null ? Listed.FirstOrDefault(row => row.Node == node && row.Label is not null) : null;
-        return listed?.Gateway ?? roster.Entries.FirstOrDefault(entry => entry.Node == node)?.LocalGateway;
+        var known = roster.Entries.FirstOrDefault(entry => entry.Node == node)?.LocalGateway;
+
+        // While the store is away, only the roster learns of a new address.
+        return table?.AwayFor is null ? listed?.Gateway ?? known : known ?? listed?.Gateway;
     }
 
     /// <summary>Asks a hub member where its gateway is now. Null if it does not answer or has other data, and in a region.</summary>

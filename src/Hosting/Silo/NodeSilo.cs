@@ -9,6 +9,7 @@ using Orleans.Runtime;
 using Orleans.Runtime.Hosting;
 using Orleans.Runtime.Placement;
 using Quicksilver.Client;
+using Quicksilver.Contracts;
 using Quicksilver.Grains;
 using Quicksilver.Hosting.Membership;
 using Quicksilver.Model;
@@ -124,14 +125,23 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public MembershipEntry? NewRow() => _running is { } silo && _engines.Node.Store.Progress is { Cluster.IsNone: false } own
-        ? new()
+    public MembershipEntry? NewRow()
+    {
+        var own = _engines.Node.Store.Progress;
+        if (_running is not { } silo || (own.Cluster.IsNone && _settings.Role == NodeRole.Hub))
         {
-            SiloAddress = silo.Address, SiloName = _settings.NodeId.Value, Status = SiloStatus.Active, ProxyPort = _settings.Ports.Gateway,
+            return null;
+        }
+
+        // Not every provider can change the label of a row. So a replica without data has one of its own for that time, which no silo takes for a member.
+        var (address, status) = own.Cluster.IsNone ? (SiloAddress.New(silo.Address.Endpoint, 1), SiloStatus.Joining) : (silo.Address, SiloStatus.Active);
+        return new()
+        {
+            SiloAddress = address, SiloName = _settings.NodeId.Value, Status = status, ProxyPort = _settings.Ports.Gateway,
             HostName = new RowLabel(own.Cluster, own.Position.History, RowLabel.HashOf(_settings.Upstreams)).ToHostName(Dns.GetHostName()),
             RoleName = NodeHost.ServiceId, StartTime = silo.Started, IAmAliveTime = _time.GetUtcNow().UtcDateTime, SuspectTimes = [],
-        }
-        : null;
+        };
+    }
 
     /// <inheritdoc/>
     public async Task RejoinAsync(CancellationToken cancellation)

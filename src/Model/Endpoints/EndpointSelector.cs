@@ -40,6 +40,9 @@ internal sealed class EndpointSelector(EndpointTimes times, Random random)
 
         public TimeSpan? ProbeAt { get; set; }
 
+        /// <summary>As <see cref="ProbeAt"/> while the current endpoint is unfit: a probe for a return must not delay a failover.</summary>
+        public TimeSpan? UrgentProbeAt { get; set; }
+
         /// <summary>How long an unstable endpoint is not returned to; doubles with each loss.</summary>
         public TimeSpan ReturnAfter { get; set; }
 
@@ -110,8 +113,20 @@ internal sealed class EndpointSelector(EndpointTimes times, Random random)
     /// <param name="isFault">False where it was left for a better one.</param>
     public void OnLost(TimeSpan now, bool isFault = true)
     {
-        if (Current is { } lost && _isReturn && isFault)
+        if (isFault)
         {
+            OnFault(now);
+        }
+
+        Current = null;
+    }
+
+    /// <summary>The current endpoint has failed. If it was returned to not long ago, the next return waits longer.</summary>
+    public void OnFault(TimeSpan now)
+    {
+        if (Current is { } lost && _isReturn)
+        {
+            _isReturn = false;
             var state = StateOf(lost);
             if (now - _connectedAt < StableAfter)
             {
@@ -125,8 +140,6 @@ internal sealed class EndpointSelector(EndpointTimes times, Random random)
                 (state.ReturnAfter, state.ReturnAt) = (default, null);
             }
         }
-
-        Current = null;
     }
 
     /// <summary>
@@ -146,14 +159,16 @@ internal sealed class EndpointSelector(EndpointTimes times, Random random)
             .Take(max).ToList();
         foreach (var endpoint in due)
         {
-            StateOf(endpoint).ProbeAt = now + Jittered(isUnfit ? times.ProbePeriod : times.ReturnAfter);
+            var state = StateOf(endpoint);
+            state.ProbeAt = now + Jittered(isUnfit ? times.ProbePeriod : times.ReturnAfter);
+            state.UrgentProbeAt = isUnfit ? state.ProbeAt : state.UrgentProbeAt;
         }
 
         return due;
     }
 
     private bool IsDue(string endpoint, TimeSpan now, bool isUnfit) =>
-        !_states.TryGetValue(endpoint, out var state) || (!(state.ProbeAt > now) && (isUnfit || !(state.ReturnAt > now)));
+        !_states.TryGetValue(endpoint, out var state) || (isUnfit ? !(state.UrgentProbeAt > now) : !(state.ProbeAt > now) && !(state.ReturnAt > now));
 
     private TimeSpan Jittered(TimeSpan time) => time * (1 + (times.Jitter * ((2 * random.NextDouble()) - 1)));
 

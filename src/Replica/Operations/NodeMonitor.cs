@@ -131,8 +131,12 @@ internal sealed class NodeMonitor(
             : null;
     }
 
+    /// <summary>On a hub member: why it cannot pass writes to its leader, or null.</summary>
+    internal Func<string?>? LeaderLinkProblem { get; set; }
+
     /// <inheritdoc/>
-    public string? NotPreferred => NotReady ?? (hub?.Invoke() is { Role: RaftRole.Candidate } && Lag > MaxLeaderless ? "this hub member has no leader" : null);
+    public string? NotPreferred =>
+        NotReady ?? (hub?.Invoke() is { Role: RaftRole.Candidate } && Lag > MaxLeaderless ? "this hub member has no leader" : LeaderLinkProblem?.Invoke());
 
     /// <summary>
     /// Why the node should get no traffic, or null. Does not depend on whether the hub can be reached, but for a hub member that has just started: who

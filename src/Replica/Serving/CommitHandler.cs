@@ -17,12 +17,8 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
     private readonly AccessGate _access = new(node);
 
     /// <summary>Commits what a region hands on. It speaks for its clients, but not where the policies are about to change.</summary>
-    public ValueTask<CommitManyAnswer> CommitForRegionAsync(CommitManyRequest request, CancellationToken cancellation)
-    {
-        // Only here: a region names the history that it knows itself, and a client one from a token that anyone can make up.
-        node.Store.Fence.Hear(request.Cluster, request.History);
-        return CommitAsync(request, command => IsOfPolicies(command.Span) ? "Policies are changed at a gateway or HTTP port of the hub." : null, cancellation);
-    }
+    public ValueTask<CommitManyAnswer> CommitForRegionAsync(CommitManyRequest request, CancellationToken cancellation) =>
+        CommitAsync(request, command => IsOfPolicies(command.Span) ? "Policies are changed at a gateway or HTTP port of the hub." : null, cancellation);
 
     private bool IsOfPolicies(ReadOnlySpan<byte> bytes)
     {

@@ -110,6 +110,7 @@ public sealed class SourceSelector(SourceOptions options, Random random)
         if (Current is { } current)
         {
             OnLeft(current, SourceFault.Stale, now);
+            _selector.OnFault(now);
             _selector.Forgive(better);
         }
     }

@@ -137,8 +137,12 @@ public sealed class LogSource(
         var path = Path;
         var (status, chain) = progress.Subscription.Covers(subscription) ? Judge(view, request, path) : (OpenPullStatus.NotHeld, null);
 
-        // Nodes of older builds name only their position. That of a caller without a gateway may be of a backup, and says nothing of the hub.
-        store.Fence.Hear(request.Cluster, request.Newest.IsNone && request.Gateway.Length > 0 ? request.Position.History : request.Newest);
+        // A caller without a gateway is an application or a backup, and must not stop a hub. Nodes of older builds name only their position.
+        if (request.Gateway.Length > 0)
+        {
+            store.Fence.Hear(request.Cluster, request.Newest.IsNone ? request.Position.History : request.Newest);
+        }
+
         if (store.Fence.IsReplaced && status is not (OpenPullStatus.Self or OpenPullStatus.Cycle or OpenPullStatus.OtherCluster))
         {
             var newest = store.Fence.Tell(progress);

@@ -121,8 +121,8 @@ public sealed class SnapshotSource(
             return Refuse(SnapshotStatus.Refused);
         }
 
-        store.Fence.Hear(request.Cluster, request.Newest);
-        if (store.Fence.IsReplaced)
+        // The caller may be an application, whose word does not fence a source. A node says the same when it opens its pull session.
+        if (store.Fence.IsReplaced || (request.Cluster == store.Progress.Cluster && request.Newest.Replaces(store.Progress.Position.History)))
         {
             return Refuse(SnapshotStatus.Unavailable);
         }

@@ -57,6 +57,23 @@ public sealed class RegionPeersTests : IDisposable
     }
 
     [Fact]
+    public async Task Nodes_without_data_find_each_other_before_they_reach_the_hub()
+    {
+        string[] upstreams = [$"127.0.0.1:{Ports.Free()}"];
+        Task<NodeHost> StartEmptyAsync(string node) => NodeHost.StartAsync(
+            new()
+            {
+                Role = NodeRole.Replica, NodeId = NodeId.Parse(node), Region = RegionName.Parse("eu"), DataDirectory = _directory.Sub(node),
+                Ports = new(Ports.Free(), Ports.Free(), Ports.Free()), Upstreams = upstreams, Membership = MembershipStore.Directory(Store),
+            },
+            TimeProvider.System, static _ => { }, Stop);
+
+        await using var relay = await StartEmptyAsync("eu-0");
+        await using var other = await StartEmptyAsync("eu-1");
+        await SurveyAsync(other, $"eu-0@{relay.Settings.GatewayText}", $"eu-1@{other.Settings.GatewayText}");
+    }
+
+    [Fact]
     public async Task A_region_that_restarts_without_its_store_and_the_hub_serves_and_its_nodes_find_each_other()
     {
         await using var cluster = await StartAsync();

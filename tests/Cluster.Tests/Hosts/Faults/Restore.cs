@@ -89,13 +89,14 @@ internal sealed class Restore(bool keepsOldDisks = false) : IFault
         run.Journal.Say($"started {string.Join(" and ", old)} with the old disks");
     }
 
-    /// <summary>Waits until the old members serve the old history, or one has exited because it heard of the new one.</summary>
+    /// <summary>Waits until the old members serve the old history, or have heard of the new one: while they ran, or as they started.</summary>
     public static Task DecidedAsync(HostRun run, IReadOnlyList<Host> old) => Task.WhenAll(old.Select(hub =>
     {
         HostAnswer? last = null;
         return Poll.UntilAsync(
             async () => old.Any(member => member.Service.Exits.Contains(Removed))
-                || (last = await run.Cluster.ReadinessAsync(hub)).IsOk,
+                || (last = await run.Cluster.ReadinessAsync(hub)).IsOk
+                || last.Body.Contains("from before the hub was restored", StringComparison.Ordinal),
             $"the old {hub} to serve or to exit", Limits.GiveUp, () => last, run.Stop);
     }));
 
