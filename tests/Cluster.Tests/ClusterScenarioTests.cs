@@ -193,8 +193,7 @@ public sealed class ClusterScenarioTests(SharedProcessCluster shared)
         await cluster.Nodes.KillAsync(lost, Stop);
         Directory.Delete(cluster.Nodes.DataOf(lost), recursive: true);
 
-        // As its supervisor does. It says what it needs, and does not have to be started once more: nobody here does that for a node that ends, but where
-        // the others had declared it dead.
+        // As its supervisor does. It says what it needs, and does not have to be started once more: nobody here does that for a node that ends.
         cluster.Start(lost);
         await Eventually.TrueAsync(
             () => !cluster.Nodes.IsRunning(lost) || cluster.Nodes.LogEnd(lost, 60).Contains($"Waiting for 'qs hub repair {lost}'", StringComparison.Ordinal),

@@ -92,7 +92,7 @@ public sealed class MembershipStoreTests
             },
             "eu-1 pulling from eu-0", Stop, TimeSpan.FromSeconds(60));
 
-        // A killed node is declared dead by the table, and comes back.
+        // Killed nodes come back.
         await cluster.Nodes.KillAsync("eu-1", Stop);
         var leader = await cluster.LeaderAsync(Stop);
         await cluster.Nodes.KillAsync(leader, Stop);

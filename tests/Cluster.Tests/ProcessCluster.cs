@@ -9,13 +9,13 @@ using Quicksilver.Testing.Checkers;
 namespace Quicksilver.Cluster.Tests;
 
 /// <summary>
-/// A local cluster of real processes for one test, on ports and in a directory of its own. A node that ends itself because the other silos
-/// of its region declared it dead is started again, as docs/maintenance.md leaves it to a supervisor: two seconds without processor time, which
+/// A local cluster of real processes for one test, on ports and in a directory of its own. A node of version 0.1 that ends itself because the other silos
+/// of its region declared it dead is started again, as its supervisor would: two seconds without processor time, which
 /// a busy machine may give it, are enough for that. Whatever else ends a node is the test's own affair.
 /// </summary>
 public sealed class ProcessCluster : IAsyncDisposable
 {
-    /// <summary>What a node says as it ends because others declared it dead: today's, and the first release, for which Orleans says it.</summary>
+    /// <summary>What a node of version 0.1 says as it ends because others declared it dead. For the first release, Orleans says it.</summary>
     private static readonly string[] DeclaredDead = ["declared this node dead", "I have been told I am dead"];
 
     private readonly TempDirectory _directory = new();
