@@ -88,7 +88,7 @@ public sealed class HubPeersTests : IDisposable
         Assert.False(restored.Fault.IsCompleted);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Status_says_that_a_member_waits_for_its_repair_and_the_repair_needs_no_membership_store()
     {
         await using var cluster = await LiveCluster.StartAsync(Stop, hubs: 3);

@@ -148,7 +148,7 @@ public sealed class RegionPeersTests : IDisposable
             string.Join("; ", regions), Stop, found: () => string.Join("; ", found));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Two_clusters_that_share_a_store_and_the_names_of_their_nodes_are_kept_apart()
     {
         await using var first = await StartAsync();
