@@ -9,6 +9,9 @@ namespace Quicksilver.Hosts;
 /// </summary>
 internal static class DroppedLeader
 {
+    /// <summary>A region waits up to five minutes before it returns to a member that fails soon after each return.</summary>
+    private static readonly TimeSpan FailbackLimit = TimeSpan.FromMinutes(7);
+
     public static async Task<Figures> MeasureAsync(HostCluster cluster, int rounds, CancellationToken stop)
     {
         var figures = new Figures();
@@ -61,5 +64,5 @@ internal static class DroppedLeader
             return await cluster.LeaderAsync(stop) == member
                 || (await cluster.QsAsync(cluster.Hubs, ["hub", "transfer", "--to", member.Name], stop)).Code == 0;
         },
-        $"{member} to lead, and to be the upstream of the regions", stop, ChildProcess.Limit);
+        $"{member} to lead, and to be the upstream of the regions", stop, FailbackLimit);
 }

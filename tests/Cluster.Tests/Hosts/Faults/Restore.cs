@@ -37,6 +37,8 @@ internal sealed class Restore(bool keepsOldDisks = false) : IFault
             return;
         }
 
+        // In the order of the manual. Three processes that start together on two cores would only measure those.
+        await run.Cluster.ReadyAsync([run.Cluster.Hubs[0]], run.Stop);
         foreach (var hub in run.Cluster.Hubs.Skip(1))
         {
             hub.LoseDisk();
