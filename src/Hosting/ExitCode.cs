@@ -25,8 +25,7 @@ public static class ExitCode
     public const int ForeignData = 11;
 
     /// <summary>
-    /// This hub member cannot continue from its own Raft log. Usually the leader has truncated what it lacks, and after a restart it copies that from another member.
-    /// One whose log was lost does not end: it waits for its repair, unless it is the only member.
+    /// This hub member has lost its Raft log or its votes, and is the only member. In a larger hub it does not end: it waits for its repair.
     /// </summary>
     public const int NeedsRepair = 12;
 

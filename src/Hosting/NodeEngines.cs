@@ -15,7 +15,7 @@ namespace Quicksilver.Hosting;
 /// <summary>
 /// What works below the silo of a node: its runtime, the hub's engine or the other nodes of its region, and what the grains are given of them.
 /// </summary>
-internal sealed partial class NodeEngines : IAsyncDisposable
+internal sealed class NodeEngines : IAsyncDisposable
 {
     /// <summary>How long an empty replica waits to learn of its neighbours.</summary>
     private static readonly TimeSpan NeighboursLimit = TimeSpan.FromSeconds(2);
@@ -71,8 +71,7 @@ internal sealed partial class NodeEngines : IAsyncDisposable
     private static async Task<Exception> ReplacedAsync(NodeStore store)
     {
         await store.Fence.Replaced;
-        return new MemberRemovedException(
-            "The hub was restored from a backup, and this member has the data from before. After a restart it archives that data and joins the restored hub.");
+        return MemberRemovedException.Restored();
     }
 
     /// <summary>Takes the directory, opens the store, and lets a hub member take part in Raft.</summary>
@@ -109,74 +108,27 @@ internal sealed partial class NodeEngines : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// A node that was taken out of the hub has data that counts no more, whether it can be read or not: it is set aside, and the node
-    /// joins with nothing. Damage or loss alone is no reason: only the hub's word that the node has no vote, for which it waits.
-    /// </summary>
     private static async Task<(NodeStore Store, HubEngine Hub)> OpenHubAsync(
         NodeSettings settings, DataDirectory directory, HubLocator locator, TimeProvider time, ILoggerFactory loggers, Action<string> report,
         CancellationToken cancellation)
     {
-        var peers = new HubPeers(settings, directory, locator, time, loggers);
-        for (var again = true; ; again = false)
+        var home = new HubHome(settings, directory, locator, report, time, loggers.CreateLogger<NodeEngines>());
+        var peers = new HubPeers(settings, locator, time, loggers);
+        var raft = new RaftNodeOptions
         {
-            NodeStore? store = null;
-            try
-            {
-                store = NodeRuntime.OpenStore(settings.ToRuntime(), directory);
-                if (!store.Progress.Cluster.IsNone && locator.HasOthers)
-                {
-                    report("asking the other members whether the hub was restored");
-                    await locator.CheckHistoryAsync(store, cancellation);
-                }
-
-                if (store.Fence.IsReplaced)
-                {
-                    await peers.AwaitRestoredHubAsync(store.Progress.Cluster, store.Fence.Newest, report, cancellation);
-                    throw new MemberRemovedException("The hub was restored from a backup.");
-                }
-
-                if (settings.HubMembers is [var alone] && store.Progress.Cluster.IsNone && await peers.FindRunningAsync(report, cancellation) is { } other)
-                {
-                    // It would form a second hub, and clients that prefer its gateway would write there.
-                    throw new ConfigurationException(
-                        "Quicksilver:Hub:Members", alone.ToString(),
-                        $"the membership table has another node of this hub, at {other}. List all members of the hub, with this one; or remove Quicksilver:Membership if this is another cluster.");
-                }
-
-                var hub = await HubEngine.OpenAsync(
-                    store,
-                    new()
-                    {
-                        Self = settings.NodeId, Members = settings.HubMembers, ListenAt = settings.RaftEndpointOf, LogDirectory = directory.RaftPath,
-                        Transport = settings.Transport, Report = report, Gateway = settings.OwnGateway,
-                    },
-                    peers,
-                    new() { MaxQueuedCommands = settings.MaxQueuedCommands },
-                    time, RandomBits, loggers, cancellation);
-                File.Delete(directory.JoiningMark);
-                return (store, hub);
-            }
-            catch (Exception e) when (
-                again && e is MemberRemovedException or FormationRefusedException { NeedsRepair: true } or NeedsRepairException or StorageException { Fault: StorageFault.Corrupt })
-            {
-                var own = store?.Progress.Cluster ?? default;
-                store?.Dispose();
-                if (e is not MemberRemovedException && !await peers.AwaitRemovalAsync(e, own, report, cancellation))
-                {
-                    throw;
-                }
-
-                if (e is not FormationRefusedException)
-                {
-                    LogSetAside(loggers.CreateLogger<NodeEngines>(), e.Message, directory.SetAside(time.GetUtcNow()) ?? "no directory (an incomplete snapshot, deleted)");
-                }
-            }
-            catch
-            {
-                store?.Dispose();
-                throw;
-            }
+            Self = settings.NodeId, Members = settings.HubMembers, ListenAt = settings.RaftEndpointOf, LogDirectory = directory.RaftPath,
+            Transport = settings.Transport, Report = report, Gateway = settings.OwnGateway,
+        };
+        try
+        {
+            var hub = await HubEngine.OpenAsync(home, raft, peers, new() { MaxQueuedCommands = settings.MaxQueuedCommands }, time, RandomBits, loggers, cancellation);
+            peers.IsServing = true;
+            return (home.Store!, hub);
+        }
+        catch
+        {
+            home.Store?.Dispose();
+            throw;
         }
     }
 
@@ -280,7 +232,4 @@ internal sealed partial class NodeEngines : IAsyncDisposable
             await closing;
         }
     }
-
-    [LoggerMessage(1, LogLevel.Warning, "{Why} This node was removed from the hub. Its data was moved to {Path}; it rejoins empty once approved. Delete that directory after recovery")]
-    private static partial void LogSetAside(ILogger logger, string why, string path);
 }

@@ -1,4 +1,5 @@
 using Quicksilver.Model;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
@@ -8,12 +9,14 @@ public sealed record HubConfiguration(IReadOnlyList<HubMember> Members, LogIndex
 {
     /// <summary>Nodes that may become members; also a member that is to come back as a new one after its removal.</summary>
     public IReadOnlyList<HubMember> Invited { get; init; } = [];
+
+    internal bool Has(NodeId voter) => Members.Any(member => member.Node == voter);
 }
 
 /// <summary>How many members a hub may have (docs/internals/design/hub-membership.md).</summary>
 public static class HubSize
 {
-    public const int Max = 3;
+    public const int Max = 5;
 
     /// <summary>For people: why a node cannot be one more.</summary>
     public static string Refusal(NodeId newcomer, IEnumerable<HubMember> others) =>
@@ -61,4 +64,29 @@ public interface IHubMembership
     /// Begins to leave the next election to others: until another than the present leader leads, at most 2 s. Votes all the same. Does not wait.
     /// </summary>
     void BeginStandAside();
+
+    /// <summary><see cref="Agreed"/>, as of the last entry that this member has applied.</summary>
+    internal HubConfiguration AgreedNow => Agreed;
+
+    /// <summary>The last entry that this member knows to be committed; null if there is none.</summary>
+    internal RaftFloor? Committed => null;
+
+    /// <summary>On the leader: judges a change by <see cref="MembershipRules"/> and carries it out. Returns null then, or why it was rejected.</summary>
+    /// <param name="askToAbstain">Has another member leave the next election to a named successor.</param>
+    internal Task<string?> ChangeAsync(MembershipChange change, Func<NodeId, Task> askToAbstain, CancellationToken cancellation) => change switch
+    {
+        MembershipChange.Approve approve => InviteAsync(approve.Node, cancellation),
+        MembershipChange.Remove remove => RemoveAsync(remove.Node, remove.Rejoins, cancellation),
+        _ => HandOverAsync(cancellation),
+    };
+
+    /// <summary>As <see cref="BeginAdd"/>. Returns why the node cannot be promoted, or null.</summary>
+    internal string? BeginPromotion(MembershipChange.Promote promote)
+    {
+        BeginAdd(promote.Node);
+        return null;
+    }
+
+    /// <summary>On the leader: runs work after a read barrier, while the membership does not change.</summary>
+    internal Task<T> AloneAsync<T>(Func<Task<T>> work, CancellationToken cancellation) => work();
 }

@@ -15,28 +15,26 @@ public interface IHubPeers
     /// </summary>
     Task<MembershipAnswer?> AskAsync(CancellationToken cancellation);
 
-    /// <summary>
-    /// Who votes, as a member says that need not lead, but has the history of this node. Null where none answers, or there is none to ask: always, by default.
-    /// </summary>
+    /// <summary>Is not called: a node that joins finds out through Raft that it was added.</summary>
     Task<HubConfiguration?> FindAgreedAsync(StoreProgress own, CancellationToken cancellation) => Task.FromResult<HubConfiguration?>(null);
 
-    /// <summary>
-    /// Fills a store that has nothing, or what an earlier try left, with the state of another member after exactly one Raft entry.
-    /// A crash on the way leaves the beginning of a copy, without an applied entry. Returns who votes after that entry or a later one.
-    /// Throws where no peer can be copied.
-    /// </summary>
-    Task<HubConfiguration> FillAsync(NodeStore store, CancellationToken cancellation);
+    /// <summary>Is not called: a node that joins copies like a member that is behind.</summary>
+    Task<HubConfiguration> FillAsync(NodeStore store, CancellationToken cancellation) => throw new NotSupportedException($"Use {nameof(ReceiveAsync)}.");
 
     /// <summary>
-    /// For a member that is behind: copies the change log of another member, up to its state after one Raft entry, <paramref name="atLeast"/> or a later
-    /// one. Returns that state; until the caller has begun the Raft log there, the store is that of no entry. Null where only a snapshot helps, or has helped
-    /// as far as it can: always, by default. Throws <see cref="MemberRemovedException"/> where the leader says that this node is no member any more.
+    /// Copies the change log of another member, up to its state after one Raft entry, <paramref name="atLeast"/> or a later one. Returns that state; until the
+    /// caller has begun the Raft log there, the store is that of no entry. Null if only a snapshot helps, or has helped as far as it can: always, by default. Throws
+    /// if no member can be copied now; it is called again then.
     /// </summary>
     Task<MemberState?> CopyLogAsync(NodeStore store, LogIndex atLeast, CancellationToken cancellation) => Task.FromResult<MemberState?>(null);
 
+    /// <param name="copying">Is told the entry that a part of the copy leads to, before the first page of that part is written.</param>
+    internal Task<MemberState?> CopyLogAsync(NodeStore store, LogIndex atLeast, Action<RaftFloor> copying, CancellationToken cancellation) =>
+        CopyLogAsync(store, atLeast, cancellation);
+
     /// <summary>
-    /// For a member that is behind: receives, aside, a snapshot of another member, of Raft entry <paramref name="atLeast"/> or a later one.
-    /// Returns it whole, for the caller to install, and who votes after that entry or a later one. Throws where no peer has one, and as <see cref="CopyLogAsync"/>.
+    /// Receives a snapshot of another member beside the store, of Raft entry <paramref name="atLeast"/> or a later one. Returns it complete, for the caller to
+    /// install, and who votes after that entry or a later one. Throws if no member has one now; it is called again then.
     /// </summary>
     Task<(IncomingSnapshot Snapshot, HubConfiguration Agreed)> ReceiveAsync(NodeStore store, LogIndex atLeast, CancellationToken cancellation);
 
@@ -58,6 +56,14 @@ public sealed record MembershipAnswer(bool IsMember, IPEndPoint? InvitedAt, Clus
     /// <summary>The name that it has there, as <see cref="HubMember.Host"/>.</summary>
     public string? InvitedHost { get; init; }
 
+    /// <summary>The Raft entry of which the leader has the state.</summary>
+    internal LogIndex Applied { get; init; }
+
+    /// <summary>An entry of the leader's term that is committed, not before the last membership change. Null from version 0.1.</summary>
+    internal RaftFloor? Committed { get; init; }
+
+    internal HubMember? ApprovalOf(NodeId node) => InvitedAt is { } endpoint ? new(node, endpoint) { Host = InvitedHost } : null;
+
     /// <summary>False where another hub spoke: an address may have come to lead to it. Its word says nothing of a node of this cluster.</summary>
     public bool IsOf(ClusterUuid own) => own.IsNone || Cluster.IsNone || own == Cluster;
 }
@@ -65,4 +71,8 @@ public sealed record MembershipAnswer(bool IsMember, IPEndPoint? InvitedAt, Clus
 /// <summary>
 /// This node was taken out of the hub. What it has on disk counts no more: it can be set aside, and the node can join anew, where it is invited.
 /// </summary>
-public sealed class MemberRemovedException(string message) : Exception(message);
+public sealed class MemberRemovedException(string message) : Exception(message)
+{
+    internal static MemberRemovedException Restored() =>
+        new("The hub was restored from a backup, and this member has the data from before. After a restart it archives that data and joins the restored hub.");
+}

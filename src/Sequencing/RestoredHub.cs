@@ -9,9 +9,5 @@ public static class RestoredHub
     /// Makes this node the hub's only member. The others of the configuration join by themselves when they are started with nothing. Durable on return.
     /// </summary>
     /// <param name="directory">The Raft directory of the node, which has not taken part in any hub.</param>
-    public static void Form(string directory, NodeId self, IReadOnlyList<HubMember> members)
-    {
-        using var storage = new MemberStorage(directory, self, members);
-        storage.FormAlone();
-    }
+    public static void Form(string directory, NodeId self, IReadOnlyList<HubMember> members) => new MemberStorage(directory, self, members).FormAlone();
 }

@@ -59,4 +59,7 @@ public sealed record RaftLogOptions
     /// Part of the above that a cut leaves, 0 to 1. Default one half: a follower that is a little behind must not need repair.
     /// </summary>
     public double KeepShare { get; init; } = 0.5;
+
+    /// <summary>Entries of one request to a follower, bytes; it carries at least one whatever its size. Default 1 MiB.</summary>
+    internal long MaxRequestBytes { get; init; } = 1024 * 1024;
 }

@@ -5,7 +5,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Sequencing.Tests;
 
 /// <summary>
-/// Goal: a member behind the log that the others keep is in step after one start, whatever they write meanwhile, and after a crash anywhere on the way.
+/// Goal: a member behind the log that the others keep catches up without ending, whatever they write meanwhile, and after a crash anywhere on the way.
 /// Method: three members that keep little of their Raft log; more than that is written while one copies, or the copy crashes at each of its writes.
 /// </summary>
 public sealed class BehindMemberTests : IAsyncLifetime
@@ -17,10 +17,11 @@ public sealed class BehindMemberTests : IAsyncLifetime
     private HubMembers.Member _behind = null!;
     private Commands _commands = null!;
     private Revision _last = new(1);
+    private ReadOnlyMemory<byte> _lastPut;
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    /// <summary>One member has ended because it is behind.</summary>
+    /// <summary>One member is stopped, and behind.</summary>
     public async ValueTask InitializeAsync()
     {
         _hub = await HubMembers.StartAsync(_directory, 3, Stop, new() { RaftLog = new() { CutAfterBytes = 512 << 10 } }, HubMembers.Patient);
@@ -29,9 +30,6 @@ public sealed class BehindMemberTests : IAsyncLifetime
         _behind = _hub.Members.First(member => member != _hub.Leader);
         await _hub.StopAsync(_behind, Stop);
         await WriteAsync(5);
-        await _hub.RestartAsync(_behind, Stop);
-        Assert.NotNull(Assert.IsType<NeedsRepairException>(await _behind.Engine!.Fault.WaitAsync(Eventually.Deadline, Stop)).Behind);
-        await _hub.StopAsync(_behind, Stop);
     }
 
     /// <summary>Four batches are more than the members keep of their Raft log.</summary>
@@ -39,13 +37,13 @@ public sealed class BehindMemberTests : IAsyncLifetime
     {
         for (var batch = 0; batch < batches; batch++)
         {
-            await _hub.CommitAsync([.. Enumerable.Range(0, BatchPuts).Select(i => _commands.Put(new(1), $"k{i + (batch * 100)}", $"{_last}{new('v', 100)}"))], Stop);
+            await _hub.CommitAsync([.. Enumerable.Range(0, BatchPuts).Select(i => _lastPut = _commands.Put(new(1), $"k{i + (batch * 100)}", $"{_last}{new('v', 100)}"))], Stop);
             _last = new(_last.Value + BatchPuts);
         }
     }
 
     [Fact]
-    public async Task A_member_behind_the_kept_log_is_in_step_after_one_start_while_the_others_write_more_than_they_keep()
+    public async Task A_member_behind_the_kept_log_catches_up_without_ending_while_the_others_write_more_than_they_keep()
     {
         foreach (var other in _hub.Members.Where(other => other != _behind))
         {
@@ -56,8 +54,12 @@ public sealed class BehindMemberTests : IAsyncLifetime
         var batches = new Queue<int>([0, 6, 4]);
         _hub.WhileCopying = () => batches.TryDequeue(out var count) ? WriteAsync(count) : Task.CompletedTask;
         await _hub.RestartAsync(_behind, Stop);
+        await Eventually.TrueAsync(() => _behind.Engine!.Fault.IsCompleted || _behind.Engine.HasCaughtUp, "a member that has caught up", Stop);
         Assert.Empty(batches);
         Assert.Equal(1, _behind.Store!.Progress.FullCopies);
+
+        // It knows the operations that it has copied: it would apply a retry a second time otherwise.
+        await _hub.CommitAsync([_lastPut], Stop);
         await WriteAsync(1);
         await Eventually.TrueAsync(() => _behind.Engine!.Fault.IsCompleted || _behind.Store.Progress.Position.Revision == _last, "a member in step", Stop);
         Assert.False(_behind.Engine!.Fault.IsCompleted);

@@ -8,7 +8,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Sequencing.Tests;
 
 /// <summary>
-/// Goal: members come and go only as an administrator said, at most three of them, and the leadership goes where it is sent. Method:
+/// Goal: members come and go only as an administrator said, at most five of them, and the leadership goes where it is sent. Method:
 /// hub engines in one process, real sockets and disks; leaders stopped in between.
 /// </summary>
 public sealed class MemberChangeTests : IDisposable
@@ -20,6 +20,8 @@ public sealed class MemberChangeTests : IDisposable
 
     /// <summary>For how long a member stands aside at most.</summary>
     private static readonly TimeSpan AsideLimit = TimeSpan.FromSeconds(2);
+
+    private static readonly SequencerOptions HubOfThreeAtMost = new() { SupportedFeatureLevel = EntryApplier.FiveMembersFeatureLevel - 1 };
 
     private readonly TempDirectory _directory = new();
 
@@ -77,7 +79,7 @@ public sealed class MemberChangeTests : IDisposable
     [Fact]
     public async Task A_node_of_a_new_name_replaces_a_member_and_is_known_by_its_name_everywhere()
     {
-        await using var hub = await HubMembers.StartAsync(_directory, 3, Stop);
+        await using var hub = await HubMembers.StartAsync(_directory, 3, Stop, HubOfThreeAtMost);
         var commands = new Commands(hub.LogTime);
         await hub.CommitAsync([commands.Create("flags")], Stop);
         var old = hub.Members.First(member => member != hub.Leader);
@@ -168,8 +170,7 @@ public sealed class MemberChangeTests : IDisposable
             await hub.WaitForEqualAsync(new(revision), Stop);
         }
 
-        // Two are too few to take one out; the one that was alone is no more than the others.
-        Assert.Contains("at most 3", await ChangeAsync(hub, engine => engine.InviteAsync(new(NodeId.Parse("hub-9"), new(IPAddress.Loopback, 9)), Stop)), StringComparison.Ordinal);
+        // The one that was alone is no more than the others.
         await hub.StopAsync(hub.Members[0], Stop);
         Assert.Equal(CommitOutcome.Committed(new(revision + 1)), (await hub.CommitAsync([commands.Put(new(1), "k", "after")], Stop))[0]);
     }
@@ -203,7 +204,7 @@ public sealed class MemberChangeTests : IDisposable
         IReadOnlyList<HubMember> configured = [hub.Addresses[0], place];
         using var crash = CancellationTokenSource.CreateLinkedTokenSource(Stop);
         var joining = hub.RestartAsync(second, crash.Token, configured);
-        await Eventually.TrueAsync(() => first.Engine!.Agreed.Members.Count == 2 && hub.Leader is null, "a hub of two without a leader", Stop);
+        await Eventually.TrueAsync(() => first.Engine!.Raft.Session!.Cluster.Latest.Members.Count == 2 && hub.Leader is null, "a hub of two without a leader", Stop);
         Assert.False(joining.IsCompleted);
         if (crashes)
         {
@@ -329,7 +330,7 @@ public sealed class MemberChangeTests : IDisposable
         }
     }
 
-    private static bool IsAside(HubMembers.Member member) => LibraryMember.Of(member.Engine!.Raft).Standby;
+    private static bool IsAside(HubMembers.Member member) => member.Engine!.Raft.Session!.Cluster.Standby;
 
     /// <summary>Waits until a member stands aside, or may have done so already.</summary>
     /// <param name="start">A moment before it began to.</param>
@@ -362,7 +363,7 @@ public sealed class MemberChangeTests : IDisposable
     [Fact]
     public async Task Two_administrators_at_once_do_not_leave_a_hub_of_one_or_of_four()
     {
-        await using var hub = await HubMembers.StartAsync(_directory, 3, Stop, electionTimeout: HubMembers.Patient);
+        await using var hub = await HubMembers.StartAsync(_directory, 3, Stop, HubOfThreeAtMost, HubMembers.Patient);
         var leader = await hub.LeaderAsync(Stop);
         var away = hub.Members.First(member => member != leader);
         Assert.Null(await RemoveAsync(hub, away, invite: false));
@@ -373,15 +374,15 @@ public sealed class MemberChangeTests : IDisposable
     }
 
     [Fact]
-    public async Task More_than_three_members_are_refused_before_anything_starts()
+    public async Task More_than_five_members_are_refused_before_anything_starts()
     {
-        var members = Enumerable.Range(0, 5).Select(i => new HubMember(NodeId.Parse($"hub-{i}"), new(IPAddress.Loopback, Ports.Free()))).ToList();
+        var members = Enumerable.Range(0, 7).Select(i => new HubMember(NodeId.Parse($"hub-{i}"), new(IPAddress.Loopback, Ports.Free()))).ToList();
         using var directory = DataDirectory.Take(_directory.Sub("hub-0"));
         using var store = NodeStore.Open(directory, StoreOptions.For(members[0].Node));
         var refusal = await Assert.ThrowsAsync<ArgumentException>(() => HubEngine.OpenAsync(
             store, new() { Self = members[0].Node, Members = members, LogDirectory = directory.RaftPath }, null, new(), TimeProvider.System, () => 1,
             NullLoggerFactory.Instance, Stop));
-        Assert.Contains("at most 3", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("at most 5", refusal.Message, StringComparison.Ordinal);
     }
 
     private static HubMember Address(HubMembers hub, NodeId node) => hub.Addresses.First(member => member.Node == node);

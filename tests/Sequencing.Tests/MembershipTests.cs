@@ -1,6 +1,4 @@
 using System.Net;
-using Microsoft.Extensions.Logging.Abstractions;
-using DotNext.Net.Cluster.Consensus.Raft.Membership;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
@@ -236,64 +234,6 @@ public sealed class MembershipTests : IDisposable
     }
 
     [Fact]
-    public async Task A_copy_of_a_node_that_has_not_heard_of_the_removal_is_not_gone_on_with()
-    {
-        var members = Enumerable.Range(0, 3).Select(i => new HubMember(NodeId.Parse($"hub-{i}"), new(IPAddress.Loopback, Ports.Free()))).ToList();
-        using var directory = DataDirectory.Take(_directory.Sub("hub-2"));
-        using var store = NodeStore.Open(directory, StoreOptions.For(members[2].Node));
-
-        // A member of the hub that was formed: whoever asks it hears another language.
-        using var formed = new System.Net.Sockets.TcpListener(members[0].Endpoint);
-        formed.Start();
-        var answering = Task.Run(
-            async () =>
-            {
-                using var client = await formed.AcceptTcpClientAsync(Stop);
-                await client.GetStream().WriteAsync("raft"u8.ToArray(), Stop);
-            },
-            Stop);
-        await Assert.ThrowsAsync<NeedsRepairException>(() => HubEngine.OpenAsync(
-            store, new() { Self = members[2].Node, Members = members, LogDirectory = directory.RaftPath }, new StalePeers(members), new(), TimeProvider.System,
-            () => 1, NullLoggerFactory.Instance, Stop));
-        await answering;
-        Assert.False(File.Exists(Path.Combine(directory.RaftPath, MemberStorage.FileName)));
-    }
-
-    /// <summary>The leader says that the node is no member; the one that is copied does not know yet.</summary>
-    private sealed class StalePeers(IReadOnlyList<HubMember> members) : IHubPeers
-    {
-        public Task<MembershipAnswer?> AskAsync(CancellationToken cancellation) => Task.FromResult<MembershipAnswer?>(new(false, members[2].Endpoint));
-
-        public Task<HubConfiguration> FillAsync(NodeStore store, CancellationToken cancellation) => Task.FromResult(new HubConfiguration(members, new(10)));
-
-        public Task<(IncomingSnapshot Snapshot, HubConfiguration Agreed)> ReceiveAsync(NodeStore store, LogIndex atLeast, CancellationToken cancellation) =>
-            throw new InvalidOperationException("Nobody asked for it.");
-
-        public Task RequestMembershipAsync(CancellationToken cancellation) => Task.CompletedTask;
-    }
-
-    [Fact]
-    public async Task A_newcomer_knows_nobody_to_vote_for_until_it_is_a_member()
-    {
-        var members = Enumerable.Range(0, 3).Select(i => new HubMember(NodeId.Parse($"hub-{i}"), new(System.Net.IPAddress.Loopback, 1 + i))).ToList();
-        using var storage = new MemberStorage(_directory.Sub("raft"), members[2].Node, members);
-        IClusterConfigurationStorage<EndPoint> library = storage;
-        async Task<int> Known() => (await library.LoadConfigurationAsync(Stop)).Members.Count;
-        Assert.Equal(0, await Known());
-        storage.Adopt(new([members[0], members[1]], new(100)));
-        Assert.Equal((2, 0), (storage.Members!.Count, await Known()));
-
-        // Older entries of the log do not make it one, the next does.
-        using var others = new MemberStorage(_directory.Sub("other"), members[0].Node, members);
-        others.Form();
-        var (three, _) = await ((IClusterConfigurationStorage)others).LoadConfigurationAsync(Stop);
-        Assert.False(await library.SaveConfigurationAsync(three, 99, Stop));
-        Assert.Equal(0, await Known());
-        Assert.True(await library.SaveConfigurationAsync(three, 101, Stop));
-        Assert.Equal(3, await Known());
-    }
-
-    [Fact]
     public void The_list_of_members_has_its_golden_form()
     {
         var members = new[]
@@ -326,6 +266,23 @@ public sealed class MembershipTests : IDisposable
     }
 
     [Fact]
+    public void The_committed_entry_has_its_golden_form_and_corruption_is_found()
+    {
+        var (directory, entry) = (_directory.Sub("raft"), new RaftFloor(new(512), new(7)));
+        var path = Path.Combine(directory, "committed");
+        MemberFiles Open() => new(directory, _directory.Sub("joining"));
+        Open().SetCommitted(entry);
+        var golden = Golden.Check("raft-committed", File.ReadAllBytes(path));
+        File.WriteAllBytes(path, golden);
+        Assert.Equal(entry, Open().Committed);
+        for (var i = 0; i < golden.Length; i++)
+        {
+            File.WriteAllBytes(path, [.. golden[..i], (byte)(golden[i] ^ 1), .. golden[(i + 1)..]]);
+            Assert.Equal(StorageFault.Corrupt, Assert.Throws<StorageException>(Open).Fault);
+        }
+    }
+
+    [Fact]
     public void A_damaged_list_of_members_is_refused()
     {
         var members = new[] { new HubMember(NodeId.Parse("hub-0"), new(System.Net.IPAddress.Loopback, 1)) };
@@ -333,7 +290,7 @@ public sealed class MembershipTests : IDisposable
         new MemberStorage(directory, members[0].Node, members).Form();
         var path = Path.Combine(directory, MemberStorage.FileName);
         var good = File.ReadAllBytes(path);
-        Assert.Equal(members, new MemberStorage(directory, members[0].Node, []).Members);
+        Assert.Equal(members, new MemberStorage(directory, members[0].Node, []).Agreed.Members);
         for (var i = 0; i < good.Length; i++)
         {
             var bad = good.ToArray();

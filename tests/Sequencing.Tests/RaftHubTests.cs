@@ -116,7 +116,7 @@ public sealed class RaftHubTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_behind_the_kept_log_of_an_earlier_build_stops_and_started_again_goes_on_from_a_snapshot_with_its_vote()
+    public async Task A_member_behind_the_kept_log_of_an_earlier_build_goes_on_from_a_snapshot_with_its_vote()
     {
         var cut = new SequencerOptions { RaftLog = new() { CutAfterEntries = 30, KeepShare = 0.1 } };
         await using var hub = await HubMembers.StartAsync(_directory, 3, Stop, cut);
@@ -129,13 +129,9 @@ public sealed class RaftHubTests : IDisposable
             await hub.CommitAsync([commands.Put(new(1), $"k{i}", "v")], Stop);
         }
 
-        await hub.RestartAsync(follower, Stop);
-        var fault = await follower.Engine!.Fault.WaitAsync(Eventually.Deadline, Stop);
-        Assert.IsType<NeedsRepairException>(fault);
-
-        await hub.StopAsync(follower, Stop);
         hub.TellsTerms = false;
         await hub.RestartAsync(follower, Stop);
+        await Eventually.TrueAsync(() => follower.Engine!.HasCaughtUp, "a member that has caught up", Stop);
         Assert.Equal(1, follower.Store!.Progress.FullCopies);
         Assert.Equal(3, follower.Engine!.Agreed.Members.Count);
         await hub.CommitAsync([commands.Put(new(1), "after", "v")], Stop);

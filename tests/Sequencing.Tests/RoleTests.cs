@@ -42,7 +42,7 @@ public sealed class RoleTests : IDisposable
                 leader = await hub.LeaderAsync(Stop);
                 foreach (var member in hub.Members.Where(member => member != leader && !ended.Contains(member)))
                 {
-                    if (await LibraryMember.Of(member.Engine!.Raft).EnableStandbyModeAsync(Stop))
+                    if (await member.Engine!.Raft.Session!.Cluster.EnableStandbyModeAsync(Stop))
                     {
                         ended.Add(member);
                     }

@@ -26,7 +26,7 @@ public sealed class SequencerTests : IAsyncDisposable
         _hub = new(_directory.Sub("hub"));
         var clock = new HubLogClock(_hub.Store, () => true, _time);
         _clock = new(clock);
-        _sequencer = new(_log, _hub.Store, _clock, new() { MaxQueuedCommands = 2 }, 77, _time, NullLogger<Sequencer>.Instance) { Rights = new(_hub.Store, _hub.Applier, clock) };
+        _sequencer = new(_log, _hub.Store, _clock, new() { MaxQueuedCommands = 2 }, 77, _time, NullLogger<Sequencer>.Instance) { Rights = new(_hub.Store, () => _hub.Applier, clock) };
         _log.Apply = entry => _sequencer.OnApplied(_hub.Applier.Apply(new(_hub.Index.Value + 1), entry.Span)!);
         _sequencer.Start();
     }

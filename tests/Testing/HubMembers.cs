@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Model;
-using Quicksilver.Replication;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 
@@ -54,6 +53,9 @@ public sealed class HubMembers : IAsyncDisposable
         /// <summary>From its next start on: the disk of its log, before the real one.</summary>
         public Func<IRaftLogStore, IRaftLogStore> Disk { get; set; } = static disk => disk;
 
+        /// <summary>From its next start on: the network in front of each Raft connection that it opens.</summary>
+        public Func<EndPoint, Stream, Stream> Link { get; set; } = static (_, stream) => stream;
+
         internal PeerTransport? Transport { get; set; }
     }
 
@@ -71,6 +73,9 @@ public sealed class HubMembers : IAsyncDisposable
 
     /// <summary>False where members play a build that does not tell others the term of the entry that it has applied.</summary>
     public bool TellsTerms { get; set; } = true;
+
+    /// <summary>Whether the first node can call the second one outside of Raft.</summary>
+    public Func<NodeId, NodeId, bool> Reaches { get; set; } = static (_, _) => true;
 
     public LogTime LogTime => new(TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds());
 
@@ -100,6 +105,9 @@ public sealed class HubMembers : IAsyncDisposable
         var addresses = Enumerable.Range(0, count).Select(i => new HubMember(NodeId.Parse($"hub-{i}"), new(IPAddress.Loopback, Ports.Free()))).ToList();
         return StartAsync(addresses, addresses.ToDictionary(member => member.Node, member => directory.Sub(member.Node.Value)), stop, options, electionTimeout, authority);
     }
+
+    /// <summary>A hub without members; the caller adds and starts them.</summary>
+    public static HubMembers Empty(SequencerOptions options, TimeSpan electionTimeout) => new(options, electionTimeout);
 
     /// <summary>The network to a node that is started later.</summary>
     public TcpProxy AddWay(NodeId node) => _ways[node] = new(Ports.Free());
@@ -161,7 +169,7 @@ public sealed class HubMembers : IAsyncDisposable
     {
         member.Directory = DataDirectory.Take(member.Path);
         member.Store = NodeStore.Open(member.Directory, StoreOptions.For(member.Node) with { MinFreeDiskBytes = MinFreeDiskBytes, FreeBytes = () => member.FreeBytes ?? long.MaxValue });
-        var raft = new RaftNodeOptions { Self = member.Node, Members = configured ?? _addresses, LogDirectory = member.Directory.RaftPath, Disk = member.Disk };
+        var raft = new RaftNodeOptions { Self = member.Node, Members = configured ?? _addresses, LogDirectory = member.Directory.RaftPath, Disk = member.Disk, Link = member.Link };
         raft = raft with
         {
             ListenAt = self => self.Host is { } host ? new(Hosts.GetValueOrDefault(host, IPAddress.Loopback), self.Endpoint.Port) : self.Endpoint,
@@ -196,15 +204,18 @@ public sealed class HubMembers : IAsyncDisposable
 
     public async Task StopAsync(Member member, CancellationToken stop)
     {
-        if (member.Engine is { } engine)
-        {
-            await engine.StopAsync(stop);
-            await engine.DisposeAsync();
-        }
+        await (member.Engine?.StopAsync(stop) ?? Task.CompletedTask);
+        await KillAsync(member);
+    }
 
-        member.Store?.Dispose();
-        member.Directory?.Dispose();
+    /// <summary>Ends a member without a transfer of its leadership.</summary>
+    public async Task KillAsync(Member member)
+    {
+        var (engine, store, directory) = (member.Engine, member.Store, member.Directory);
         (member.Engine, member.Store, member.Directory) = (null, null, null);
+        await (engine?.DisposeAsync() ?? ValueTask.CompletedTask);
+        store?.Dispose();
+        directory?.Dispose();
     }
 
     /// <summary>
@@ -221,15 +232,17 @@ public sealed class HubMembers : IAsyncDisposable
             if (name == (isWritten ? FailPoint.CommitWritten : FailPoint.CommitWrite) && File.Exists(System.IO.Path.Combine(member.Path, "raft", "behind")))
             {
                 FileTree.CopyAtRest(member.Path, copy);
-                throw new CrashedException();
+                throw Crashed();
             }
         };
         try
         {
             await RestartAsync(member, stop);
-            return false;
+            var engine = member.Engine!;
+            await Eventually.TrueAsync(() => engine.Fault.IsCompleted || engine.HasCaughtUp, "a crash, or a member that has caught up", stop);
+            return engine.Fault.IsCompleted ? throw await engine.Fault : false;
         }
-        catch (CrashedException)
+        catch (StorageException e) when (e.Message == Crashed().Message)
         {
             await StopAsync(member, stop);
             Directory.Delete(member.Path, recursive: true);
@@ -238,7 +251,8 @@ public sealed class HubMembers : IAsyncDisposable
         }
     }
 
-    private sealed class CrashedException : Exception;
+    /// <summary>A failure of storage ends a copy; others make it try again.</summary>
+    private static StorageException Crashed() => new(StorageFault.Io, "Crashed.");
 
     /// <summary>Commits at the leader, trying again with the same bytes until the outcome is certain.</summary>
     /// <param name="deadline">As of <see cref="Eventually"/>.</param>
@@ -287,86 +301,6 @@ public sealed class HubMembers : IAsyncDisposable
         foreach (var way in _ways.Values)
         {
             await way.DisposeAsync();
-        }
-    }
-
-    /// <summary>The others, asked directly.</summary>
-    private sealed class LivePeers(HubMembers hub, NodeId self) : IHubPeers
-    {
-        public async Task<MembershipAnswer?> AskAsync(CancellationToken cancellation) =>
-            hub.Leader is { Engine: { } engine } && await engine.Sequencer.ReadBarrierAsync(cancellation) is not null
-                ? new(engine.Agreed.Members.Any(member => member.Node == self), engine.Agreed.Invited.FirstOrDefault(member => member.Node == self)?.Endpoint)
-                {
-                    InvitedHost = engine.Agreed.Invited.FirstOrDefault(member => member.Node == self)?.Host,
-                }
-                : null;
-
-        public Task<HubConfiguration?> FindAgreedAsync(StoreProgress own, CancellationToken cancellation) =>
-            Task.FromResult(hub.Members.Find(member => member.Node != self && member.Store?.Progress.Position.History == own.Position.History)?.Engine?.Agreed);
-
-        public async Task<HubConfiguration> FillAsync(NodeStore store, CancellationToken cancellation)
-        {
-            // One leader for all of it: it serves what it has also where another is elected meanwhile.
-            var leader = await hub.LeaderAsync(cancellation);
-            var (node, source, engine) = (leader.Node, leader.Store!, leader.Engine!);
-            var progress = source.Progress;
-            var agreed = engine.Agreed;
-            using var snapshots = new SnapshotSource(node, source, engine.Raft.TermOf, new(), TimeProvider.System);
-            using var log = new LogSource(node, source, engine.Clock, new(), TimeProvider.System);
-            await new MemberDownload(Identity, store, NullLogger.Instance).FillAsync(
-                node, snapshots, log,
-                _ =>
-                {
-                    (progress, agreed) = (source.Progress, engine.Agreed);
-                    return Task.FromResult<StoreProgress?>(progress);
-                },
-                cancellation);
-            return agreed with { AsOf = agreed.AsOf > progress.AppliedIndex ? agreed.AsOf : progress.AppliedIndex };
-        }
-
-        public async Task<MemberState?> CopyLogAsync(NodeStore store, LogIndex atLeast, CancellationToken cancellation)
-        {
-            var leader = await hub.LeaderAsync(cancellation);
-            var (source, engine) = (leader.Store!, leader.Engine!);
-            using var log = new LogSource(leader.Node, source, engine.Clock, new(), TimeProvider.System);
-            HubConfiguration? agreed = null;
-            var copied = await new MemberDownload(Identity, store, NullLogger.Instance).CopyLogAsync(
-                leader.Node, log, atLeast,
-                async _ =>
-                {
-                    var progress = source.Progress;
-                    var term = hub.TellsTerms ? engine.Raft.TermOf(progress.AppliedIndex) : null;
-                    agreed = AgreedAt(engine, progress.AppliedIndex);
-                    await hub.WhileCopying();
-                    return (progress, term ?? default);
-                },
-                cancellation);
-            return copied is var (progress, term) ? new(progress, term, agreed!) : null;
-        }
-
-        public async Task<(IncomingSnapshot Snapshot, HubConfiguration Agreed)> ReceiveAsync(NodeStore store, LogIndex atLeast, CancellationToken cancellation)
-        {
-            var leader = await hub.LeaderAsync(cancellation);
-            var engine = leader.Engine!;
-            using var source = new SnapshotSource(leader.Node, leader.Store!, engine.Raft.TermOf, new(), TimeProvider.System);
-            var snapshot = await new SnapshotDownload(Identity, store, NullLogger.Instance).ReceiveAsync(
-                source, leader.Node, header => header.Progress.AppliedIndex >= atLeast && header.AppliedTerm != default, cancellation);
-            await hub.WhileCopying();
-            return (snapshot, AgreedAt(engine, snapshot.Header!.Progress.AppliedIndex));
-        }
-
-        private static HubConfiguration AgreedAt(HubEngine engine, LogIndex applied)
-        {
-            var agreed = engine.Agreed;
-            return agreed with { AsOf = agreed.AsOf > applied ? agreed.AsOf : applied };
-        }
-
-        private ReplicaIdentity Identity => new(self, RegionName.Parse("hub"), "");
-
-        public Task RequestMembershipAsync(CancellationToken cancellation)
-        {
-            hub.Leader?.Engine!.BeginAdd(self);
-            return Task.CompletedTask;
         }
     }
 }

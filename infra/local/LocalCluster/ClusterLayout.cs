@@ -9,7 +9,7 @@ public sealed record ClusterOptions
     /// <summary>Below 32,768, from where Linux takes ports for outgoing connections: one of them would keep a node from its port.</summary>
     public const int DefaultBasePort = 32_100;
 
-    /// <summary>Hub nodes, 1 or 3.</summary>
+    /// <summary>Hub nodes, 1, 3 or 5.</summary>
     public int Hubs { get; init; } = 3;
 
     /// <summary>Names of regions that pull from the hub, or <c>ap:eu</c> for one that pulls from another region.</summary>
@@ -66,9 +66,9 @@ public sealed record ClusterLayout(IReadOnlyList<ClusterNode> Nodes)
     /// <summary>Lays out nodes: <c>hub-0</c>..., then for each region <c>eu-0</c>.... Throws <see cref="ArgumentException"/>.</summary>
     public static ClusterLayout Plan(ClusterOptions options)
     {
-        if (options.Hubs is not (1 or 3))
+        if (options.Hubs is not (1 or 3 or 5))
         {
-            throw new ArgumentException($"--hubs is {options.Hubs}; a hub has one node or three.");
+            throw new ArgumentException($"--hubs is {options.Hubs}; a hub has 1, 3 or 5 nodes.");
         }
 
         if (options.ReplicasPerRegion < 1)

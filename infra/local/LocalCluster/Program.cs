@@ -2,7 +2,7 @@ using System.CommandLine;
 using Quicksilver.Local;
 
 var data = new Option<string>("--data") { Description = "Directory of the cluster.", DefaultValueFactory = _ => ".quicksilver-local" };
-var hubs = new Option<int>("--hubs") { Description = "Hub nodes, 1 or 3.", DefaultValueFactory = _ => 3 };
+var hubs = new Option<int>("--hubs") { Description = "Hub nodes, 1, 3 or 5.", DefaultValueFactory = _ => 3 };
 var regions = new Option<string>("--regions") { Description = "Regions, with commas; ap:eu is a region ap that pulls from eu.", DefaultValueFactory = _ => "eu,us" };
 var replicas = new Option<int>("--replicas-per-region") { Description = "Replicas of each region.", DefaultValueFactory = _ => 1 };
 var basePort = new Option<int>("--base-port") { Description = "First of the ports used, four per node.", DefaultValueFactory = _ => ClusterOptions.DefaultBasePort };

@@ -56,7 +56,7 @@ internal static class HubCommands
         var endpoint = new Option<string>("--endpoint") { Description = "HOST:PORT of its Raft port, as in its own Hub:Members", Required = true };
         var wait = WaitOption("Seconds to wait until the node has joined", 300);
         return add(
-            new Verb("add", "Adds a voting member: approves the node and waits until it has joined. A hub has at most three", "qs hub add hub-3 --endpoint 10.0.0.4:32000")
+            new Verb("add", "Adds a voting member: approves the node and waits until it has joined. A hub has at most five", "qs hub add hub-3 --endpoint 10.0.0.4:32000")
             { name, endpoint, wait },
             async (parsed, run) =>
             {

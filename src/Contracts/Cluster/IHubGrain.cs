@@ -32,7 +32,14 @@ public sealed record HubMembersAnswer(
     [property: Id(3)] LogIndex AppliedIndex,
     [property: Id(4)] string? Problem,
     [property: Id(5)] HubMemberInfo[]? Invited,
-    [property: Id(6)] ClusterUuid Cluster = default);
+    [property: Id(6)] ClusterUuid Cluster = default)
+{
+    /// <summary>The leader's commit index, which is not before the last change of the members.</summary>
+    [Id(7)] public LogIndex CommitIndex { get; init; }
+
+    /// <summary>Term of the entry at <see cref="CommitIndex"/>; 0 from a build that says neither.</summary>
+    [Id(8)] public Term CommitTerm { get; init; }
+}
 
 /// <param name="Endpoint">Of its Raft port: <c>address:port</c>.</param>
 [GenerateSerializer, Immutable, Alias("qs.HubMemberInfo")]
@@ -78,7 +85,7 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
 
     /// <summary>
     /// Takes the vote from a member, for good: it is not invited to come back, and an invitation that it has is withdrawn. Refused
-    /// where another member does not answer, because the hub would be left without a majority; and where the member is in order,
+    /// where too few of the other members answer for a majority; and where the member is in order,
     /// unless <paramref name="force"/>. Ok where it is no member already.
     /// </summary>
     [Alias("Remove"), AlwaysInterleave, ResponseTimeout("00:00:10")]
@@ -93,7 +100,7 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
 
     /// <summary>
     /// Lets a node become a member, from that endpoint, whenever it asks. Ok where it is one there already. Refused where the hub would
-    /// have more than three, where it has no table in which the node could find it, and where name or endpoint are another member's.
+    /// have more than five, or more than three before <see cref="Upgrade"/>, and where name or endpoint are another member's.
     /// </summary>
     [Alias("Invite"), AlwaysInterleave, ResponseTimeout("00:00:10")]
     Task<HubChangeAnswer> Invite(HubMemberInfo newcomer);

@@ -55,7 +55,7 @@ public sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices 
         var progress = node.Store.Progress;
 
         // Order matters: read after the progress, they miss no change up to it.
-        var agreed = hub.Membership?.Agreed;
+        var agreed = hub.Membership?.AgreedNow;
         return new(new HubProgress(
             progress.Cluster, progress.Position, progress.Chain, progress.Oldest, progress.AppliedIndex, progress.LogTime, progress.FeatureLevel,
             progress.NextKeyspace, progress.OperationsFloor,

@@ -4,10 +4,7 @@ using Quicksilver.Sequencing;
 
 namespace Quicksilver.Grains;
 
-/// <summary>
-/// Answers for the leader: who votes, and whether a change may be begun. Raft keeps a change safe; this keeps it from being a
-/// mistake.
-/// </summary>
+/// <summary>Answers questions about the members for the leader, and hands changes to its engine, which judges them.</summary>
 public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirectory nodes, INodeServiceClient services, TimeProvider time) : IDisposable
 {
     private static readonly TimeSpan BarrierTimeout = TimeSpan.FromSeconds(2);
@@ -15,8 +12,6 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly HubChangeAnswer NotLeading = new(HubAnswerStatus.Unavailable, "this node is not the leader");
-
-    private readonly SemaphoreSlim _changing = new(1);
 
     /// <summary>Members as they go over the wire.</summary>
     internal static HubMemberInfo[] Describe(IEnumerable<HubMember> members) =>
@@ -29,8 +24,12 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
         {
             if (hub.Sequencer is { } sequencer && await sequencer.ReadBarrierAsync(limit.Token) is not null)
             {
-                var agreed = hub.Membership!.Agreed;
-                return new(HubAnswerStatus.Ok, Describe(agreed.Members), node.Node, node.Store.Progress.AppliedIndex, null, Describe(agreed.Invited), node.Store.Progress.Cluster);
+                // In this order: the committed entry is not before the change that led to these members.
+                var (agreed, committed, progress) = (hub.Membership!.Agreed, hub.Membership.Committed ?? default, node.Store.Progress);
+                return new(HubAnswerStatus.Ok, Describe(agreed.Members), node.Node, progress.AppliedIndex, null, Describe(agreed.Invited), progress.Cluster)
+                {
+                    CommitIndex = committed.Index, CommitTerm = committed.Term,
+                };
             }
 
             return new(HubAnswerStatus.Unavailable, [], null, default, NotLeading.Problem, []);
@@ -42,48 +41,11 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
     }
 
     /// <param name="invite">True where the node is to come back as a new member.</param>
-    public Task<HubChangeAnswer> RemoveAsync(NodeId target, bool force, bool invite) => ChangeAsync(async (membership, cancellation) =>
-    {
-        var members = membership.Agreed.Members;
-        if (!members.Any(member => member.Node == target))
-        {
-            return membership.Knows(target)
-                ? Answer(await membership.RemoveAsync(target, invite, cancellation))
-                : new(HubAnswerStatus.Refused, $"'{target}' is not a member of the hub; its members are {string.Join(", ", members.Select(member => member.Node))}.");
-        }
+    public Task<HubChangeAnswer> RemoveAsync(NodeId target, bool force, bool invite) => ChangeAsync(new MembershipChange.Remove(target, invite, force));
 
-        foreach (var other in members.Where(member => member.Node != target && member.Node != node.Node))
-        {
-            if (!await FollowsAsync(other.Node))
-            {
-                return new(HubAnswerStatus.Refused, $"Member '{other.Node}' does not respond. Without '{target}' and '{other.Node}' the hub has no majority. Start '{other.Node}' first.");
-            }
-        }
-
-        if (!force && (target == node.Node || await FollowsAsync(target)))
-        {
-            return new(HubAnswerStatus.Refused, $"'{target}' is healthy{(invite ? " and needs no repair. To rebuild" : ". To remove")} it anyway, use --force.");
-        }
-
-        if (target == node.Node)
-        {
-            return await membership.HandOverAsync(cancellation) is { } refusal
-                ? new(HubAnswerStatus.Refused, refusal)
-                : new(HubAnswerStatus.Unavailable, $"'{target}' is the leader; transferring leadership first");
-        }
-
-        return Answer(await membership.RemoveAsync(target, invite, cancellation));
-    });
-
-    public Task<HubChangeAnswer> InviteAsync(HubMemberInfo newcomer) => ChangeAsync(async (membership, cancellation) =>
-    {
-        if (!HubMember.TryCreate(newcomer.Node, newcomer.Endpoint, out var member))
-        {
-            return new(HubAnswerStatus.Refused, $"'{newcomer.Endpoint}' is not a Raft endpoint. Use HOST:PORT.");
-        }
-
-        return Answer(await membership.InviteAsync(member, cancellation));
-    });
+    public Task<HubChangeAnswer> InviteAsync(HubMemberInfo newcomer) => HubMember.TryCreate(newcomer.Node, newcomer.Endpoint, out var member)
+        ? ChangeAsync(new MembershipChange.Approve(member))
+        : Task.FromResult(Answer($"'{newcomer.Endpoint}' is not a Raft endpoint. Use HOST:PORT."));
 
     /// <param name="supportedLevel">Highest feature level that the newcomer's build can apply.</param>
     public HubChangeAnswer Add(NodeId newcomer, int supportedLevel)
@@ -93,54 +55,26 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
             return NotLeading;
         }
 
-        var agreed = membership.Agreed;
-        if (agreed.Members.Any(member => member.Node == newcomer))
-        {
-            return new(HubAnswerStatus.Ok, null);
-        }
-
-        if (!agreed.Invited.Any(member => member.Node == newcomer))
-        {
-            return new(HubAnswerStatus.Refused, $"'{newcomer}' is not approved to join the hub. Run 'qs hub add {newcomer} --endpoint HOST:PORT'.");
-        }
-
-        if (supportedLevel < node.Store.Progress.FeatureLevel)
-        {
-            return new(HubAnswerStatus.Refused, $"'{newcomer}' runs a version that cannot apply what the hub does since 'qs hub upgrade'. Upgrade it.");
-        }
-
-        membership.BeginAdd(newcomer);
-        return new(HubAnswerStatus.UnderWay, null);
+        return membership.Agreed.Has(newcomer) ? Answer(null)
+            : membership.BeginPromotion(new(newcomer, supportedLevel)) is { } refusal ? Answer(refusal)
+            : new(HubAnswerStatus.UnderWay, null);
     }
 
-    public Task<HubChangeAnswer> TransferAsync(NodeId from, NodeId? to) => ChangeAsync(async (membership, cancellation) =>
+    public async Task<HubChangeAnswer> TransferAsync(NodeId from, NodeId? to)
     {
-        var members = membership.Agreed.Members;
-        if (to is { } wanted && !members.Any(member => member.Node == wanted))
+        // A repeated request finds another leader, which must not resign in its turn.
+        if (from != node.Node && (to is not { } wanted || hub.Membership?.Agreed.Has(wanted) == true))
         {
-            return new(HubAnswerStatus.Refused, $"'{wanted}' is not a member of the hub; its members are {string.Join(", ", members.Select(member => member.Node))}.");
+            return await ChangeAsync(new MembershipChange.Transfer(node.Node));
         }
 
-        if (from != node.Node || to == node.Node)
-        {
-            return new(HubAnswerStatus.Ok, null);
-        }
+        var answer = await ChangeAsync(new MembershipChange.Transfer(to));
+        return answer.Status == HubAnswerStatus.Ok && to != node.Node ? new(HubAnswerStatus.UnderWay, null) : answer;
+    }
 
-        var heirs = members.Where(member => to is { } one ? member.Node == one : member.Node != node.Node).ToList();
-        if (heirs.Count > 0 && !(await Task.WhenAll(heirs.Select(heir => FollowsAsync(heir.Node)))).Contains(true))
-        {
-            return new(HubAnswerStatus.Refused, $"{string.Join(" and ", heirs.Select(heir => $"'{heir.Node}'"))} cannot take over leadership: no response, or not connected to the leader. Start it first.");
-        }
+    public Task<HubChangeAnswer> UpgradeAsync() => LeadAsync((membership, cancellation) => membership.AloneAsync(() => UpgradeAsync(membership, cancellation), cancellation));
 
-        foreach (var other in members.Where(member => to is not null && member.Node != to && member.Node != node.Node))
-        {
-            await AskToStandAsideAsync(other.Node);
-        }
-
-        return await membership.HandOverAsync(cancellation) is { } refusal ? new(HubAnswerStatus.Refused, refusal) : new(HubAnswerStatus.UnderWay, null);
-    });
-
-    public Task<HubChangeAnswer> UpgradeAsync() => ChangeAsync(async (membership, cancellation) =>
+    private async Task<HubChangeAnswer> UpgradeAsync(IHubMembership membership, CancellationToken cancellation)
     {
         foreach (var member in membership.Agreed.Members.Where(member => member.Node != node.Node))
         {
@@ -166,7 +100,7 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
         }
 
         return new(HubAnswerStatus.Ok, null);
-    });
+    }
 
     private async Task AskToStandAsideAsync(NodeId other)
     {
@@ -187,38 +121,27 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
 
     private static HubChangeAnswer Answer(string? refusal) => refusal is null ? new(HubAnswerStatus.Ok, null) : new(HubAnswerStatus.Refused, refusal);
 
-    /// <summary>One change at a time, guards included: two that each leave a majority can leave none together.</summary>
-    private async Task<HubChangeAnswer> ChangeAsync(Func<IHubMembership, CancellationToken, Task<HubChangeAnswer>> change)
+    private Task<HubChangeAnswer> ChangeAsync(MembershipChange change) =>
+        LeadAsync(async (membership, cancellation) => Answer(await membership.ChangeAsync(change, AskToStandAsideAsync, cancellation)));
+
+    private async Task<HubChangeAnswer> LeadAsync(Func<IHubMembership, CancellationToken, Task<HubChangeAnswer>> change)
     {
-        if (hub is not { Sequencer: { Leadership.IsLeader: true } sequencer, Membership: { } membership })
+        if (hub is not { Sequencer.Leadership.IsLeader: true, Membership: { } membership })
         {
             return NotLeading;
         }
 
-        if (!await _changing.WaitAsync(TimeSpan.Zero))
-        {
-            return new(HubAnswerStatus.Unavailable, "another membership change is in progress");
-        }
-
         try
         {
-            // What is judged must be the latest: a change before this one may be agreed on and not be applied here yet.
             using var limit = new CancellationTokenSource(ChangeTimeout, time);
-            return await sequencer.ReadBarrierAsync(limit.Token) is null ? NotLeading : await change(membership, limit.Token);
+            return await change(membership, limit.Token);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // It may have happened, or may still happen: the next look at the members tells.
             return new(HubAnswerStatus.Unavailable, e.Message);
         }
-        finally
-        {
-            _changing.Release();
-        }
     }
-
-    /// <summary>True where a node answers and knows who leads.</summary>
-    private async Task<bool> FollowsAsync(NodeId other) => (await DescribeAsync(other))?.RaftRole is RaftRole.Follower or RaftRole.Leader;
 
     private async Task<NodeStatus?> DescribeAsync(NodeId other)
     {
@@ -238,5 +161,8 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
         }
     }
 
-    public void Dispose() => _changing.Dispose();
+    /// <summary>Has no effect.</summary>
+    public void Dispose()
+    {
+    }
 }

@@ -277,9 +277,9 @@ public static class SettingsReader
             members.Add(member);
         }
 
-        if (members.Count is not (1 or 3))
+        if (members.Count is not (1 or 3 or 5))
         {
-            throw new ConfigurationException($"{SectionName}:Hub:Members", string.Join(", ", texts), "a hub has 1 or 3 members. List all of them.");
+            throw new ConfigurationException($"{SectionName}:Hub:Members", string.Join(", ", texts), "a hub has 1, 3 or 5 members. List all of them.");
         }
 
         return members.Exists(member => member.Node == self)

@@ -22,6 +22,9 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
     /// <summary>For a link, which may be the first of this process.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>Of the store that is open. It hears the history of every member that is asked.</summary>
+    public HistoryFence? Fence { get; set; }
+
     /// <summary>The other nodes that the table lists as running, of whatever cluster.</summary>
     public IEnumerable<TableNode> Listed => table?.View?.Running.Where(node => node.Node != settings.NodeId) ?? [];
 
@@ -75,11 +78,7 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
     public async Task CheckHistoryAsync(NodeStore store, CancellationToken cancellation)
     {
         await AwaitTableAsync(cancellation);
-        foreach (var card in await AskAllAsync(cancellation))
-        {
-            store.Fence.Hear(card.Cluster, card.History);
-        }
-
+        await AskAllAsync(cancellation);
         await CheckTableAsync(store, cancellation);
     }
 
@@ -110,8 +109,12 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
         }
     }
 
-    private async Task<List<MemberCard>> AskAllAsync(CancellationToken cancellation) =>
-        [.. (await Task.WhenAll(Others().Select(member => AskAsync(member, cancellation)))).OfType<MemberCard>()];
+    private async Task<List<MemberCard>> AskAllAsync(CancellationToken cancellation)
+    {
+        List<MemberCard> cards = [.. (await Task.WhenAll(Others().Select(member => AskAsync(member, cancellation)))).OfType<MemberCard>()];
+        cards.ForEach(card => Fence?.Hear(card.Cluster, card.History));
+        return cards;
+    }
 
     /// <summary>The members that Raft agreed on, and the configured ones: either may be outdated on a node that was down for long.</summary>
     private List<HubMember> Others()
@@ -119,8 +122,7 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
         IReadOnlyList<HubMember> agreed;
         try
         {
-            using var stored = new MemberStorage(directory.RaftPath, settings.NodeId, settings.HubMembers);
-            agreed = stored.Agreed.Members;
+            agreed = new MemberStorage(directory.RaftPath, settings.NodeId, settings.HubMembers).Agreed.Members;
         }
         catch (Exception e) when (e is StorageException or MalformedDataException or IOException)
         {

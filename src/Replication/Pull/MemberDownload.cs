@@ -19,6 +19,10 @@ public sealed partial class MemberDownload(ReplicaIdentity self, NodeStore store
 
     private const int MaxParts = 20;
 
+    /// <summary>Whether a hub member can continue from a snapshot. Only a restored hub that has applied no entry has one without a term.</summary>
+    internal static bool IsUsable(SnapshotHeader header, LogIndex atLeast) =>
+        header.Progress.AppliedIndex >= atLeast && (header.AppliedTerm != default || header.Progress.AppliedIndex == LogIndex.None);
+
     /// <summary>
     /// True when the store has the state of the last answer of <paramref name="ask"/>; durable on return. False where that answer was null. Throws as
     /// <see cref="SnapshotDownload"/> and <see cref="LogDownload"/>, after which the next call goes on with what there is.

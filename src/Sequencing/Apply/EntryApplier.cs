@@ -17,7 +17,7 @@ public sealed record AppliedEntry(ProposalId Proposal, CommitOutcome[] Outcomes,
 public sealed class EntryApplier
 {
     /// <summary>Highest feature level this build can apply.</summary>
-    public const int SupportedFeatureLevel = 3;
+    public const int SupportedFeatureLevel = 4;
 
     /// <summary>From this level on, apply judges what principals may do.</summary>
     public const int AccessFeatureLevel = 2;
@@ -30,6 +30,9 @@ public sealed class EntryApplier
 
     /// <summary>From this level on, apply refuses what it let pass before: conditions on changes that the log cannot tell, and roles that are too large for their principals.</summary>
     internal const int StrictFeatureLevel = 3;
+
+    /// <summary>From this level on, a hub may have more than three members.</summary>
+    internal const int FiveMembersFeatureLevel = 4;
 
     /// <summary>From here on a member may be known by a DNS name.</summary>
     internal const int NamesFeatureLevel = 2;

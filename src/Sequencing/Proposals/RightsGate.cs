@@ -8,7 +8,7 @@ namespace Quicksilver.Sequencing;
 /// Finds commands of principals that apply would refuse, so that whoever has no rights cannot fill the log with them. It judges by the newest View of
 /// this member, which is certain behind a read barrier only. Apply judges all the same.
 /// </summary>
-internal sealed class RightsGate(NodeStore store, EntryApplier applier, ILogClock clock)
+internal sealed class RightsGate(NodeStore store, Func<EntryApplier> applier, ILogClock clock)
 {
     private readonly AccessPolicies _policies = new();
 
@@ -39,7 +39,7 @@ internal sealed class RightsGate(NodeStore store, EntryApplier applier, ILogCloc
         }
 
         // Asked after the View was taken, so that it knows all that happened before the right was lost. A retry of that hears so from apply.
-        var known = applier.Recall(command, now);
+        var known = applier().Recall(command, now);
         return known is { Kind: CommitKind.Committed } ? null : known ?? refusal;
     }
 }

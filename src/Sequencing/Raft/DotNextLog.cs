@@ -11,15 +11,14 @@ namespace Quicksilver.Sequencing;
 /// <summary>
 /// <see cref="RaftLog"/> as the consensus library sees it, in place of the library's own log
 /// (docs/internals/design/raft-log.md). The library lets nobody else implement <see cref="IPersistentState"/>, but a class
-/// that derives from its log may implement every member anew, and RaftCluster calls through the interface. Of the base nothing is used
-/// but the property that holds the configuration storage.
+/// that derives from its log may implement every member anew, and RaftCluster calls through the interface. Of the base nothing is used.
 /// </summary>
 internal sealed class DotNextLog : WriteAheadLog, IRaftLog, IPersistentState, IAuditTrail<IRaftLogEntry>, IAuditTrail
 {
-    /// <summary>Entries of one request to a follower, bytes; it carries at least one whatever its size.</summary>
-    private const long MaxRequestBytes = 1024 * 1024;
-
     private readonly RaftLog _log;
+
+    /// <inheritdoc cref="RaftLogOptions.MaxRequestBytes"/>
+    public long MaxRequestBytes { get; init; } = new RaftLogOptions().MaxRequestBytes;
 
     /// <summary>
     /// How long a request of the leader waits at most where this member applies too slowly. Half of the shortest election timeout, so that neither
@@ -29,6 +28,18 @@ internal sealed class DotNextLog : WriteAheadLog, IRaftLog, IPersistentState, IA
 
     /// <summary>For <see cref="LongestHold"/>.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Saves the membership of a configuration entry when that is applied.</summary>
+    public Action<RaftLogEntry> ApplyMembers { get; init; } = static _ => { };
+
+    /// <summary>How far the library may commit.</summary>
+    public Func<LogIndex> CommitLimit { get; set; } = static () => new(long.MaxValue);
+
+    /// <summary>Whether this member may lead a term. The library's membership follows the log's with a delay, so its own count of votes is not enough.</summary>
+    public Func<long, bool> HasWon { get; set; } = static _ => true;
+
+    /// <summary>The member that asks for a vote now, in place of the one that the library names; null if that is the true one.</summary>
+    public ClusterMemberId? Candidate { get; set; }
 
     /// <param name="shell">What the base insists on; it keeps files of its own there, which mean nothing.</param>
     /// <param name="store">The disk; disposed with this.</param>
@@ -45,6 +56,14 @@ internal sealed class DotNextLog : WriteAheadLog, IRaftLog, IPersistentState, IA
 
     /// <inheritdoc/>
     public LogIndex Applied => _log.Applied;
+
+    public LogIndex Last => _log.Last;
+
+    /// <inheritdoc cref="RaftLog.Committed"/>
+    public LogIndex Committed => _log.Committed;
+
+    /// <inheritdoc cref="RaftLog.LastConfiguration"/>
+    public RaftLogEntry? LastConfiguration => _log.LastConfiguration;
 
     /// <inheritdoc/>
     public Term? TermOf(LogIndex index) => _log.TermAt(index) is var (term, floor) && term != default && (floor is null || floor.Value.Index == index) ? term : null;
@@ -67,7 +86,7 @@ internal sealed class DotNextLog : WriteAheadLog, IRaftLog, IPersistentState, IA
 
     Task IAuditTrail.InitializeAsync(CancellationToken token) => _log.StartAsync(token).AsTask();
 
-    bool IPersistentState.IsVotedFor(in ClusterMemberId id) => _log.Votes.Candidate is not { } candidate || new ClusterMemberId(candidate.Span) == id;
+    bool IPersistentState.IsVotedFor(in ClusterMemberId id) => _log.Votes.Candidate is not { } candidate || new ClusterMemberId(candidate.Span) == (Candidate ?? id);
 
     ValueTask<long> IPersistentState.IncrementTermAsync(ClusterMemberId member, CancellationToken token) =>
         new(_log.Vote(votes => new(new(votes.Term.Value + 1), BytesOf(member))).Term.Value);
@@ -80,7 +99,7 @@ internal sealed class DotNextLog : WriteAheadLog, IRaftLog, IPersistentState, IA
 
     ValueTask IPersistentState.UpdateVotedForAsync(ClusterMemberId member, CancellationToken token)
     {
-        _log.Vote(votes => votes with { Candidate = BytesOf(member) });
+        _log.Vote(votes => votes with { Candidate = BytesOf(Candidate ?? member) });
         return ValueTask.CompletedTask;
     }
 
@@ -100,8 +119,16 @@ internal sealed class DotNextLog : WriteAheadLog, IRaftLog, IPersistentState, IA
 
         // An entry of no kind is the first of a leadership.
         var begins = entry is { CommandId: null, IsConfiguration: false };
+        if (begins && entry.Term != LeadingTerm.Value && !HasWon(entry.Term))
+        {
+            throw new StaleLeadershipException(new(entry.Term));
+        }
+
         return _log.AppendNext(new(entry.Term), entry.CommandId, entry.IsConfiguration, begins, payload).Value;
     }
+
+    /// <summary>Leader. Throws <see cref="StaleLeadershipException"/> if its term is over.</summary>
+    public LogIndex AppendConfiguration(Term term, ReadOnlyMemory<byte> membership) => _log.AppendNext(term, commandId: null, isConfiguration: true, begins: false, membership);
 
     /// <summary>Follower. A request is read whole before the log is touched: it may break off in the middle.</summary>
     async ValueTask IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(ILogEntryProducer<TEntry> entries, long startIndex, bool skipCommitted, CancellationToken token)
@@ -137,7 +164,7 @@ internal sealed class DotNextLog : WriteAheadLog, IRaftLog, IPersistentState, IA
         where TEntry : IRaftLogEntry
     {
         RequireNoSnapshot(entry);
-        var payload = await entry.ToByteArrayAsync(null, token).ConfigureAwait(false);
+        var payload = entry is StoredEntry && entry.TryGetMemory(out var owned) ? owned : await entry.ToByteArrayAsync(null, token).ConfigureAwait(false);
         return new(new(index), new(entry.Term), entry.CommandId, entry.IsConfiguration, payload);
     }
 
@@ -150,18 +177,31 @@ internal sealed class DotNextLog : WriteAheadLog, IRaftLog, IPersistentState, IA
         }
     }
 
-    ValueTask<long> IAuditTrail.CommitAsync(long endIndex, CancellationToken token) => _log.CommitAsync(new(endIndex), token);
+    ValueTask<long> IAuditTrail.CommitAsync(long endIndex, CancellationToken token) =>
+        endIndex == 0 ? new(0) : _log.CommitAsync(new(Math.Min(endIndex, CommitLimit().Value)), token);
+
+    /// <summary>Commits entries that a majority has, or that a leader has reported as committed.</summary>
+    public ValueTask<long> CommitUpToAsync(LogIndex index, CancellationToken cancellation) => _log.CommitAsync(index, cancellation);
+
+    /// <inheritdoc cref="RaftLog.CommitIfPresent"/>
+    public bool CommitIfPresent(RaftFloor entry) => _log.CommitIfPresent(entry);
+
+    /// <summary>The entries of one request, or the floor if the log does not reach back to the first.</summary>
+    public (RaftFloor? Floor, List<StoredEntry> Entries) ReadRequest(LogIndex first)
+    {
+        var (floor, entries) = _log.Read(first, _log.Last, MaxRequestBytes);
+        _log.Load(entries);
+        return (floor, entries);
+    }
 
     ValueTask IAuditTrail.WaitForApplyAsync(long index, CancellationToken token) => _log.AppliedAsync(new(index), token);
 
     ValueTask IAuditTrail.WaitForApplyAsync(CancellationToken token) => _log.AppliedNextAsync(token);
 
-    private async ValueTask SaveMembersAsync(RaftLogEntry entry, CancellationToken cancellation)
+    private ValueTask SaveMembersAsync(RaftLogEntry entry, CancellationToken cancellation)
     {
-        if (ConfigurationStorage is { } storage)
-        {
-            await storage.SaveConfigurationAsync(new StoredEntry(entry), entry.Index.Value, cancellation).ConfigureAwait(false);
-        }
+        ApplyMembers(entry);
+        return ValueTask.CompletedTask;
     }
 
     /// <summary>

@@ -7,15 +7,18 @@ namespace Quicksilver.Sequencing;
 public sealed class NeedsRepairException(string message) : Exception(message)
 {
     /// <summary>
-    /// The Raft entry that the leader's log begins behind, where that is what the member lacks. It keeps its vote then, and at its next start
-    /// takes the state of another member; null where it is more than that.
+    /// The Raft entry that the leader's log begins behind, if that is what the member lacks and it has no peers to copy from. It keeps its vote then, and copies
+    /// the state of another member at its next start; null if more is wrong.
     /// </summary>
-    public LogIndex? Behind { get; private init; }
+    public LogIndex? Behind => Missing?.Index;
 
-    internal static NeedsRepairException BehindLeader(LogIndex applied, LogIndex oldest) => new(
-        $"This member has applied Raft entry {applied}, but the leader's log was truncated up to {oldest}. Restart this node: it catches up from another member.")
+    /// <summary><see cref="Behind"/>, with its term.</summary>
+    internal RaftFloor? Missing { get; private init; }
+
+    internal static NeedsRepairException BehindLeader(LogIndex applied, RaftFloor oldest) => new(
+        $"This member has applied Raft entry {applied}, but the leader's log was truncated up to {oldest.Index}. Restart this node: it catches up from another member.")
     {
-        Behind = oldest,
+        Missing = oldest,
     };
 
     internal static NeedsRepairException VotesLost(NodeId node, LogIndex applied) => new(
@@ -85,7 +88,7 @@ internal sealed class HubStateMachine
     {
         if (floor.Index > _store.Progress.AppliedIndex)
         {
-            throw NeedsRepairException.BehindLeader(_store.Progress.AppliedIndex, floor.Index);
+            throw NeedsRepairException.BehindLeader(_store.Progress.AppliedIndex, floor);
         }
     }
 

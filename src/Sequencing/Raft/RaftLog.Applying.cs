@@ -40,6 +40,29 @@ internal sealed partial class RaftLog
         return count;
     }
 
+    /// <summary>
+    /// Another member knows that an entry is committed. If the log has that entry, it is committed here too, with all before it (Log Matching). False if not.
+    /// </summary>
+    public bool CommitIfPresent(RaftFloor entry)
+    {
+        lock (_writing)
+        {
+            ThrowIfFailed();
+            lock (_gate)
+            {
+                if (entry.Index > _flushed.Reached || entry.Index <= _tail.Floor.Index || _tail.TermOf(entry.Index) != entry.Term)
+                {
+                    return false;
+                }
+
+                SetCommitted(entry.Index.Value);
+            }
+        }
+
+        _applySignal.Release();
+        return true;
+    }
+
     /// <summary>Under <c>_gate</c>. How many entries that were not committed are now.</summary>
     private long SetCommitted(long endIndex)
     {

@@ -6,6 +6,18 @@ namespace Quicksilver.Sequencing;
 /// <content>What followers and candidates are told.</content>
 internal sealed partial class RaftLog
 {
+    /// <summary>The last configuration entry above the floor, committed or not; null if there is none.</summary>
+    public RaftLogEntry? LastConfiguration
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _tail.LastConfiguration;
+            }
+        }
+    }
+
     /// <summary>
     /// Term of an entry, and the floor where the entry is not above it. Behind the end it is 0, which fits no entry: candidates look for
     /// the last one without a lock of theirs, and the log may have got shorter.

@@ -11,6 +11,7 @@ namespace Quicksilver.Sequencing;
 internal sealed class RaftLogCache(long payloadBytes)
 {
     private readonly List<Slot> _slots = [];
+    private readonly List<RaftLogEntry> _configurations = [];
     private int _start;
     private int _firstLoaded;
     private long _loadedBytes;
@@ -24,12 +25,15 @@ internal sealed class RaftLogCache(long payloadBytes)
 
     public RaftFloor Last => Count == 0 ? Floor : new(LastIndex, _slots[^1].Term);
 
+    public RaftLogEntry? LastConfiguration => _configurations.Count == 0 ? null : _configurations[^1];
+
     private int Count => _slots.Count - _start;
 
     /// <summary>Begins again behind an entry, with nothing.</summary>
     public void Reset(RaftFloor floor)
     {
         _slots.Clear();
+        _configurations.Clear();
         (_start, _firstLoaded, _loadedBytes) = (0, 0, 0);
         Floor = floor;
     }
@@ -43,6 +47,10 @@ internal sealed class RaftLogCache(long payloadBytes)
 
         _slots.Add(new(entry.Term, entry.CommandId, entry.IsConfiguration, entry.Payload.Length, entry));
         _loadedBytes += entry.Payload.Length;
+        if (entry.IsConfiguration)
+        {
+            _configurations.Add(entry);
+        }
     }
 
     /// <summary>Drops every entry behind this one.</summary>
@@ -55,6 +63,7 @@ internal sealed class RaftLogCache(long payloadBytes)
         }
 
         _slots.RemoveRange(keep, _slots.Count - keep);
+        _configurations.RemoveAll(entry => entry.Index > last);
         _firstLoaded = Math.Min(_firstLoaded, _slots.Count);
     }
 
@@ -79,6 +88,7 @@ internal sealed class RaftLogCache(long payloadBytes)
         }
 
         _start = end;
+        _configurations.RemoveAll(entry => entry.Index <= floor.Index);
         _firstLoaded = Math.Max(_firstLoaded, _start);
         Floor = floor;
 

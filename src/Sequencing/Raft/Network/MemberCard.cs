@@ -17,7 +17,7 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
 
     private static ReadOnlySpan<byte> Magic => "QSCARD1\n"u8;
 
-    /// <summary>It begins like the question of <see cref="ClusterBootstrap"/>, so that a member of an older build closes the connection without an error.</summary>
+    /// <summary>It begins like the question of <see cref="FormationPort"/>, so that a member of an older build closes the connection without an error.</summary>
     public static ReadOnlySpan<byte> Question => "QSFORM1\n\u0002"u8;
 
     public byte[] Encode()

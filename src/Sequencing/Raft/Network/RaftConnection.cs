@@ -6,10 +6,9 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Quicksilver.Sequencing;
 
-/// <summary>A connection between two members, as the consensus library takes it.</summary>
+/// <summary>A connection between two members.</summary>
 internal sealed class RaftConnection : ConnectionContext, IDuplexPipe, IDisposable
 {
-    /// <summary>Also the size of the pieces in which the library sends entries.</summary>
     private const int BufferBytes = 64 * 1024;
 
     private readonly Socket _socket;
@@ -42,7 +41,7 @@ internal sealed class RaftConnection : ConnectionContext, IDuplexPipe, IDisposab
 
     public TimeSpan RoundTrip => _watch.RoundTrip;
 
-    /// <summary>Completes when the library answers nothing on it any more.</summary>
+    /// <summary>Completes when no request is answered on it any more.</summary>
     public Task Ended => _ended.Task;
 
     public override IDuplexPipe Transport
@@ -83,14 +82,14 @@ internal sealed class RaftConnection : ConnectionContext, IDuplexPipe, IDisposab
         {
             _watch.Dispose();
 
-            // In this order: the library takes what it waits for as closed, and not as failed, which it would complain of.
+            // In this order: a request in progress ends as cancelled, and not as failed.
             _closed.Cancel();
             _socket.Dispose();
             _onDisposed(this);
         }
     }
 
-    /// <summary>Called where the library has done with it.</summary>
+    /// <summary>Called when its server is done with it.</summary>
     public override ValueTask DisposeAsync()
     {
         Dispose();

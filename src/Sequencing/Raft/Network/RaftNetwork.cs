@@ -9,13 +9,13 @@ using Quicksilver.Model;
 namespace Quicksilver.Sequencing;
 
 /// <summary>
-/// The connections between members, in place of the library's own. These are the same on the wire; but the library has one time-out
+/// The connections between members. The library's own transport has one time-out
 /// for votes and entries alike, and so either a hanging leader holds up the election of the next one, or a large entry never arrives
 /// over a long way.
 /// </summary>
 internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTransport? transport, TimeProvider time, ILogger logger) : IConnectionFactory, IConnectionListenerFactory
 {
-    /// <summary>Limit of the library for any request: only what moves all the time gets there.</summary>
+    /// <summary>Limit for receiving any request: only what moves all the time gets there.</summary>
     public static readonly TimeSpan RequestLimit = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan EndLimit = TimeSpan.FromMilliseconds(200);
@@ -33,10 +33,13 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
     /// <summary>As <see cref="RaftNodeOptions.Lookup"/>.</summary>
     public HostLookup Lookup { get; init; } = Dns.GetHostAddressesAsync;
 
+    /// <summary>For a test: the network in front of each connection that this member opens.</summary>
+    public Func<EndPoint, Stream, Stream> Link { get; init; } = static (_, stream) => stream;
+
     /// <summary>Of this member's data.</summary>
     public Func<HistoryId> History { get; init; } = static () => default;
 
-    /// <summary>What a member without data hears that asks whether the hub is new: see <see cref="ClusterBootstrap.AnswerFormed"/>.</summary>
+    /// <summary>What a member without data hears that asks whether the hub is new: see <see cref="Formation.AnswersAsFormed"/>.</summary>
     public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> AnswerNewcomer { get; init; } = static _ => default;
 
     /// <summary>What this member says of itself to another one that asks; null for nothing.</summary>
@@ -86,7 +89,7 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
             }
 
             var connection = new RaftConnection(
-                socket, bytes, _patience, Note(socket) ?? _time.GetElapsedTime(begun), _time, greeted: null, closed => _asking.TryRemove(closed, out _));
+                socket, Link(endpoint, bytes), _patience, Note(socket) ?? _time.GetElapsedTime(begun), _time, greeted: null, closed => _asking.TryRemove(closed, out _));
             _asking[connection] = true;
             return connection;
         }
@@ -150,7 +153,7 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
     }
 
     /// <summary>
-    /// A node without data asks the others whether they are new too (<see cref="ClusterBootstrap"/>). This one is not any more. If the hub was not formed with
+    /// A node without data asks the others whether they are new too (<see cref="Formation"/>). This one is not any more. If the hub was not formed with
     /// that node, it finds that out by the end of the connection. Any member may also ask for the <see cref="MemberCard"/>. Returns null for what is no question.
     /// </summary>
     private ReadOnlyMemory<byte>? Greet(ReadOnlyMemory<byte> first)
@@ -160,7 +163,7 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
             return Card()?.Encode() ?? [];
         }
 
-        if (!ClusterBootstrap.IsQuestion(first.Span, out var asker))
+        if (!FormationPort.IsQuestion(first.Span, out var asker))
         {
             return null;
         }

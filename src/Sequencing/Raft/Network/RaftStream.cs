@@ -11,10 +11,6 @@ namespace Quicksilver.Sequencing;
 /// </param>
 internal sealed class RaftStream(Stream inner, RequestWatch watch, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>?>? greeted) : DuplexStream
 {
-    // The library's names for requests for a vote, and for the question whether there would be one.
-    private const byte Vote = 1;
-    private const byte PreVote = 7;
-
     private bool _isGreeted;
     private bool _hasHalf;
 
@@ -35,7 +31,6 @@ internal sealed class RaftStream(Stream inner, RequestWatch watch, Func<ReadOnly
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            // What the library knows as the end of a connection, and does not complain of.
             throw new ConnectionResetException(e.Message, e);
         }
 
@@ -59,7 +54,7 @@ internal sealed class RaftStream(Stream inner, RequestWatch watch, Func<ReadOnly
         _hasHalf = false;
         if (Asks && !buffer.IsEmpty)
         {
-            watch.Wait(buffer.Length, buffer.Span[0] is Vote or PreVote);
+            watch.Wait(buffer.Length, (RaftRequestKind)buffer.Span[0] is RaftRequestKind.Vote or RaftRequestKind.PreVote);
         }
 
         try

@@ -1,0 +1,114 @@
+using Microsoft.Extensions.Logging;
+using Quicksilver.Model;
+
+namespace Quicksilver.Sequencing;
+
+/// <summary>Says in the log, and through <see cref="RaftNodeOptions.Report"/>, what a node does or waits for.</summary>
+internal sealed partial class MemberReporter(HubMember self, Action<string> report, Formation formation, ILogger logger)
+{
+    public void OnEntered(LifecycleState state, LifecycleState before, MemberFacts facts)
+    {
+        var (revision, index) = (facts.Store.Position.Revision.Value, facts.Store.AppliedIndex.Value);
+        switch (state)
+        {
+            case LifecycleState.Forming:
+                report("waiting for the other members of a new hub");
+                break;
+            case LifecycleState.AwaitingApproval or LifecycleState.AwaitingRepair:
+                report("asking the hub whether it is a member");
+                break;
+            case LifecycleState.Copying:
+                report("copying the data of another hub member");
+                if (facts.HasMembers)
+                {
+                    LogBehind(self.Node, index);
+                }
+
+                break;
+            case LifecycleState.Learner:
+                report("joining the hub");
+                LogJoining(self.Node, revision, index);
+                break;
+            case LifecycleState.Voter when before == LifecycleState.Learner:
+                LogJoined(self.Node);
+                break;
+            case LifecycleState.Voter when before == LifecycleState.Copying:
+                LogCopied(self.Node, revision, index);
+                break;
+            case LifecycleState.Voter:
+                report("joining the hub");
+                break;
+        }
+    }
+
+    public void Report(MemberAction.Report notice)
+    {
+        switch (notice.Notice)
+        {
+            case MemberNotice.MembersMissing:
+                LogMissing(string.Join(", ", formation.Missing.Select(member => member.Node)));
+                break;
+            case MemberNotice.FormedWithoutIt:
+                LogFormedWithout(notice.Member!.Node, notice.Member.EndpointText);
+                break;
+            case MemberNotice.NoLeaderAnswers:
+                LogUnanswered(self.Node);
+                break;
+            case MemberNotice.NotApproved:
+                report("waiting until it is added to the hub ('qs hub add')");
+                LogNotApproved(self.Node, self.EndpointText);
+                break;
+            case MemberNotice.ApprovedElsewhere:
+                report("waiting until it is added to the hub ('qs hub add')");
+                LogApprovedElsewhere(self.Node, notice.Member!.EndpointText, self.EndpointText);
+                break;
+            case MemberNotice.HubRestored:
+                report("its data is from before the hub was restored; waiting for the restored hub");
+                LogAwaitsRestoredHub(self.Node);
+                break;
+        }
+    }
+
+    public void DemandRepair(Exception why)
+    {
+        var cause = why is MemberRemovedException ? "is from before the hub was restored" : "was lost or damaged";
+        report($"waiting for 'qs hub repair {self.Node}', because its data {cause}");
+        LogAwaitsRepair(why is MemberRemovedException ? "The restored hub counts this node as a member." : why.Message, self.Node);
+    }
+
+    [LoggerMessage(21, LogLevel.Information, "Waiting for the initial hub members; no response from {Missing}")]
+    private partial void LogMissing(string missing);
+
+    [LoggerMessage(22, LogLevel.Information, "Hub bootstrapped with {Count} members")]
+    public partial void LogFormed(int count);
+
+    [LoggerMessage(23, LogLevel.Warning, "This node has no data, but {Node} ({Endpoint}) belongs to an initialised hub")]
+    private partial void LogFormedWithout(NodeId node, string endpoint);
+
+    [LoggerMessage(24, LogLevel.Warning, "{Node} has no data or has lost its votes, and no leader of the hub answers whether it is a member; asking again. Start the other hub nodes if they are not running")]
+    private partial void LogUnanswered(NodeId node);
+
+    [LoggerMessage(25, LogLevel.Warning, "{Node} is not a member of the hub and waits to be added. Run 'qs hub add {Node} --endpoint {Endpoint}' against another hub node, or stop this node")]
+    private partial void LogNotApproved(NodeId node, string endpoint);
+
+    [LoggerMessage(26, LogLevel.Warning, "{Node} was approved for {Invited} but Quicksilver:Hub:Members has {Endpoint}; waiting until they match")]
+    private partial void LogApprovedElsewhere(NodeId node, string invited, string endpoint);
+
+    [LoggerMessage(27, LogLevel.Warning, "{Node} has applied Raft entry {Index}, and the leader has truncated its log beyond that; copying the data of another member")]
+    private partial void LogBehind(NodeId node, long index);
+
+    [LoggerMessage(28, LogLevel.Information, "{Node} copied the data of another member (revision {Revision}, Raft index {Index}) and takes part again")]
+    private partial void LogCopied(NodeId node, long revision, long index);
+
+    [LoggerMessage(3, LogLevel.Information, "{Node} installed a snapshot (revision {Revision}, Raft index {Index}) and requests to join")]
+    private partial void LogJoining(NodeId node, long revision, long index);
+
+    [LoggerMessage(4, LogLevel.Information, "{Node} joined the hub")]
+    private partial void LogJoined(NodeId node);
+
+    [LoggerMessage(29, LogLevel.Warning, "{Why} Waiting for 'qs hub repair {Node}'; this node then rejoins without a restart")]
+    private partial void LogAwaitsRepair(string why, NodeId node);
+
+    [LoggerMessage(30, LogLevel.Warning, "The hub was restored from a backup, and {Node} has the data from before. It serves nothing, and joins the restored hub if that is among its Quicksilver:Hub:Members. Otherwise stop it")]
+    private partial void LogAwaitsRestoredHub(NodeId node);
+}
