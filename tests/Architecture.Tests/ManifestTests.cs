@@ -45,6 +45,7 @@ public sealed class ManifestTests
             Assert.All(variables, variable => Assert.True(seen.Add(variable.Name) && (variable.Value is not ['$', '(', .. var rest] || seen.Contains(rest[..rest.IndexOf(')', StringComparison.Ordinal)])), variable.Name));
 
             var region = variables.FirstOrDefault(variable => variable.Name == "Quicksilver__Region")?.Value ?? "hub";
+            Assert.Equal(region == "hub" ? "OnDelete" : null, set.Spec.UpdateStrategy?.Type);
             var files = pod.Volumes.Where(volume => volume.Projected is not null).SelectMany(volume => volume.Projected.Sources).ToLookup(source => source.Secret.Name, source => source.Secret.Items);
             for (var i = 0; i < set.Spec.Replicas; i++)
             {

@@ -22,5 +22,6 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: hub }
 spec:
+  # Guards drains and rollout.sh. Also 1 for five members, so that the hub survives a failure during maintenance.
   maxUnavailable: 1
   selector: { matchLabels: {} }

@@ -4,6 +4,9 @@ metadata: { name: hub }
 spec:
   serviceName: hub
   replicas: 3
+  # rollout.sh replaces the pods: a rolling update of Kubernetes stops a member even if another one is down.
+  # The null removes the default from an existing StatefulSet, which would otherwise reject OnDelete.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   template:
     spec:
       containers:
