@@ -97,6 +97,7 @@ public sealed class CommandTests
         ["kubectl apply -k infra/kubernetes/namespace"] = "Manifests_have_only_known_fields_and_settings_and_a_certificate_for_each_node",
         ["kubectl apply -k infra/kubernetes/test"] = "Manifests_have_only_known_fields_and_settings_and_a_certificate_for_each_node",
         ["kubectl apply -k infra/kubernetes/azure/hub"] = "Manifests_have_only_known_fields_and_settings_and_a_certificate_for_each_node",
+        ["infra/kubernetes/hub/rollout.sh"] = "Script_waits_for_a_member_that_is_down_and_then_replaces_one_at_a_time",
         ["az deployment sub create --name quicksilver --location westeurope --template-file infra/azure/main.bicep --parameters administrators=GROUP"] = "Bicep_has_nothing_to_say_of_the_deployment",
         ["infra/local/cluster.sh up"] = "The_documented_commands_start_a_cluster_restart_a_node_and_stop_it",
         ["infra/local/cluster.sh restart hub-1"] = "The_documented_commands_start_a_cluster_restart_a_node_and_stop_it",
