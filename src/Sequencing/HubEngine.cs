@@ -52,6 +52,9 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     /// </summary>
     public bool HasCaughtUp => Raft.HasCaughtUp;
 
+    /// <summary>True while this member copies the state of another, and takes no part in Raft.</summary>
+    internal bool IsCopying => _driver?.State == LifecycleState.Copying;
+
     /// <summary>Completes with the first failure after which this member must stop.</summary>
     public Task<Exception> Fault => _fault.Task;
 

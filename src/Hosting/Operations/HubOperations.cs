@@ -16,7 +16,9 @@ internal static class HubOperations
             { Leader: not null } => RaftRole.Follower,
             _ => RaftRole.Candidate,
         };
-        return new(role, leadership.Term, hub.Sequencer.QueuedCommands, [.. hub.Agreed.Members.Select(member => member.Node.Value)], EntryApplier.SupportedFeatureLevel, hub.HasCaughtUp);
+        return new(
+            role, leadership.Term, hub.Sequencer.QueuedCommands, [.. hub.Agreed.Members.Select(member => member.Node.Value)], EntryApplier.SupportedFeatureLevel,
+            hub.HasCaughtUp, hub.IsCopying);
     }
 
     public static void AddTo(Meter meter, HubEngine hub)

@@ -8,4 +8,6 @@ namespace Quicksilver.Hosting;
 /// <param name="Members">Voting members.</param>
 /// <param name="SupportedFeatureLevel">Highest feature level that this build can apply.</param>
 /// <param name="HasCaughtUp">True once the member has had, since its start, all that was committed.</param>
-internal sealed record HubState(RaftRole Role, Term Term, int QueuedCommands, string[] Members, int SupportedFeatureLevel = 1, bool HasCaughtUp = true);
+/// <param name="IsCopying">True while the member copies the state of another.</param>
+internal sealed record HubState(
+    RaftRole Role, Term Term, int QueuedCommands, string[] Members, int SupportedFeatureLevel = 1, bool HasCaughtUp = true, bool IsCopying = false);

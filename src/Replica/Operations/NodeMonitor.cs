@@ -13,6 +13,8 @@ internal sealed class NodeMonitor(
     NodeContext node, LogSource? source, Func<HubState>? hub, Replicator? replicator, UpstreamLink? link, ReplicaLogClock? replicaClock,
     TimeSpan maxLag, bool servesWhenDiverged, Scrubber scrubber, TimeProvider time) : INodeMonitor
 {
+    private const string Copying = "copying the data of another hub member";
+
     private static readonly string s_version = typeof(NodeMonitor).Assembly.GetName().Version?.ToString(3) ?? "unknown";
 
     /// <summary>An upstream without news answers every few seconds.</summary>
@@ -104,10 +106,11 @@ internal sealed class NodeMonitor(
             };
         }
 
-        return hub!().Role switch
+        return hub!() switch
         {
-            RaftRole.Leader => (NodeCondition.Leading, "leading"),
-            RaftRole.Follower => (NodeCondition.Following, "following"),
+            { IsCopying: true } => (NodeCondition.Bootstrapping, Copying),
+            { Role: RaftRole.Leader } => (NodeCondition.Leading, "leading"),
+            { Role: RaftRole.Follower } => (NodeCondition.Following, "following"),
             _ => (NodeCondition.NoLeader, "no leader"),
         };
     }
@@ -166,9 +169,9 @@ internal sealed class NodeMonitor(
                 return damage.Message;
             }
 
-            if (hub?.Invoke() is { HasCaughtUp: false })
+            if (hub?.Invoke() is { HasCaughtUp: false } state)
             {
-                return "the node has not caught up with the hub since it started";
+                return state.IsCopying ? $"the node is {Copying}" : "the node has not caught up with the hub since it started";
             }
 
             // A hub member goes on applying what the others commit; a replica falls behind.

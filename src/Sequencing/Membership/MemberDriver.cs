@@ -52,6 +52,9 @@ internal sealed partial class MemberDriver : IAsyncDisposable
     /// <summary>Ends only by <see cref="StopAsync"/>, or with the reason why the node must stop.</summary>
     public Task Loop => _loop;
 
+    /// <summary>Any thread may read it.</summary>
+    public LifecycleState State => _lifecycle.State;
+
     /// <summary>Its gateway and its grains hold the store from then on.</summary>
     private bool IsServing => _ready.Task.IsCompleted;
 
@@ -127,7 +130,7 @@ internal sealed partial class MemberDriver : IAsyncDisposable
         }
 
         // A learner's engine is not watched by its owner yet.
-        return !IsServing && _engine is { Fault.IsCompleted: true } ? await FailedAsync(_engine).ConfigureAwait(false) : result;
+        return _lifecycle.State == LifecycleState.Learner && _engine is { Fault.IsCompleted: true } ? await FailedAsync(_engine).ConfigureAwait(false) : result;
     }
 
     private static async Task<MemberEvent> FailedAsync(HubEngine engine) => await engine.Fault.ConfigureAwait(false) switch
@@ -231,7 +234,7 @@ internal sealed partial class MemberDriver : IAsyncDisposable
         using var over = new CancellationTokenSource(limit ?? Timeout.InfiniteTimeSpan, _time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, over.Token);
         var calling = call(end.Token);
-        await Task.WhenAny(calling, Volatile.Read(ref _changed).Task).ConfigureAwait(false);
+        await Task.WhenAny(calling, _engine?.Raft.Session is null ? calling : Volatile.Read(ref _changed).Task).ConfigureAwait(false);
         await end.CancelAsync().ConfigureAwait(false);
         await calling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stop.Token.ThrowIfCancellationRequested();

@@ -55,8 +55,9 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
         var applied = facts.Store.AppliedIndex;
         var isVoter = facts.Members.Has(self);
 
-        // A joining node gets its membership last. Version 0.1 wrote no committed entry, and could keep the membership during a second copy.
-        var isLearner = facts is { HasMembers: true, IsJoining: true } && (facts.Committed is not null || applied != LogIndex.None);
+        // A joining node gets its membership last. Version 0.1 wrote no committed entry, and kept the membership of a larger hub during a second copy.
+        var isLearner = facts is { HasMembers: true, IsJoining: true }
+            && (facts.Committed is not null || applied != LogIndex.None || (facts.Members.Members.Count == 1 && facts.Store.Position.History.IsRestored));
         if (facts.IsReplaced)
         {
             return LifecycleState.AwaitingRepair;
@@ -354,7 +355,7 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
         }
         else
         {
-            Do(new RequestPromotion(), new Wait(RetryPause));
+            Do(_facts.HasOthers ? new RequestPromotion() : new End(NoData(needsRepair: false)), new Wait(RetryPause));
         }
     }
 

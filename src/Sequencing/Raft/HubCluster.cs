@@ -158,7 +158,9 @@ internal sealed class HubCluster : RaftCluster<RaftPeer>
             }
         }
 
-        return VotingRules.HeldByMajority(matches);
+        // An entry of an earlier term can still be replaced, however many have it (Raft paper, figure 8). A hub of one has no other leader.
+        var held = VotingRules.HeldByMajority(matches);
+        return voters.Count == 1 || _log.TermOf(held)?.Value == term ? held : LogIndex.None;
     }
 
     public async ValueTask<Result<ReplicationStatus>> OnAppendAsync(AppendHeader request, IncomingEntries entries, CancellationToken cancellation)
@@ -248,9 +250,17 @@ internal sealed class HubCluster : RaftCluster<RaftPeer>
     /// <inheritdoc cref="RaftLog.CommitIfPresent"/>
     public bool OnCommitted(RaftFloor entry) => _log.CommitIfPresent(entry);
 
-    /// <summary>A node outside of the library's membership has a higher term: this member takes it, and so stops leading.</summary>
-    public async Task AdoptTermAsync(long term) => await AppendEntriesAsync(
-        default, term, ILogEntryProducer<StoredEntry>.Empty, prevLogIndex: long.MaxValue, 0, 0, HubStateMachine.ProtocolVersion, LifecycleToken).ConfigureAwait(false);
+    /// <summary>Another node has a higher term, in an answer that the library does not look at. This member takes the term as a follower.</summary>
+    public async Task AdoptTermAsync(long term)
+    {
+        if (term > AuditTrail.Term)
+        {
+            // A request of that term that fits no log. It counts as a heartbeat, which it is not.
+            await AppendEntriesAsync(
+                default, term, ILogEntryProducer<StoredEntry>.Empty, prevLogIndex: long.MaxValue, 0, 0, HubStateMachine.ProtocolVersion, LifecycleToken).ConfigureAwait(false);
+            ForgetLeader();
+        }
+    }
 
     /// <summary>Stops leading. False if this member does not lead.</summary>
     public async ValueTask<bool> StepDownAsync(CancellationToken cancellation)

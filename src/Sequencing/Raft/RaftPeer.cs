@@ -79,10 +79,17 @@ internal sealed class RaftPeer(HubMember member, HubCluster cluster, RaftNetwork
                 // Not cancelled with the election: that would close a connection that the new leader needs. The network limits the time.
                 var answer = IsRemote ? await AskAsync(request, CancellationToken.None).ConfigureAwait(false) : new() { Term = request.Term, Value = Ballot.Granted };
                 ballot.Count(member, answer.Value);
+                if (request.IsPreVote && answer.Value != Ballot.Granted && answer.Term > request.Term)
+                {
+                    // A member that is two terms ahead grants no pre-vote. If its log is too short to win itself, no term would ever change again.
+                    await cluster.AdoptTermAsync(answer.Term).ConfigureAwait(false);
+                }
+
                 return answer;
             }
-            catch (MemberUnavailableException)
+            catch (Exception e) when (e is not OutOfMemoryException)
             {
+                // No answer; or this member stops, or its log has failed, which its session reports.
                 return null;
             }
         }

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.IO.Hashing;
-using System.Text;
+using System.Runtime.InteropServices;
 
 namespace Quicksilver.Simulation;
 
@@ -13,9 +13,10 @@ internal sealed class Trace(TextWriter? text = null)
 
     public void Add(TimeSpan at, string what)
     {
-        var line = string.Create(CultureInfo.InvariantCulture, $"{at.TotalMilliseconds,12:0.000}  {what}\n");
-        _hash.Append(Encoding.UTF8.GetBytes(line));
-        text?.Write(line);
+        var ticks = at.Ticks;
+        _hash.Append(MemoryMarshal.AsBytes(new ReadOnlySpan<long>(in ticks)));
+        _hash.Append(MemoryMarshal.AsBytes(what.AsSpan()));
+        text?.Write(string.Create(CultureInfo.InvariantCulture, $"{at.TotalMilliseconds,12:0.000}  {what}\n"));
         Lines++;
     }
 
