@@ -32,8 +32,8 @@ root.SetAction(async (parsed, stop) =>
             Console.Error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"stop {round}: longest call {stops[^1].TotalSeconds:0.00} s"));
         }
 
-        Say("killed, to the first acknowledged write that began after it", kills, afterKills, "goals: median at most 1.5 s, maximum 5 s");
-        Say("stopped, longest call meanwhile", stops, hub.Failed - afterKills, "goal: no failed call");
+        Say("killed, to the first acknowledged write that began after it", kills, afterKills, "goals: median at most 0.8 s, maximum 5 s");
+        Say("stopped, longest call meanwhile", stops, hub.Failed - afterKills, "goals: median at most 0.3 s, no failed call");
         return hub.Failed > 0 ? 1 : 0;
     }
     finally

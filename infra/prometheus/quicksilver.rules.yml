@@ -8,10 +8,10 @@ groups:
         labels: { severity: critical }
         annotations: { summary: The hub has no leader. Writes fail; regions still serve reads. }
       - alert: QuicksilverHubDegraded
-        expr: count(quicksilver_raft_leader) < 3 or max(quicksilver_raft_members) < 3
+        expr: count(quicksilver_raft_leader) < max(quicksilver_raft_members) or max(quicksilver_raft_members) < 3 or count(quicksilver_raft_leader) < 3
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: Fewer than three hub members run. Remove this alert for a hub of one. }
+        annotations: { summary: "A hub member does not run, or there are fewer than three. Remove this alert for a hub of one." }
       - alert: QuicksilverNodeDown
         expr: up{job="quicksilver"} == 0
         for: 2m

@@ -58,9 +58,9 @@ public sealed class DiskSpace
     }
 
     /// <summary>Why the node takes no new data, and what to do; null where it does.</summary>
-    public string? Problem => Room == DiskRoom.Enough
-        ? null
-        : $"'{_node}' takes no new data: its disk has {Look() >> 20} MiB left, and MinFreeDiskBytes is {MinFreeBytes >> 20} MiB. Free disk space";
+    public string? Problem => Look() is var free && free < MinFreeBytes
+        ? $"'{_node}' takes no new data: its disk has {free >> 20} MiB left, and MinFreeDiskBytes is {MinFreeBytes >> 20} MiB. Free disk space"
+        : null;
 
     private static long DefaultOf(string directory)
     {

@@ -24,7 +24,7 @@ public sealed partial class RuleTests
         var series = await File.ReadAllTextAsync(Series, TestContext.Current.CancellationToken);
         Assert.NotEmpty(alerts);
         Assert.Equal(alerts, Silent().Matches(series).Select(match => match.Groups[1].Value));
-        Assert.Equal(alerts, Firing().Matches(series).Select(match => match.Groups[1].Value));
+        Assert.Equal(alerts, Firing().Matches(series).Select(match => match.Groups[1].Value).Distinct());
     }
 
     [Fact]

@@ -75,7 +75,7 @@ tests:
       - alertname: QuicksilverHubDegraded
         eval_time: 1h
         exp_alerts:
-          - { exp_labels: { severity: warning }, exp_annotations: { summary: "Fewer than three hub members run. Remove this alert for a hub of one." } }
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "A hub member does not run, or there are fewer than three. Remove this alert for a hub of one." } }
       - alertname: QuicksilverNodeDown
         eval_time: 1h
         exp_alerts:
@@ -132,3 +132,17 @@ tests:
         eval_time: 1h
         exp_alerts:
           - { exp_labels: { severity: warning }, exp_annotations: { summary: "The hub changes its leader often. Writes stall at each election." } }
+
+  # A hub of five has lost one member.
+  - interval: 1m
+    input_series:
+      - { series: 'quicksilver_raft_leader{otel_scope_node="hub-0"}', values: "1x61" }
+      - { series: 'quicksilver_raft_leader{otel_scope_node="hub-1"}', values: "0x61" }
+      - { series: 'quicksilver_raft_leader{otel_scope_node="hub-2"}', values: "0x61" }
+      - { series: 'quicksilver_raft_leader{otel_scope_node="hub-3"}', values: "0x61" }
+      - { series: 'quicksilver_raft_members{otel_scope_node="hub-0"}', values: "5x61" }
+    alert_rule_test:
+      - alertname: QuicksilverHubDegraded
+        eval_time: 1h
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "A hub member does not run, or there are fewer than three. Remove this alert for a hub of one." } }

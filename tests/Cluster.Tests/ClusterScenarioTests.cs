@@ -215,6 +215,29 @@ public sealed class ClusterScenarioTests(SharedProcessCluster shared)
         return 0;
     });
 
+    [Fact]
+    public Task The_leader_is_replaced_by_an_empty_node_while_writes_go_on() => UnderWritersAsync("replace", async (cluster, load) =>
+    {
+        var old = await cluster.LeaderAsync(Stop);
+        var node = NodeId.Parse(old);
+        await using var administrator = cluster.Administrator;
+        string? refusal = null;
+        await Eventually.TrueAsync(
+            async () => (refusal = await administrator.RemoveAsync(node, force: true, Patience, Stop))?.Contains("does not respond", StringComparison.Ordinal) != true,
+            "two members that answer", Stop, Patience);
+        Assert.Null(refusal);
+        await Eventually.TrueAsync(() => !cluster.Nodes.IsRunning(old), "the end of the removed member", Stop, Patience);
+        await load.ProgressAsync(Progress, Stop);
+
+        // The new node takes the old name and ports, so that the other tests find the cluster as it was.
+        Directory.Delete(cluster.Nodes.DataOf(old), recursive: true);
+        cluster.Start(old);
+        Assert.Null(await administrator.InviteAsync(new(node, cluster.Nodes[old].Raft!), Patience, Stop));
+        await administrator.WaitForMemberAsync(node, Patience, Stop);
+        Assert.Equal(3, (await administrator.MembersAsync(Patience, Stop)).Members.Count);
+        return 0;
+    });
+
     /// <summary>A fault under writers at the hub and in a region. Afterwards every node has what was acknowledged, once, and nothing else.</summary>
     /// <param name="step">First part of the keys that are written meanwhile.</param>
     /// <param name="fault">Returns how many revisions it has made itself.</param>

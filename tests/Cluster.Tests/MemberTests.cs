@@ -50,10 +50,9 @@ public sealed class MemberTests
             await cluster.ReadyAsync(Stop);
         }
 
-        // A node of another name and address takes the place of the one that leads. A fourth is refused.
+        // A node of another name and address takes the place of the one that leads.
         var old = first;
         var port = Ports.FreeRange(4);
-        await QsAsync(1, "at most 3 members", "add", "hub-3", "--endpoint", $"127.0.0.1:{port + 2}");
         await QsAsync(0, "was removed", "remove", old, "--force");
         await cluster.Nodes.StopAsync(old, Stop);
         cluster.Nodes.Replace(old, "hub-3", port);

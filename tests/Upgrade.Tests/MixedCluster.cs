@@ -42,6 +42,14 @@ internal sealed class MixedCluster : IAsyncDisposable
     /// <summary>Whether a node runs today's build.</summary>
     public bool IsUpgraded(string node) => _builds[node] is null;
 
+    /// <summary>Starts a node that does not run.</summary>
+    /// <param name="build">The released build; null for today's.</param>
+    public void Start(string node, ReleasedBuild? build)
+    {
+        _builds[node] = build;
+        Cluster.Start(node);
+    }
+
     /// <summary>Starts <c>qs</c> against a node.</summary>
     /// <param name="build">The released build; null for today's.</param>
     public ChildProcess StartQs(ReleasedBuild? build, string node, params string[] args)
@@ -70,8 +78,7 @@ internal sealed class MixedCluster : IAsyncDisposable
         await Cluster.Nodes.StopAsync(node, stop);
         var stopped = TimeProvider.System.GetElapsedTime(start);
         await load.ProgressAsync(stop);
-        _builds[node] = build;
-        Cluster.Start(node);
+        Start(node, build);
         await Cluster.ReadyAsync(stop);
         var ready = TimeProvider.System.GetElapsedTime(start);
 

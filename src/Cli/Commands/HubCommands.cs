@@ -143,7 +143,7 @@ internal static class HubCommands
     }
 
     private static Command Upgrade(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
-        new Verb("upgrade", "Turns on features that all members must know, such as access rights, guards and large values. Older versions cannot be used afterwards", "qs hub upgrade"),
+        new Verb("upgrade", "Turns on features that all members must know, such as access rights, guards, large values and a hub of five. Older versions cannot be used afterwards", "qs hub upgrade"),
         async (_, run) =>
         {
             await using var administrator = run.HubAdministrator;

@@ -1,4 +1,5 @@
 using DotNext.Net.Cluster;
+using DotNext.Net.Cluster.Consensus.Raft;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
 
@@ -21,6 +22,9 @@ internal sealed partial class Failover(HubCluster cluster, RaftNetwork network, 
 
     private const int TurnsPerMember = 3;
 
+    /// <summary>Rounds of replication that a new leader starts without a pause.</summary>
+    private const int FirstRounds = 4;
+
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _changingRole = new(1);
     private readonly CancellationTokenSource _stop = new();
@@ -42,7 +46,36 @@ internal sealed partial class Failover(HubCluster cluster, RaftNetwork network, 
         }
     }
 
-    public void OnLeaderChanged() => Interlocked.Exchange(ref _leaderChanged, new(TaskCreationOptions.RunContinuationsAsynchronously)).TrySetResult();
+    public void OnLeaderChanged(bool isElected)
+    {
+        Interlocked.Exchange(ref _leaderChanged, new(TaskCreationOptions.RunContinuationsAsynchronously)).TrySetResult();
+        lock (_gate)
+        {
+            if (isElected && !_stop.IsCancellationRequested)
+            {
+                _replacing = Task.WhenAll(_replacing, RunAsync(CommitFirstEntryAsync));
+            }
+        }
+    }
+
+    /// <summary>
+    /// A new leader takes writes when an entry of its term is committed. Its first round only finds the ends of the followers' logs, and the library would wait for the
+    /// next heartbeat after it.
+    /// </summary>
+    private async Task CommitFirstEntryAsync()
+    {
+        try
+        {
+            for (var round = 0; round < FirstRounds && cluster.Leading.IsCancellationRequested; round++)
+            {
+                await cluster.ForceReplicationAsync(_stop.Token).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is NotLeaderException or OperationCanceledException)
+        {
+            // The leadership has ended already.
+        }
+    }
 
     /// <summary>The connection of a leader has ended. That happens when it resigns and when its process ends, but also after a fault of the network.</summary>
     public void OnLeaderClosed(ClusterMemberId sender)

@@ -63,7 +63,7 @@ internal sealed partial class RaftSession : IAsyncDisposable
         _cluster.LeaderChanged += (_, leader) =>
         {
             LogLeaderChanged(leader?.Member.Node.Value ?? "none", Term.Value);
-            Failover.OnLeaderChanged();
+            Failover.OnLeaderChanged(isElected: leader is { IsRemote: false });
             onLeaderChanged();
         };
     }

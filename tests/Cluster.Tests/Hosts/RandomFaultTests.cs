@@ -19,7 +19,9 @@ public abstract class RandomFaultTests(bool withStore) : HostTest(withStore)
             done += step.Faults.Count;
             run.Journal.Say($"fault {done} of {count}, for {Journal.Text(step.Duration)}");
             await run.InjectAsync(step.Faults);
-            var status = StatusCheck.AgreesAsync(run, Expectations.Of(run.Cluster, run.Waiting));
+
+            // A repaired member can be back at any moment, so what the status must say is not known.
+            var status = step.Faults[0] is MemberChange ? Task.CompletedTask : StatusCheck.AgreesAsync(run, Expectations.Of(run.Cluster, run.Waiting));
             await Task.WhenAll(run.HoldAsync(step.Duration), status);
             times.Add((await run.HealAndSettleAsync(), string.Join(" and ", step.Faults)));
         }

@@ -18,6 +18,9 @@ internal sealed class Schedule(int seed, bool withStore)
             (8, () => [OfNetwork()]),
             (6, () => [OfProcess()]),
             (4, () => [OfNetwork(), OfProcess()]),
+            (1, () => [OfMembers()]),
+            (3, () => [OfMembers(), OfNetwork()]),
+            (2, () => [OfMembers(), OfProcess()]),
             (1, () => [new LostDisk(Any(Nodes))]),
             (1, () => [new Restore(keepsOldDisks: _random.Next(2) == 0)]));
         return new(faults, TimeSpan.FromSeconds(_random.Next(12) == 0 ? _random.Next(20, 31) : _random.Next(3, 9)));
@@ -40,6 +43,8 @@ internal sealed class Schedule(int seed, bool withStore)
         (1, () => new Kill(Any("hub", "eu", "leader follower"))),
         (4, () => new Pause(Any(Nodes))),
         (withStore ? 2 : 0, () => new Kill("store")));
+
+    private MemberChange OfMembers() => new(Any(Members), isRepair: _random.Next(3) > 0);
 
     private string Any(params string[] words) => words[_random.Next(words.Length)];
 

@@ -4,9 +4,6 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 /// <param name="isGraceful">SIGTERM instead of SIGKILL.</param>
 internal sealed class Kill(string hosts, bool isGraceful = false) : IFault
 {
-    /// <summary>A member that missed more than the Raft log has ends with it, and installs a snapshot at its next start.</summary>
-    private const int NeedsSnapshot = 12;
-
     public Task InjectAsync(HostRun run) =>
         Task.WhenAll(run.Find(hosts).Select(host => isGraceful ? host.Service.StopAsync() : host.Service.KillAsync()));
 
@@ -14,7 +11,6 @@ internal sealed class Kill(string hosts, bool isGraceful = false) : IFault
     {
         foreach (var host in run.Find(hosts))
         {
-            run.AllowedExits.Add((host, NeedsSnapshot));
             host.Service.Start();
         }
 
