@@ -18,6 +18,7 @@ internal sealed class Hub : IAsyncDisposable
     private readonly QuicksilverClient _client;
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _enough = new();
+    private readonly string[] _under;
     private readonly Lock _gate = new();
     private List<Task> _callers = [];
     private TaskCompletionSource<long>? _next;
@@ -25,9 +26,12 @@ internal sealed class Hub : IAsyncDisposable
     private long _failed;
     private TimeSpan _longest;
 
-    private Hub(LocalCluster cluster, TimeProvider time)
+    private Hub(LocalCluster cluster, string? program, TimeProvider time)
     {
         _cluster = cluster;
+
+        // The shell drops the executable of the local build, which comes next, and keeps its arguments.
+        _under = program is null ? [] : ["sh", "-c", "shift; exec \"$0\" \"$@\"", program];
         _time = time;
         _client = Connect();
     }
@@ -35,14 +39,15 @@ internal sealed class Hub : IAsyncDisposable
     /// <summary>Calls that ended by an exception.</summary>
     public long Failed => Interlocked.Read(ref _failed);
 
-    public static async Task<Hub> StartAsync(string directory, int basePort, int callers, TimeProvider time, CancellationToken stop)
+    /// <param name="program">The executable of the nodes; null for that of the local build.</param>
+    public static async Task<Hub> StartAsync(string directory, string? program, int basePort, int callers, TimeProvider time, CancellationToken stop)
     {
-        var hub = new Hub(LocalCluster.Create(new() { Hubs = 3, Regions = [], Data = directory, BasePort = basePort }, time), time);
+        var hub = new Hub(LocalCluster.Create(new() { Hubs = 3, Regions = [], Data = directory, BasePort = basePort }, time), program, time);
         try
         {
             foreach (var node in hub._cluster.Hubs)
             {
-                hub._cluster.Start(node);
+                hub._cluster.Start(node, hub._under);
             }
 
             await hub._cluster.ReadyAsync(hub._cluster.Hubs, Limit, stop);
@@ -96,7 +101,7 @@ internal sealed class Hub : IAsyncDisposable
 
     private async Task AgainAsync(string node, CancellationToken stop)
     {
-        _cluster.Start(node);
+        _cluster.Start(node, _under);
         await _cluster.ReadyAsync(_cluster.Hubs, Limit, stop);
 
         // Level with the others, so that the next kill leaves two members that have everything.

@@ -6,9 +6,10 @@ var rounds = new Option<int>("--rounds") { Description = "How often the leader i
 var callers = new Option<int>("--callers") { Description = "Writers of the client, each with one write at a time.", DefaultValueFactory = _ => 16 };
 var basePort = new Option<int>("--base-port") { Description = "First of 12 ports.", DefaultValueFactory = _ => 21_000 };
 var data = new Option<string>("--data") { Description = "Directory for the data; one below it is made and deleted.", DefaultValueFactory = _ => Path.GetTempPath() };
+var node = new Option<string?>("--node") { Description = "The executable of the nodes; by default that of the local build." };
 var root = new RootCommand("Measures how long nobody's write is acknowledged when the leader of a hub of three is killed, and whether a call fails when it is stopped.")
 {
-    rounds, callers, basePort, data,
+    rounds, callers, basePort, data, node,
 };
 root.SetAction(async (parsed, stop) =>
 {
@@ -16,7 +17,7 @@ root.SetAction(async (parsed, stop) =>
     Directory.CreateDirectory(directory);
     try
     {
-        await using var hub = await Hub.StartAsync(directory, parsed.GetValue(basePort), parsed.GetValue(callers), TimeProvider.System, stop);
+        await using var hub = await Hub.StartAsync(directory, parsed.GetValue(node), parsed.GetValue(basePort), parsed.GetValue(callers), TimeProvider.System, stop);
         var kills = new List<TimeSpan>();
         for (var round = 1; round <= parsed.GetValue(rounds); round++)
         {

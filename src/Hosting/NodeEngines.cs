@@ -30,6 +30,7 @@ internal sealed class NodeEngines : IAsyncDisposable
     private readonly PeerGate _gate;
     private readonly PeerTransport? _transport;
     private readonly TimeProvider _time;
+    private HandOverWait? _handOver;
 
     /// <param name="hub">The hub's engine, running; null on a replica.</param>
     /// <param name="locator">Null on a replica.</param>
@@ -166,7 +167,8 @@ internal sealed class NodeEngines : IAsyncDisposable
             return _runtime.Answers!;
         }
 
-        var router = new HubRouter(Node, _hub.Sequencer, findPeer, _time);
+        _handOver = new(() => _hub.Raft.Leaderless, _time);
+        var router = new HubRouter(Node, _hub.Sequencer, findPeer, _handOver, _time);
         _runtime.Monitor.LeaderLinkProblem = router.CheckLeaderLink;
         return _runtime.Answer(router);
     }
@@ -204,7 +206,12 @@ internal sealed class NodeEngines : IAsyncDisposable
         await _runtime.StopWaitsAsync();
         if (_hub is not null)
         {
+            var hasLed = _hub.Raft.Leadership.IsLeader;
             await _hub.StopAsync(cancellation);
+            if (hasLed && _hub.Raft.Leadership.Leader is { } successor && successor != Node.Node && _handOver is not null)
+            {
+                await _handOver.DrainAsync(cancellation);
+            }
         }
 
         await _runtime.StopPullingAsync();

@@ -21,6 +21,7 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
     private readonly TimeProvider _time;
     private readonly ISequencer _sequencer;
     private readonly Func<NodeId, Peer?> _findPeer;
+    private readonly HandOverWait _handOver;
     private readonly LeaderCalls _leaders;
     private readonly CommitMerger _toLeader;
     private readonly ulong _caller = BinaryPrimitives.ReadUInt64BigEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
@@ -30,8 +31,9 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
     private long? _unreachableSince;
 
     /// <param name="findPeer">Another member, if it can be called now.</param>
-    public HubRouter(NodeContext node, ISequencer sequencer, Func<NodeId, Peer?> findPeer, TimeProvider time)
+    public HubRouter(NodeContext node, ISequencer sequencer, Func<NodeId, Peer?> findPeer, HandOverWait handOver, TimeProvider time)
     {
+        _handOver = handOver;
         _node = node;
         _time = time;
         _sequencer = sequencer;
@@ -41,12 +43,21 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
     }
 
     /// <inheritdoc/>
-    public async ValueTask<CommitManyAnswer> CommitAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, CancellationToken cancellation)
+    public ValueTask<CommitManyAnswer> CommitAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, CancellationToken cancellation) =>
+        _handOver.CommitAsync(static (call, cancellation) => call.Router.AttemptAsync(call.Commands, cancellation), (Router: this, Commands: commands), cancellation);
+
+    private async ValueTask<CommitManyAnswer> AttemptAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, CancellationToken cancellation)
     {
         if (_sequencer.Leadership.IsLeader)
         {
             var outcomes = await _sequencer.CommitAsync(commands, cancellation);
             return new(outcomes, _node.Answer(_node.Store.Progress) with { WriteGateway = _node.Gateway });
+        }
+
+        if (FindLeader() is null)
+        {
+            var outcome = Unreachable is { } problem ? CommitOutcome.UnavailableBecause(problem) : CommitOutcome.Unavailable;
+            return new(outcome.Repeat(commands.Count), _node.Answer(_node.Store.Progress));
         }
 
         try
