@@ -165,6 +165,8 @@ internal sealed class HubCluster : RaftCluster<RaftPeer>
 
     public async ValueTask<Result<ReplicationStatus>> OnAppendAsync(AppendHeader request, IncomingEntries entries, CancellationToken cancellation)
     {
+        await ResignBeforeAsync(request.Term, cancellation).ConfigureAwait(false);
+
         // The library gets no commit index: whatever it commits is limited as for a leader.
         var answer = await AppendEntriesAsync(
             request.Leader, request.Term, entries, request.Previous.Index.Value, request.Previous.Term.Value, commitIndex: 0, request.Version, cancellation).ConfigureAwait(false);
@@ -211,6 +213,7 @@ internal sealed class HubCluster : RaftCluster<RaftPeer>
         if (Internals<RaftPeer>.LastHeartbeat(this).Elapsed >= _shortestTimeout)
         {
             ForgetLeader();
+            await ResignBeforeAsync(request.IsPreVote ? 0 : request.Term, cancellation).ConfigureAwait(false);
         }
 
         var answer = await AnswerVoteAsync(request, known, cancellation).ConfigureAwait(false);
@@ -259,6 +262,15 @@ internal sealed class HubCluster : RaftCluster<RaftPeer>
             await AppendEntriesAsync(
                 default, term, ILogEntryProducer<StoredEntry>.Empty, prevLogIndex: long.MaxValue, 0, 0, HubStateMachine.ProtocolVersion, LifecycleToken).ConfigureAwait(false);
             ForgetLeader();
+        }
+    }
+
+    /// <summary>The library stores a higher term before it steps down. If the disk stalls, this member would hold its callers as a leader for as long.</summary>
+    private async ValueTask ResignBeforeAsync(long term, CancellationToken cancellation)
+    {
+        if (term > AuditTrail.Term)
+        {
+            await StepDownAsync(cancellation).ConfigureAwait(false);
         }
     }
 

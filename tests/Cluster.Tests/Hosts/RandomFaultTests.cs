@@ -9,13 +9,18 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 public abstract class RandomFaultTests(bool withStore) : HostTest(withStore)
 {
     [Fact(Explicit = true)]
-    public Task Cluster_stays_safe_and_available_under_random_faults() => RunAsync(async run =>
+    public Task Cluster_stays_safe_and_available_under_random_faults() => RunScheduleAsync(schedule => schedule.Next(), Soak.Rounds(50));
+
+    [Fact(Explicit = true)]
+    public Task Members_are_removed_and_repaired_under_random_faults() => RunScheduleAsync(schedule => schedule.NextMemberChange(), Soak.Rounds(20));
+
+    private Task RunScheduleAsync(Func<Schedule, Schedule.Step> next, int count) => RunAsync(async run =>
     {
-        var (schedule, count) = (new Schedule(run.Seed, HasStore), Soak.Rounds(50));
+        var schedule = new Schedule(run.Seed, HasStore);
         var times = new List<(TimeSpan Took, string After)>();
         for (var done = 0; done < count;)
         {
-            var step = schedule.Next();
+            var step = next(schedule);
             done += step.Faults.Count;
             run.Journal.Say($"fault {done} of {count}, for {Journal.Text(step.Duration)}");
             await run.InjectAsync(step.Faults);

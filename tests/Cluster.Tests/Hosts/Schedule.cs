@@ -26,6 +26,9 @@ internal sealed class Schedule(int seed, bool withStore)
         return new(faults, TimeSpan.FromSeconds(_random.Next(12) == 0 ? _random.Next(20, 31) : _random.Next(3, 9)));
     }
 
+    /// <summary>A change of the members, and a fault that meets it.</summary>
+    public Step NextMemberChange() => new([OfMembers(), _random.Next(3) > 0 ? OfNetwork() : OfProcess()], TimeSpan.FromSeconds(_random.Next(3, 9)));
+
     private Cut OfNetwork() => Pick<Cut>(
         (3, () => Cut.Drop(Any(Nodes))),
         (2, () => new(Any(Members), Any("hub", "hub store"))),
