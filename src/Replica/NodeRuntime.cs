@@ -71,7 +71,10 @@ internal sealed class NodeRuntime : IAsyncDisposable
 
         // A replica takes a copy while it serves what is whole. A hub member says so, and somebody repairs it.
         _scrubber = new(store, settings.Scrub, (e, again) => _replicator?.Heal(e.Message, again), time, loggers.CreateLogger<Scrubber>());
-        Monitor = new(Node, Source, hub?.State, _replicator, _link, replicaClock, settings.MaxLag, settings.ServeWhenDiverged, _scrubber, time);
+        Monitor = new(Node, Source, hub?.State, _replicator, _link, replicaClock, settings.MaxLag, settings.ServeWhenDiverged, _scrubber, time)
+        {
+            Disk = new(store, () => _retainer.KeptBecause, time),
+        };
         _instruments = new(Node, Monitor, _replicator, _link, Source, _scrubber, time);
         Answers = _link is null ? null : Answer(new RegionRouter(Node, _link));
         Reports = new Reports(Node, _link, settings.Link.Transport, time, loggers.CreateLogger<Reports>());

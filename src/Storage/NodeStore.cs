@@ -301,7 +301,7 @@ public sealed class NodeStore : IDisposable
         return pinned.Found ? StoreProgress.Read(pinned.Bytes) : StoreProgress.Empty;
     }
 
-    private static Pinned ReadLatest(Database database, ColumnFamily family, ReadOnlySpan<byte> key)
+    internal static Pinned ReadLatest(Database database, ColumnFamily family, ReadOnlySpan<byte> key)
     {
         var options = NativeCall.Api.rocksdb_readoptions_create();
         try

@@ -27,14 +27,14 @@ public static class StoreMetrics
             }
         }
 
-        /// <summary>What tables take on disk, bytes, by the name of their column family; memtables and write-ahead logs are not in it.</summary>
+        /// <summary>What table files and blob files take on disk, bytes, by the name of their column family; memtables and write-ahead logs are not in it.</summary>
         public IReadOnlyList<(string Family, long Bytes)> TableBytes
         {
             get
             {
                 // The View keeps its database open: another may take its place meanwhile.
                 using var view = store.AcquireView();
-                return [.. Enum.GetValues<ColumnFamily>().Select(family => (family.ToString(), (long)view.Database.Property(family, "rocksdb.total-sst-files-size")))];
+                return [.. Enum.GetValues<ColumnFamily>().Select(family => (family.ToString(), view.Database.FileBytesOf(family)))];
             }
         }
 

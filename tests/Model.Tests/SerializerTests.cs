@@ -77,6 +77,7 @@ public sealed class SerializerTests : IDisposable
         new PeerRequest(Node, NodeId.Parse("eu-1"), Cluster, Position.History, Proof), new PeerAnswer(Cluster, Position.History, "problem"),
         new RosterEntry(Node, Region, NodeRole.Replica, "eu:5022", "10.0.0.1:5022", 3, IsRetired: true),
         Copy, Scrub, Status with { Condition = NodeCondition.Pulling, ReadsPerSecond = 1.5, Copy = Copy, Scrub = Scrub },
+        Disk, Status with { Disk = Disk },
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
         new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, new([Bytes], Bytes), [Below]),
     ];
@@ -86,6 +87,8 @@ public sealed class SerializerTests : IDisposable
     private static AuditedRevision Audited => new(new(9), new(6), "checkout", KeyspaceName.Parse("a"), [new(ChangeKind.PrefixDeleted, Bytes)], 3) { OverriddenGuards = "not-empty" };
 
     private static CopyStatus Copy => new(NodeId.Parse("hub-0"), 1, 2);
+
+    private static DiskUsage Disk => new(1, 2, 3, 4, 5, 6, 7, "because");
 
     private static ScrubStatus Scrub => new(3, TimeSpan.FromSeconds(4), "damage");
 

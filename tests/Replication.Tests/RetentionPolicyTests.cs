@@ -79,6 +79,21 @@ public sealed class RetentionPolicyTests
     }
 
     [Fact]
+    public void The_policy_names_what_keeps_the_log()
+    {
+        static RetentionLimit Limit(RetentionOptions options, params RetentionHold[] holds)
+        {
+            RetentionPolicy.Decide(options, new Log(1, 1_000), holds, out var limit);
+            return limit;
+        }
+
+        Assert.Equal(new(RetentionReason.Settings), Limit(Options, Child("eu-0", 900)));
+        Assert.Equal(new(RetentionReason.Downstream, NodeId.Parse("eu-0")), Limit(Options, Child("eu-0", 401)));
+        Assert.Equal(new(RetentionReason.Window), Limit(Options with { MaxBytes = 1 }));
+        Assert.Equal(new(RetentionReason.Operations), Limit(Options with { MaxBytes = 1, OperationsCount = 300, OperationsAge = TimeSpan.FromSeconds(200) }));
+    }
+
+    [Fact]
     public void A_cut_keeps_all_its_rules_whatever_the_log_and_the_children()
     {
         var cuts = 0;

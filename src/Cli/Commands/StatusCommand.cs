@@ -10,35 +10,45 @@ namespace Quicksilver.Cli.Commands;
 /// <summary><c>qs status</c></summary>
 internal static class StatusCommand
 {
-    public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
-        new Verb("status", "Shows every node that can be reached: role, leader, revision, upstream, lag, state", "qs status", "qs status --json"),
-        async (_, run) =>
+    public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var disk = new Option<bool>("--disk") { Description = "Shows what uses the disk of each node, and why its change log is not shorter" };
+        return add(
+            new Verb("status", "Shows every node that can be reached: role, leader, revision, upstream, lag, state", "qs status", "qs status --disk", "qs status --json") { disk },
+            (parsed, run) => RunAsync(run, parsed.GetValue(disk)));
+    }
+
+    private static async Task<int> RunAsync(Invocation run, bool showsDisk)
+    {
+        var inspection = await run.Inspector.StatusAsync(run.Cancellation);
+        if (run.Json)
         {
-            var inspection = await run.Inspector.StatusAsync(run.Cancellation);
-            if (run.Json)
+            foreach (var node in inspection.Nodes)
             {
-                foreach (var node in inspection.Nodes)
-                {
-                    run.WriteJson(json => NodeStatusJson.Write(json, node));
-                }
+                run.WriteJson(json => NodeStatusJson.Write(json, node));
             }
-            else
-            {
-                WriteTable(run, inspection.Nodes);
-            }
+        }
+        else if (showsDisk)
+        {
+            WriteDiskTable(run, inspection.Nodes);
+        }
+        else
+        {
+            WriteTable(run, inspection.Nodes);
+        }
 
-            foreach (var problem in inspection.Problems)
-            {
-                await run.Errors.WriteLineAsync($"qs: attention: {problem}");
-            }
+        foreach (var problem in inspection.Problems)
+        {
+            await run.Errors.WriteLineAsync($"qs: attention: {problem}");
+        }
 
-            foreach (var silent in inspection.Unreachable)
-            {
-                await run.Errors.WriteLineAsync($"qs: {silent.Address}: {silent.Why}");
-            }
+        foreach (var silent in inspection.Unreachable)
+        {
+            await run.Errors.WriteLineAsync($"qs: {silent.Address}: {silent.Why}");
+        }
 
-            return inspection.IsDegraded ? ExitCodes.Unavailable : ExitCodes.Ok;
-        });
+        return inspection.IsDegraded ? ExitCodes.Unavailable : ExitCodes.Ok;
+    }
 
     private static void WriteTable(Invocation run, IReadOnlyList<NodeStatus> nodes)
     {
@@ -60,6 +70,28 @@ internal static class StatusCommand
 
         run.Write(Encoding.UTF8.GetBytes(table.Render(run.Around.Width)));
     }
+
+    private static void WriteDiskTable(Invocation run, IReadOnlyList<NodeStatus> nodes)
+    {
+        var table = new TextTable(
+            ("node", 0), ("free", 1), ("data", 0), ("change log", 0), ("raft log", 3), ("undo", 2), ("wal", 5), ("snapshot", 6), ("archived", 4), ("change log is kept because", 0));
+        foreach (var node in nodes)
+        {
+            var disk = node.Disk;
+            table.Add(
+                node.Node.Value, Size(node.FreeBytes), Size(disk?.DataBytes), Size(disk?.ChangeLogBytes), Size(disk?.RaftLogBytes), Size(disk?.UndoBytes),
+                Size(disk?.WriteAheadLogBytes), Size(disk?.SnapshotBytes), Size(disk?.ArchivedBytes), disk?.ChangeLogKeptBecause ?? "?");
+        }
+
+        run.Write(Encoding.UTF8.GetBytes(table.Render(run.Around.Width)));
+    }
+
+    private static string Size(long? bytes) => bytes switch
+    {
+        null => "?",
+        < 10L << 30 => $"{bytes >> 20} MiB",
+        _ => $"{bytes >> 30} GiB",
+    };
 
     private static string Duration(TimeSpan time) => time switch
     {

@@ -68,6 +68,20 @@ internal static class NodeStatusJson
             json.WriteNull("freeBytes");
         }
 
+        if (node.Disk is { } disk)
+        {
+            json.WriteStartObject("disk");
+            json.WriteNumber("dataBytes", disk.DataBytes);
+            json.WriteNumber("changeLogBytes", disk.ChangeLogBytes);
+            json.WriteNumber("raftLogBytes", disk.RaftLogBytes);
+            json.WriteNumber("undoBytes", disk.UndoBytes);
+            json.WriteNumber("writeAheadLogBytes", disk.WriteAheadLogBytes);
+            json.WriteNumber("snapshotBytes", disk.SnapshotBytes);
+            json.WriteNumber("archivedBytes", disk.ArchivedBytes);
+            json.WriteString("changeLogKeptBecause", disk.ChangeLogKeptBecause);
+            json.WriteEndObject();
+        }
+
         if (node.Keyspaces is not null)
         {
             json.WriteStartArray("keyspaces");

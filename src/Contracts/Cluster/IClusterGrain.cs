@@ -155,6 +155,10 @@ public sealed record NodeStatus(
     /// <summary>Null from older nodes.</summary>
     [Id(29)]
     public ScrubStatus? Scrub { get; init; }
+
+    /// <summary>Null from older nodes, and if the node cannot measure it.</summary>
+    [Id(30)]
+    public DiskUsage? Disk { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

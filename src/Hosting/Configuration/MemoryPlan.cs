@@ -16,6 +16,11 @@ internal sealed partial class MemoryPlan
     /// <summary>Of a node, beside its block cache: memtables, compactions, rows that are being read. Measured, docs/performance.md.</summary>
     private const long DatabaseBytes = 224L << 20;
 
+    /// <summary>From 2 GiB on the C library keeps free buffers (<see cref="NativeHeap.ReturnHuge"/>). A little less, because the limit is known only rounded.</summary>
+    private const long RoomyBytes = (2L << 30) - (16L << 20);
+
+    private const long KeptBufferBytes = 128L << 20;
+
     /// <summary>With less, large values and many callers at once may find no memory.</summary>
     private const long MinHeapBytes = 256L << 20;
 
@@ -37,7 +42,7 @@ internal sealed partial class MemoryPlan
     /// <param name="heapBytes">What somebody has set for the heap; null for the rest.</param>
     public static MemoryPlan Divide(long totalBytes, IEnumerable<NodeSettings> nodes, long? heapBytes = null)
     {
-        var native = ProgramBytes + nodes.Sum(node => node.BlockCacheBytes + DatabaseBytes);
+        var native = ProgramBytes + (totalBytes >= RoomyBytes ? KeptBufferBytes : 0) + nodes.Sum(node => node.BlockCacheBytes + DatabaseBytes);
 
         // Never more than .NET would let it have: files need memory, too. A node that has too little runs all the same, as long as little is asked of it.
         var rest = Math.Clamp(totalBytes - native, MinHeapBytes / 2, Math.Max(DefaultHeapBytes(totalBytes), MinHeapBytes / 2));
@@ -47,7 +52,15 @@ internal sealed partial class MemoryPlan
     /// <summary>Bounds the heap of this process, and what lies idle beside it. A limit that was set for the heap counts. Null where the process has neither that nor a container with a limit.</summary>
     public static MemoryPlan? Apply(IReadOnlyList<NodeSettings> nodes)
     {
-        NativeHeap.ReturnLarge();
+        if (AvailableBytes >= RoomyBytes)
+        {
+            NativeHeap.ReturnHuge();
+        }
+        else
+        {
+            NativeHeap.ReturnLarge();
+        }
+
         var heap = Setting("GCHeapHardLimit");
         if (heap == 0)
         {

@@ -43,7 +43,7 @@ public readonly record struct Condition
     /// <summary>The key was neither put nor deleted after this revision.</summary>
     public static Condition UnchangedSince(Key key, Revision revision) => new(ConditionKind.KeyUnchangedSince, key, NotNegative(revision));
 
-    /// <summary>No key with the prefix was put or deleted after this revision. Fails if more than 10,000 revisions have passed since.</summary>
+    /// <summary>No key with the prefix was put or deleted after this revision. Fails if more than 10,000 revisions have passed since, or both 5 minutes and 16 MiB of changes.</summary>
     public static Condition PrefixUnchangedSince(Key prefix, Revision revision) =>
         new(ConditionKind.PrefixUnchangedSince, prefix, NotNegative(revision));
 

@@ -35,7 +35,7 @@ internal sealed class NodeInstruments : IDisposable
         _meter.CreateObservableGauge("quicksilver.disk.free", () => Measure(monitor.FreeBytes), unit: "By", description: "Free space on the disk of the data directory.");
         _meter.CreateObservableGauge(
             "quicksilver.storage.tables", () => node.Store.TableBytes.Select(tables => new Measurement<long>(tables.Bytes, new KeyValuePair<string, object?>("family", tables.Family))),
-            unit: "By", description: "Size of the table files on disk, by column family.");
+            unit: "By", description: "Size of the table files and blob files on disk, by column family.");
         _meter.CreateObservableGauge("quicksilver.disk.min_free", () => node.Store.Disk.MinFreeBytes, unit: "By", description: "With less free space than this the node takes no new data.");
         _meter.CreateObservableGauge(
             "quicksilver.storage.memory", () => node.Store.MemoryBytes.Select(memory => new Measurement<long>(memory.Bytes, new KeyValuePair<string, object?>("kind", memory.Kind))),

@@ -29,6 +29,9 @@ internal sealed class NodeMonitor(
     /// <summary>What an operator should know although the node serves as it should; null for nothing.</summary>
     public Func<string?>? Notice { get; set; }
 
+    /// <summary>Null for a status without it.</summary>
+    public DiskMeter? Disk { get; init; }
+
     public NodeStatus Status
     {
         get
@@ -47,6 +50,7 @@ internal sealed class NodeMonitor(
                 Notice = Notice?.Invoke(), SupportedFeatureLevel = state?.SupportedFeatureLevel ?? 0, Condition = condition,
                 ReadsPerSecond = _reads.Of(node.Reads.Total), Scrub = new(scrubber.Passes, scrubber.SincePass, scrubber.Damage?.Message),
                 Copy = replicator?.Copy is { } copy ? new(copy.Source, copy.ReceivedBytes, copy.EstimatedBytes) : null,
+                Disk = Disk?.Measure(),
             };
         }
     }

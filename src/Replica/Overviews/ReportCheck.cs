@@ -48,6 +48,7 @@ internal static class ReportCheck
         Notice = node.Notice is { } notice ? Clean(notice, MaxTextLength) : null,
         Copy = node.Copy is { } copy && NodeId.TryParse(copy.Source.Value, out _) ? copy : null,
         Scrub = node.Scrub is { } scrub ? scrub with { Damage = scrub.Damage is { } damage ? Clean(damage, MaxTextLength) : null } : null,
+        Disk = node.Disk is { ChangeLogKeptBecause: { } because } disk ? disk with { ChangeLogKeptBecause = Clean(because, MaxTextLength) } : node.Disk,
     };
 
     private static string[] CleanNames(string[] names, int most) => [.. names.Take(most).Select(name => Clean(name, MaxStateLength * 2))];

@@ -5,8 +5,8 @@ using Quicksilver.Storage;
 namespace Quicksilver.Replication;
 
 /// <summary>
-/// Cuts the change log of a node from time to time, as <see cref="RetentionPolicy"/> says. Owns one loop, from <see cref="Start"/> to
-/// <see cref="DisposeAsync"/>.
+/// Cuts the change log of a node from time to time, as <see cref="RetentionPolicy"/> says, and has disk space reclaimed. Owns one loop, from
+/// <see cref="Start"/> to <see cref="DisposeAsync"/>.
 /// </summary>
 /// <param name="holds">The children that still need something.</param>
 public sealed partial class LogCompactor(
@@ -15,11 +15,18 @@ public sealed partial class LogCompactor(
 {
     private readonly CancellationTokenSource _stop = new();
     private readonly ILogger _logger = logger;
+    private readonly ConditionWindow _window = new();
+    private readonly SpaceReclaimer _reclaimer = new(store, time);
     private Task _loop = Task.CompletedTask;
+    private Task _reclaiming = Task.CompletedTask;
+    private volatile string? _keptBecause;
     private NodeId? _warnedOf;
 
     /// <summary>Revisions cut by this process.</summary>
     public long CutRevisions { get; private set; }
+
+    /// <summary>Why the log is not shorter, for people; null before the first check.</summary>
+    internal string? KeptBecause => _keptBecause;
 
     public void Start() => _loop = RunAsync();
 
@@ -40,11 +47,32 @@ public sealed partial class LogCompactor(
                     // Whatever else it was: without this loop the log would fill the disk.
                     LogFailed(e.Message);
                 }
+
+                if (_reclaiming.IsCompleted)
+                {
+                    // On a thread of its own: a compaction can take minutes, and the log must be truncated meanwhile.
+                    _reclaiming = Task.Factory.StartNew(Reclaim, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+                }
             }
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
             // Stopped in order.
+        }
+    }
+
+    private void Reclaim()
+    {
+        try
+        {
+            _reclaimer.Reclaim(_stop.Token);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            if (!_stop.IsCancellationRequested)
+            {
+                LogNotReclaimed(e.Message);
+            }
         }
     }
 
@@ -59,7 +87,7 @@ public sealed partial class LogCompactor(
         RetentionCut? cut;
         using (var view = store.AcquireView())
         {
-            cut = view.Progress.Cluster.IsNone ? null : RetentionPolicy.Decide(options, new Log(view), holds());
+            cut = view.Progress.Cluster.IsNone ? null : Decide(view);
         }
 
         if (cut is not null)
@@ -79,8 +107,32 @@ public sealed partial class LogCompactor(
         store.BoundIndexes();
     }
 
-    private sealed class Log(View view) : IRetainedLog
+    private RetentionCut? Decide(View view)
     {
+        var log = new Log(view, _window, store.Options.HasRaftLog);
+        var cut = RetentionPolicy.Decide(options, log, holds(), out var limit);
+        _keptBecause = limit.Reason switch
+        {
+            RetentionReason.Window when log.IsUnbounded => $"the last {options.MinRecords} records stay, whatever their size, until 'qs hub upgrade'",
+            RetentionReason.Window => $"the last {ConditionWindow.MaxBytes >> 20} MiB or {options.MinRecords} records always stay",
+            RetentionReason.Operations => $"the {options.OperationsAge.TotalMinutes:0} minutes before the last write always stay",
+            RetentionReason.Downstream => $"'{limit.Child}' has not read it (Retention:MaxHoldBytes)",
+            _ => "it is within Retention:MaxAge and Retention:MaxBytes",
+        };
+        return cut;
+    }
+
+    private sealed class Log(View view, ConditionWindow window, bool isHub) : IRetainedLog
+    {
+        /// <summary>Members of earlier builds may be in the hub, whose conditions read further back.</summary>
+        public bool IsUnbounded => isHub && view.Progress.FeatureLevel < ConditionWindow.FeatureLevel;
+
+        /// <summary>A replica evaluates no conditions.</summary>
+        public Revision WindowStart =>
+            IsUnbounded ? Revision.None
+            : isHub ? new(Math.Min(window.FirstByBytes(view).Value, ConditionWindow.FirstByAge(view).Value))
+            : window.FirstByBytes(view);
+
         public Revision Oldest => view.Progress.Oldest;
 
         public Revision Last => view.Position.Revision;
@@ -96,6 +148,7 @@ public sealed partial class LogCompactor(
     {
         await _stop.CancelAsync().ConfigureAwait(false);
         await _loop.ConfigureAwait(false);
+        await _reclaiming.ConfigureAwait(false);
         _stop.Dispose();
     }
 
@@ -104,4 +157,7 @@ public sealed partial class LogCompactor(
 
     [LoggerMessage(2, LogLevel.Warning, "Truncating the change log failed: {Why}")]
     private partial void LogFailed(string why);
+
+    [LoggerMessage(3, LogLevel.Warning, "Reclaiming disk space failed: {Why}")]
+    private partial void LogNotReclaimed(string why);
 }

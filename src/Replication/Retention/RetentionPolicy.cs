@@ -17,7 +17,10 @@ public sealed record RetentionOptions
     /// </summary>
     public long MaxHoldBytes { get; init; } = 2L << 30;
 
-    /// <summary>The last records that are kept whatever else is said: the node itself reads them. Default <see cref="Limits.MaxConditionWindow"/>.</summary>
+    /// <summary>
+    /// The last records that are kept whatever else is set, as far back as <see cref="IRetainedLog.WindowStart"/>: the node itself reads them. Default
+    /// <see cref="Limits.MaxConditionWindow"/>.
+    /// </summary>
     public long MinRecords { get; init; } = Limits.MaxConditionWindow;
 
     /// <summary>
@@ -52,11 +55,32 @@ public interface IRetainedLog
 
     /// <summary>First revision written at or after a log time; one more than the last where there is none.</summary>
     Revision FirstSince(LogTime time);
+
+    /// <summary>Records before this one do not count for <see cref="RetentionOptions.MinRecords"/>. By default all do, whatever their size.</summary>
+    Revision WindowStart => Revision.None;
 }
 
 /// <param name="Oldest">The first revision to keep.</param>
 /// <param name="Waiting">A child whose records are cut although it is not that far; null where there is none.</param>
 public sealed record RetentionCut(Revision Oldest, NodeId? Waiting);
+
+/// <summary>What keeps the first record of a change log.</summary>
+internal enum RetentionReason
+{
+    /// <summary>It is within the age and the size that are set.</summary>
+    Settings,
+
+    /// <summary><see cref="RetentionOptions.MinRecords"/>.</summary>
+    Window,
+
+    /// <summary><see cref="RetentionOptions.OperationsAge"/>.</summary>
+    Operations,
+
+    Downstream,
+}
+
+/// <param name="Child">For <see cref="RetentionReason.Downstream"/>.</param>
+internal readonly record struct RetentionLimit(RetentionReason Reason, NodeId Child = default);
 
 /// <summary>A child that still needs the records from <paramref name="From"/> on.</summary>
 public readonly record struct RetentionHold(NodeId Child, Revision From);
@@ -65,11 +89,19 @@ public readonly record struct RetentionHold(NodeId Child, Revision From);
 public static class RetentionPolicy
 {
     /// <summary>What is to be cut now; null where nothing is.</summary>
-    public static RetentionCut? Decide(RetentionOptions options, IRetainedLog log, IReadOnlyCollection<RetentionHold> holds)
+    public static RetentionCut? Decide(RetentionOptions options, IRetainedLog log, IReadOnlyCollection<RetentionHold> holds) => Decide(options, log, holds, out _);
+
+    /// <param name="limit">Why the log is not shorter after that.</param>
+    internal static RetentionCut? Decide(RetentionOptions options, IRetainedLog log, IReadOnlyCollection<RetentionHold> holds, out RetentionLimit limit)
     {
         var byAge = log.LogTime.Value > options.MaxAge.TotalMilliseconds ? log.FirstSince(log.LogTime.Add(-options.MaxAge)) : log.Oldest;
         var due = Later(byAge, FirstWithin(log, options.MaxBytes));
-        due = Earlier(due, Needed(options, log));
+        limit = new(RetentionReason.Settings);
+        if (due > log.Oldest && Needed(options, log) is var (needed, reason) && needed < due)
+        {
+            (due, limit) = (needed, new(reason));
+        }
+
         if (due <= log.Oldest)
         {
             return null;
@@ -81,9 +113,12 @@ public static class RetentionPolicy
             var first = holds.MinBy(hold => hold.From.Value);
             if (first.From < due)
             {
-                var limit = FirstWithin(log, options.MaxBytes + options.MaxHoldBytes);
-                waiting = limit > first.From ? first.Child : null;
-                due = Earlier(due, Later(first.From, limit));
+                var most = FirstWithin(log, options.MaxBytes + options.MaxHoldBytes);
+                waiting = most > first.From ? first.Child : null;
+                if (Later(first.From, most) is var held && held < due)
+                {
+                    (due, limit) = (held, new(RetentionReason.Downstream, first.Child));
+                }
             }
         }
 
@@ -91,20 +126,20 @@ public static class RetentionPolicy
     }
 
     /// <summary>What the node itself may have to read again.</summary>
-    private static Revision Needed(RetentionOptions options, IRetainedLog log)
+    private static (Revision First, RetentionReason Reason) Needed(RetentionOptions options, IRetainedLog log)
     {
         var last = log.Last.Value;
-        var window = new Revision(Math.Max(1, last + 1 - options.MinRecords));
+        var window = Later(new(Math.Max(1, last + 1 - options.MinRecords)), log.WindowStart);
         if (options.OperationsCount == 0)
         {
-            return window;
+            return (window, RetentionReason.Window);
         }
 
         var byCount = new Revision(Math.Max(1, last + 1 - options.OperationsCount));
         var operations = log.LogTime.Value > options.OperationsAge.TotalMilliseconds
             ? Later(byCount, log.FirstSince(log.LogTime.Add(-options.OperationsAge)))
             : byCount;
-        return Earlier(window, operations);
+        return window < operations ? (window, RetentionReason.Window) : (operations, RetentionReason.Operations);
     }
 
     /// <summary>The first revision from which on the log is within a size.</summary>
@@ -126,6 +161,4 @@ public static class RetentionPolicy
     }
 
     private static Revision Later(Revision a, Revision b) => a > b ? a : b;
-
-    private static Revision Earlier(Revision a, Revision b) => a < b ? a : b;
 }

@@ -9,13 +9,15 @@ namespace Quicksilver.Sequencing;
 /// </summary>
 internal sealed class ConditionEvaluator(ApplyBatch batch)
 {
+    private readonly ConditionWindow _window = new();
+    private Revision? _firstYoung;
     private int _work;
 
     // A condition of this transaction failed because of that, and not because of a change.
     private bool _isSpent;
 
     /// <summary>A new entry begins.</summary>
-    public void Begin() => _work = 0;
+    public void Begin() => (_work, _firstYoung) = (0, null);
 
     /// <summary>Builds before this feature level decide otherwise.</summary>
     private bool IsStrict => batch.FeatureLevel >= EntryApplier.StrictFeatureLevel;
@@ -73,7 +75,7 @@ internal sealed class ConditionEvaluator(ApplyBatch batch)
 
     /// <summary>
     /// Looks for a change after the condition's revision: first in the batch, then back through the log of the keyspace. The
-    /// window is counted in revisions, so every member judges alike whatever else it has kept: none cuts its log within the window, but for a restore, after
+    /// window is counted in revisions, bytes and log time, so every member judges alike whatever else it has kept: none cuts its log within the window, but for a restore, after
     /// which the log of all members begins at the same revision.
     /// </summary>
     private bool UnchangedByLog(KeyspaceId keyspace, in ConditionView condition, bool isPrefix, ref Revision actual)
@@ -93,7 +95,8 @@ internal sealed class ConditionEvaluator(ApplyBatch batch)
             return false;
         }
 
-        if (batch.Revision.Value - condition.Revision.Value > Limits.MaxConditionWindow || (condition.Revision.Next < batch.Base.Progress.Oldest && IsStrict))
+        if (batch.Revision.Value - condition.Revision.Value > Limits.MaxConditionWindow || (condition.Revision.Next < batch.Base.Progress.Oldest && IsStrict)
+            || IsBeyondBytes(condition.Revision.Next))
         {
             actual = batch.Revision;
             return false;
@@ -129,6 +132,11 @@ internal sealed class ConditionEvaluator(ApplyBatch batch)
 
         return true;
     }
+
+    /// <summary>By the state before the entry, which is all that retention can have seen.</summary>
+    private bool IsBeyondBytes(Revision next) =>
+        batch.FeatureLevel >= ConditionWindow.FeatureLevel && next <= batch.Base.Position.Revision
+        && next < _window.FirstByBytes(batch.Base) && next < (_firstYoung ??= ConditionWindow.FirstByAge(batch.Base));
 
     private bool Touches(in RecordView record, ReadOnlySpan<byte> key, bool isPrefix)
     {

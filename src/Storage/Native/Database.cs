@@ -51,6 +51,7 @@ internal sealed class Database
     private readonly IntPtr _writeOptions;
     private readonly List<Action> _release;
     private int _references = 1;
+    private long _writtenBytes;
 
     private Database(string path, IntPtr handle, IntPtr[] families, IntPtr cache, List<Action> release, NodeStoreOptions node, bool pinsIndexes)
     {
@@ -83,6 +84,11 @@ internal sealed class Database
 
     /// <summary>The beginning of the change log that is known to be on disk. For the one who cuts.</summary>
     public Revision DurableCut { get; set; } = Revision.None.Next;
+
+    /// <summary>Of all batches since it was opened.</summary>
+    public long WrittenBytes => Interlocked.Read(ref _writtenBytes);
+
+    public static string NameOf(ColumnFamily family) => Names[(int)family];
 
     public IntPtr Family(ColumnFamily family) => _families[(int)family];
 
@@ -178,6 +184,7 @@ internal sealed class Database
         api.rocksdb_block_based_options_set_block_size(table, (UIntPtr)(16 << 10));
 
         SetCompaction(options, family, release);
+        BlobFiles.Configure(options, family, cache);
 
         // A small memtable keeps the skip list of `data` inside the processor's cache: measured a fifth of the write rate.
         api.rocksdb_options_set_write_buffer_size(options, (UIntPtr)(family is ColumnFamily.Log or ColumnFamily.Raft ? LargeMemtableBytes : 8 << 20));
@@ -213,13 +220,14 @@ internal sealed class Database
         {
             case ColumnFamily.Raft:
                 // Entries are deleted soon after they reach a table file, if they ever do: to compress or to merge them is work for
-                // nothing (a quarter of the processor at full rate). Files go when there are more than can be needed.
+                // nothing (a quarter of the processor at full rate). SpaceReclaimer deletes files below the floor; this limit is the last resort.
                 api.rocksdb_options_set_compression(options, Compression.No);
                 api.rocksdb_options_set_compaction_style(options, Compaction.Fifo);
                 var fifo = api.rocksdb_fifo_compaction_options_create();
                 release.Add(() => api.rocksdb_fifo_compaction_options_destroy(fifo));
                 api.rocksdb_fifo_compaction_options_set_max_table_files_size(fifo, RaftLogStore.MaxTableBytes);
                 api.rocksdb_options_set_fifo_compaction_options(options, fifo);
+                api.rocksdb_options_set_compaction_filter(options, RaftFloorFilter.Handle);
 
                 // By default files also go at an age of 30 days, needed or not: a hub that rests never cuts its log.
                 api.rocksdb_options_set_ttl(options, 0);
@@ -296,6 +304,7 @@ internal sealed class Database
         NativeCall.Api.rocksdb_write(_handle, _writeOptions, native, out var error);
         NativeCall.Api.rocksdb_writebatch_destroy(native);
         NativeCall.Check(error, "Cannot write to the database");
+        Interlocked.Add(ref _writtenBytes, rep.Length);
     }
 
     /// <summary>Makes everything written before this call durable.</summary>

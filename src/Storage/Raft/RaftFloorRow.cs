@@ -10,9 +10,11 @@ public static class RaftFloorRow
     /// Hub: how far the Raft log may be cut, as it was last stored; null before the first time. Everything up to it is durable
     /// in this store.
     /// </summary>
-    public static RaftFloor? ReadRaftFloor(this NodeStore store)
+    public static RaftFloor? ReadRaftFloor(this NodeStore store) => store.Database.ReadRaftFloor();
+
+    internal static RaftFloor? ReadRaftFloor(this Database database)
     {
-        using var pinned = store.ReadLatest(ColumnFamily.Meta, StorageKeys.RaftFloor);
+        using var pinned = NodeStore.ReadLatest(database, ColumnFamily.Meta, StorageKeys.RaftFloor);
         if (!pinned.Found)
         {
             return null;

@@ -38,7 +38,8 @@ public sealed class SnapshotSelection
     /// <summary>About how much room the rows take on disk, and in memory before they are there.</summary>
     public long EstimateBytes(View view)
     {
-        long sum = 0;
+        var (_, blobs, garbage) = view.Database.Blobs(ColumnFamily.Data);
+        var sum = blobs > garbage ? Math.Min(blobs - garbage, _ids.Sum(id => LargeValueBytes(view, new(id)))) : 0;
         Span<byte> start = stackalloc byte[StorageKeys.KeyspaceBytes];
         Span<byte> end = stackalloc byte[StorageKeys.KeyspaceBytes];
         foreach (var id in _ids)
@@ -49,6 +50,23 @@ public sealed class SnapshotSelection
         }
 
         return sum + (long)view.Database.Property(ColumnFamily.Data, "rocksdb.cur-size-all-mem-tables");
+    }
+
+    /// <summary>
+    /// By their heads. RocksDB would share the blob files out by the size of tables, so a replica of a small keyspace could be refused for the large values
+    /// of others. Too little is the lesser harm: rows in blob files that are not parts are left out.
+    /// </summary>
+    private static long LargeValueBytes(View view, KeyspaceId keyspace)
+    {
+        long sum = 0;
+        using var heads = view.OpenRows(keyspace, ValueKeys.Heads, default, default);
+        for (var more = heads.Seek(ValueKeys.Heads); more; more = heads.Next())
+        {
+            var length = heads.Row.Metadata.Length == sizeof(long) ? BinaryPrimitives.ReadInt64BigEndian(heads.Row.Metadata) : 0;
+            sum += Math.Clamp(length, Limits.MaxValueBytes, Limits.MaxLargeValueBytes);
+        }
+
+        return sum;
     }
 
     private bool Contains(ReadOnlySpan<byte> id) => _set.Contains(BinaryPrimitives.ReadUInt32BigEndian(id));

@@ -1,0 +1,58 @@
+using Quicksilver.Contracts;
+using Quicksilver.Storage;
+using Quicksilver.Storage.Native;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>Measures what uses the disk of a node. Any thread may ask.</summary>
+/// <param name="logKeptBecause">Why the change log is not shorter; null if that is not known yet.</param>
+internal sealed class DiskMeter(NodeStore store, Func<string?> logKeptBecause, TimeProvider time)
+{
+    /// <summary>Directories can have thousands of files, and a dashboard asks every two seconds.</summary>
+    private static readonly TimeSpan ListingLife = TimeSpan.FromSeconds(5);
+
+    private volatile Listing? _listing;
+
+    /// <summary>Null if the store is closed, or its directory cannot be read.</summary>
+    public DiskUsage? Measure()
+    {
+        try
+        {
+            using var view = store.AcquireView();
+            var database = view.Database;
+            var listing = _listing;
+            if (listing is null || time.GetElapsedTime(listing.At) >= ListingLife)
+            {
+                var root = new DirectoryInfo(store.Path);
+                _listing = listing = new(
+                    time.GetTimestamp(), BytesOf(new(database.Path), "*.log"),
+                    root.EnumerateDirectories("set-aside-*").Concat(root.EnumerateDirectories("quarantined-*")).Sum(archived => BytesOf(archived, "*")),
+                    BytesOf(new(store.Directory.SnapshotPath), "*"));
+            }
+
+            long Bytes(ColumnFamily family) => database.FileBytesOf(family);
+            return new(
+                Bytes(ColumnFamily.Data) + Bytes(ColumnFamily.Meta) + Bytes(ColumnFamily.Expiry), Bytes(ColumnFamily.Log) + Bytes(ColumnFamily.KeyspaceLog),
+                Bytes(ColumnFamily.Raft), Bytes(ColumnFamily.Default), listing.WriteAheadLogBytes, listing.SnapshotBytes, listing.ArchivedBytes, logKeptBecause());
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Files and directories come and go meanwhile.</summary>
+    private static long BytesOf(DirectoryInfo directory, string pattern)
+    {
+        try
+        {
+            return directory.Exists ? directory.EnumerateFiles(pattern, SearchOption.AllDirectories).Sum(file => file.Exists ? file.Length : 0) : 0;
+        }
+        catch (DirectoryNotFoundException)
+        {
+            return 0;
+        }
+    }
+
+    private sealed record Listing(long At, long WriteAheadLogBytes, long ArchivedBytes, long SnapshotBytes);
+}
