@@ -17,8 +17,10 @@ internal sealed record ApiError(int Http, StatusCode Grpc, string Code, string M
     /// <summary>Of a write.</summary>
     public WriteOutcome Outcome { get; private init; }
 
-    /// <summary>True where the caller is nobody, or may not.</summary>
-    public bool IsAccess => Grpc is StatusCode.Unauthenticated or StatusCode.PermissionDenied;
+    /// <summary>What to log if the caller is unknown or lacks a right; else null.</summary>
+    public string? Refusal => Grpc is StatusCode.Unauthenticated or StatusCode.PermissionDenied ? Message
+        : Code == nameof(QuicksilverErrorCode.GuardRefused) ? RefusedOverride.Find(Message)
+        : null;
 
     public OperationId? Operation { get; private init; }
 

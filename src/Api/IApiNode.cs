@@ -9,7 +9,14 @@ namespace Quicksilver.Api;
 /// <param name="Principal">Null for whoever may do everything.</param>
 /// <param name="Self">What the node is.</param>
 /// <param name="NotReady">Why the node should get no requests now, or null. A principal only hears that it is so.</param>
-public sealed record NodeCaller(INodeCalls Node, string? Principal, GatewayHello Self, string? NotReady);
+public sealed record NodeCaller(INodeCalls Node, string? Principal, GatewayHello Self, string? NotReady)
+{
+    /// <summary>The name of the caller's certificate for the change log; null without one.</summary>
+    internal string? Writer { get; init; }
+
+    /// <summary>How many writes of the request are within the caller's limit, and the outcome of those behind them; null if all are.</summary>
+    internal (int Admitted, CommitOutcome Others)? Limited { get; init; }
+}
 
 /// <summary>
 /// Where the HTTP API below <c>/v1</c> gets its data from. Its methods throw <see cref="QuicksilverException"/> (CredentialsNeeded, AccessDenied) for

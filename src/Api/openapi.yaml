@@ -346,7 +346,7 @@ paths:
         default: { $ref: "#/components/responses/Problem" }
 components:
   securitySchemes:
-    token: { type: http, scheme: bearer, description: "Output of `qs access token FILE`" }
+    token: { type: http, scheme: bearer, description: "Output of `qs access token FILE`, or over TLS of `qs access secret add`" }
   parameters:
     keyspace:
       name: keyspace

@@ -29,7 +29,7 @@ internal sealed class Invocation : IAsyncDisposable
         Cancellation = _end.Token;
         _client = new(() =>
         {
-            var options = new QuicksilverClientOptions { Deadline = Deadline, Certificate = Certificate };
+            var options = new QuicksilverClientOptions { Deadline = Deadline, Certificate = Certificate, Credentials = Credentials };
             foreach (var gateway in gateways)
             {
                 options.Gateways.Add(gateway);
@@ -43,6 +43,9 @@ internal sealed class Invocation : IAsyncDisposable
 
     /// <summary>The certificate to connect with, or null.</summary>
     public string? Certificate { get; init; }
+
+    /// <summary>The file with the credentials of a principal to connect with, or null. <see cref="Gateways"/> are HTTP ports then.</summary>
+    public string? Credentials { get; init; }
 
     /// <summary>One JSON object per line on standard output, and nothing else there.</summary>
     public bool Json { get; }

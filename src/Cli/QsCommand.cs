@@ -14,6 +14,7 @@ public static class QsCommand
 {
     internal const string GatewayVariable = "QUICKSILVER_GATEWAY";
     internal const string CertificateVariable = "QUICKSILVER_CERTIFICATE";
+    internal const string CredentialsVariable = "QUICKSILVER_CREDENTIALS";
 
     /// <summary>Runs one command line. Results go to <paramref name="output"/>, messages to <paramref name="errors"/>.</summary>
     public static Task<int> RunAsync(string[] args, Stream output, TextWriter errors) => RunAsync(args, new Surroundings(output, errors));
@@ -92,6 +93,7 @@ public static class QsCommand
         root.Options.Add(common.Json);
         root.Options.Add(common.Timeout);
         root.Options.Add(common.Certificate);
+        root.Options.Add(common.Credentials);
 
         Command Add(Command command, Func<ParseResult, Invocation, Task<int>> run)
         {
@@ -135,9 +137,16 @@ public static class QsCommand
 
     internal static async Task<int> InvokeAsync(CommonOptions common, ParseResult parsed, Func<ParseResult, Invocation, Task<int>> run, Surroundings around)
     {
+        var identity = Identity.Of(parsed.GetValue(common.Certificate), parsed.GetValue(common.Credentials), Variables.Find);
+        if (identity.ProblemWith(parsed.CommandResult.Command) is { } problem)
+        {
+            await around.Errors.WriteLineAsync($"qs: {problem}");
+            return ExitCodes.Usage;
+        }
+
         var gateways = parsed.GetValue(common.Gateway) is { Length: > 0 } given
             ? given
-            : (Variables.Find(GatewayVariable) ?? QuicksilverClientOptions.DefaultGateway).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+            : (Variables.Find(GatewayVariable) ?? identity.DefaultGateway).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         foreach (var gateway in gateways)
         {
             if (!GatewayAddress.TryParse(gateway, out _))
@@ -149,7 +158,7 @@ public static class QsCommand
 
         await using var invocation = new Invocation(gateways, parsed.GetValue(common.Json), TimeSpan.FromSeconds(parsed.GetValue(common.Timeout)), around)
         {
-            Certificate = parsed.GetValue(common.Certificate) ?? Variables.Find(CertificateVariable),
+            Certificate = identity.Certificate, Credentials = identity.Credentials,
         };
         var code = await RunAsync(parsed, run, invocation);
         around.Exit?.Invoke(code);
@@ -255,6 +264,13 @@ internal sealed class CommonOptions
     public Option<string?> Certificate { get; } = new("--certificate")
     {
         Description = $"Certificate for a secured cluster, with its key and ca.pem beside it. Default: ${QsCommand.CertificateVariable}",
+        Recursive = true,
+        HelpName = "FILE",
+    };
+
+    public Option<string?> Credentials { get; } = new("--credentials")
+    {
+        Description = $"Credentials from qs access add, instead of a certificate; --gateway is then the HTTP port of a node. Default: ${QsCommand.CredentialsVariable}",
         Recursive = true,
         HelpName = "FILE",
     };

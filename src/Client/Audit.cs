@@ -22,7 +22,7 @@ public sealed record AuditFilter
 /// <summary>One revision: who made it, when, and what it changed.</summary>
 /// <param name="Revision">The revision.</param>
 /// <param name="CommittedAt">When the hub committed it, by its clock.</param>
-/// <param name="Principal">The application or person whose credentials made the change; null for a writer with a certificate of the cluster or none.</param>
+/// <param name="Principal">The application or person whose credentials made the change, or <c>cert:NAME</c> for a certificate; null for a writer with neither.</param>
 /// <param name="Keyspace">Null if it was deleted and its name is not known.</param>
 /// <param name="Changes">The first of them, at most 20.</param>
 /// <param name="ChangeCount">How many there are in all.</param>

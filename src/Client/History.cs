@@ -63,7 +63,7 @@ public sealed record KeyVersion(Revision Revision, Entry? Entry)
     public DateTimeOffset? CommittedAt { get; init; }
 
     /// <summary>
-    /// The application or person whose credentials made the change; null for a writer with a certificate of the cluster or none. Clients with credentials
+    /// The application or person whose credentials made the change, or <c>cert:NAME</c> for a certificate; null for a writer with neither. Clients with credentials
     /// do not see it.
     /// </summary>
     public string? Principal { get; init; }

@@ -33,8 +33,11 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     }
 
     private QuicksilverClient(ILink link, Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
-        : this(link, options, time, options is { FollowLeader: true, Credentials: null } ? NewWriteLink(link, session, links, time, loggers) : null, session) =>
+        : this(link, options, time, options is { FollowLeader: true, Credentials: null } ? NewWriteLink(link, session, links, time, loggers) : null, session)
+    {
         _transport = links.Transport;
+        session.Writer = () => _transport is null ? null : Author.Of(_transport.Current.Name);
+    }
 
     /// <summary>Makes a client over links, which it owns from now on.</summary>
     /// <param name="writes">The way of writes; null where they go as reads do.</param>

@@ -15,6 +15,9 @@ internal sealed class Session(TimeProvider time)
     /// <summary>The principal that this session is of, where it is in a node that answers for others.</summary>
     public string? OnBehalf { get; init; }
 
+    /// <summary>Gives the <see cref="Author"/> of its writes, or null. Asked for each call: a certificate can be replaced. To be set before the first write.</summary>
+    public Func<string?>? Writer { get; set; }
+
     private readonly Lock _gate = new();
     private ClusterUuid _cluster;
     private LogPosition _position;

@@ -35,7 +35,7 @@ public abstract record WatchEvent(WatchCursor Cursor)
     public sealed record Changed(WatchCursor Cursor, Revision Revision, IReadOnlyList<Change> Changes) : WatchEvent(Cursor)
     {
         /// <summary>
-        /// The application or person whose credentials made the change; null for a writer with a certificate of the cluster or none, and without
+        /// The application or person whose credentials made the change, or <c>cert:NAME</c> for a certificate; null for a writer with neither, and without
         /// <see cref="WatchOptions.WithAuthors"/>.
         /// </summary>
         public string? Principal { get; init; }

@@ -28,6 +28,7 @@ public static class DashboardEndpoints
         services.AddSingleton(options);
         services.AddSingleton<SignIn>();
         services.AddSingleton<AuditLog>();
+        services.AddSingleton<RefusalLog>();
         services.AddSingleton<Page>();
         services.AddSingleton<KnownGateways>();
         services.TryAddSingleton<IClusterView, ClusterView>();

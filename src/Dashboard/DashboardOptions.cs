@@ -16,8 +16,14 @@ public sealed class DashboardOptions
     /// </summary>
     public string? Certificate { get; set; }
 
-    /// <summary>Whether keys, keyspaces and members of the hub can be changed. Default false.</summary>
+    /// <summary>Whether keys, keyspaces and members of the hub can be changed, except guards and access rights. Default false.</summary>
     public bool MayWrite { get; set; }
+
+    /// <summary>Whether <see cref="MayWrite"/> includes the keyspace <c>quicksilver.guards</c>. Default false.</summary>
+    public bool MayWriteGuards { get; set; }
+
+    /// <summary>Whether <see cref="MayWrite"/> includes the keyspace <c>quicksilver.access</c>, so that users can give themselves any right. Default false.</summary>
+    public bool MayWriteAccess { get; set; }
 
     /// <summary>Who can sign in. At least one.</summary>
     public IList<DashboardUser> Users { get; } = [];

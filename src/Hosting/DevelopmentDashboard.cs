@@ -21,7 +21,7 @@ internal sealed record DevelopmentDashboard(DashboardServer? Server, string Text
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
-            var options = new DashboardOptions { MayWrite = true, Users = { new("developer", ReadKey(Path.GetDirectoryName(nodes[0].DataDirectory)!)) } };
+            var options = new DashboardOptions { MayWrite = true, MayWriteGuards = true, MayWriteAccess = true, Users = { new("developer", ReadKey(Path.GetDirectoryName(nodes[0].DataDirectory)!)) } };
             foreach (var node in nodes)
             {
                 options.Gateways.Add(node.GatewayText);

@@ -191,7 +191,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         app.MapPrometheusScrapingEndpoint("/metrics").AddEndpointFilter(async (call, next) =>
             NodeSecurity.IsTrusted(call.HttpContext, settings) || await ((ApiNode)app.Services.GetRequiredService<IApiNode>()).IsOperatorAsync(call.HttpContext)
                 ? await next(call)
-                : Results.Text("Metrics need a certificate of the cluster, or a token with the right operate.\n", statusCode: StatusCodes.Status403Forbidden));
+                : Results.Text("Metrics need a secret or token with the right operate, or a certificate of the cluster.\n", statusCode: StatusCodes.Status403Forbidden));
         return app;
     }
 

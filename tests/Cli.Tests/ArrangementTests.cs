@@ -95,7 +95,7 @@ public sealed class ArrangementTests
         {
             using var output = new MemoryStream();
             List<string> words = [verb.Name, "--help"];
-            if (verb.Parents.OfType<Command>().Single() is var parent and not RootCommand)
+            for (var parent = verb.Parents.OfType<Command>().Single(); parent is not RootCommand; parent = parent.Parents.OfType<Command>().Single())
             {
                 words.Insert(0, parent.Name);
             }

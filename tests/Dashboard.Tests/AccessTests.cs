@@ -45,6 +45,31 @@ public sealed class AccessTests(SharedCluster shared)
         using var refused = await site.SendAsync(HttpMethod.Post, "/signin", """{"ticket":"0123456789abcdef0123456789abcdeF"}""");
         Assert.Equal(HttpStatusCode.Unauthorized, refused.StatusCode);
         Assert.False(refused.Headers.Contains("Set-Cookie"));
+        Assert.Single(site.Log, line => line.Contains("has a wrong key.\",\"from\":\"127.0.0.1\"", StringComparison.Ordinal));
+        Assert.DoesNotContain(site.Log, line => line.Contains("0123456789", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("guards", "access")]
+    [InlineData("access", "guards")]
+    public async Task Guards_and_rights_are_changed_only_with_an_option_of_their_own(string allowed, string other)
+    {
+        await using var site = await Site.EnterAsync(Gateways, mayWrite: true, change: options => (options.MayWriteGuards, options.MayWriteAccess) = (allowed == "guards", allowed == "access"));
+        foreach (var (method, target) in new[]
+        {
+            (HttpMethod.Put, $"/v1/quicksilver.{other}"), (HttpMethod.Put, $"/v1/quicksilver%2E{other}/key"), (HttpMethod.Post, $"/v1/quicksilver.{other}"),
+            (HttpMethod.Delete, $"/v1/quicksilver.{other}?confirm=quicksilver.{other}"), (HttpMethod.Delete, $"/v1/quicksilver.{other}/key"),
+        })
+        {
+            using var answer = await site.SendAsync(method, target, "{}", Site.Change, ("If-None-Match", "*"));
+            Assert.Equal((target, HttpStatusCode.Forbidden), (target, answer.StatusCode));
+        }
+
+        Assert.Contains(site.Log, line => line.Contains($"--write-{other}", StringComparison.Ordinal));
+
+        // It gets as far as the cluster, which does not have the keyspace.
+        using var passed = await site.SendAsync(HttpMethod.Put, $"/v1/quicksilver.{allowed}/key", "", Site.Change, ("If-None-Match", "*"));
+        Assert.Equal(HttpStatusCode.NotFound, passed.StatusCode);
     }
 
     [Fact]

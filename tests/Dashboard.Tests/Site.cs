@@ -27,9 +27,10 @@ internal sealed class Site : IAsyncDisposable
     public IReadOnlyCollection<string> Log => _log.Lines;
 
     /// <param name="view">What it sees; null for what is there.</param>
-    public static async Task<Site> StartAsync(IEnumerable<string> gateways, bool mayWrite = false, IClusterView? view = null)
+    public static async Task<Site> StartAsync(IEnumerable<string> gateways, bool mayWrite = false, IClusterView? view = null, Action<DashboardOptions>? change = null)
     {
         var options = new DashboardOptions { MayWrite = mayWrite, Users = { new("operator", Key) }, Deadline = Eventually.Deadline };
+        change?.Invoke(options);
         foreach (var gateway in gateways)
         {
             options.Gateways.Add(gateway);
@@ -50,9 +51,9 @@ internal sealed class Site : IAsyncDisposable
     }
 
     /// <summary>As <see cref="StartAsync"/>, and signs in.</summary>
-    public static async Task<Site> EnterAsync(IEnumerable<string> gateways, bool mayWrite = false, IClusterView? view = null)
+    public static async Task<Site> EnterAsync(IEnumerable<string> gateways, bool mayWrite = false, IClusterView? view = null, Action<DashboardOptions>? change = null)
     {
-        var site = await StartAsync(gateways, mayWrite, view);
+        var site = await StartAsync(gateways, mayWrite, view, change);
         using var answer = await site.SendAsync(HttpMethod.Post, "/signin", $$"""{"ticket":"{{Key}}"}""");
         Assert.Equal(HttpStatusCode.NoContent, answer.StatusCode);
         var cookie = Assert.Single(answer.Headers.GetValues("Set-Cookie"));

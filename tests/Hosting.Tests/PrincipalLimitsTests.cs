@@ -1,4 +1,5 @@
 using System.Text;
+using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting.Tests;
@@ -10,7 +11,7 @@ public sealed class PrincipalLimitsTests
     public void One_with_all_his_requests_on_their_way_is_refused_alone_until_one_ends()
     {
         Assert.True(AccessRule.TryParse(Encoding.UTF8.GetBytes("write flags\ncalls 2\n"), out var rule, out _));
-        using var limits = new PrincipalLimits();
+        var limits = new PrincipalLimits(TimeProvider.System);
         using var first = limits.Take("busy", rule, writes: 1);
         var second = limits.Take("busy", rule, writes: 1);
         var e = Assert.Throws<QuicksilverException>(() => limits.Take("busy", rule, writes: 1));
@@ -21,22 +22,25 @@ public sealed class PrincipalLimitsTests
     }
 
     [Fact]
-    public void Limits_that_are_changed_leave_no_timers_behind()
+    public void Each_write_of_a_merged_call_counts()
     {
-        using var limits = new PrincipalLimits();
-        var more = new List<long>();
-        for (var round = 0; round < 9; round++)
+        var (time, rule) = (new FakeTimeProvider(), new AccessRule { MaxWrites = 10 });
+        var limits = new PrincipalLimits(time);
+        int Admitted(int writes)
         {
-            var before = Timer.ActiveCount;
-            for (var writes = 1; writes <= 200; writes++)
-            {
-                limits.Take("web", new AccessRule { MaxWrites = writes }, writes: 1).Dispose();
-            }
-
-            more.Add(Timer.ActiveCount - before);
+            using var admission = limits.Take("web", rule, writes);
+            return admission.Limited?.Admitted ?? writes;
         }
 
-        // Nodes of other tests start and stop meanwhile, with timers of their own: in some of the rounds, and not in most.
-        Assert.InRange(more.Order().ElementAt(4), -100, 100);
+        Assert.Equal([4, 6], [Admitted(4), Admitted(2_000)]);
+        var e = Assert.Throws<QuicksilverException>(() => Admitted(2_000));
+        Assert.Equal((QuicksilverErrorCode.Overloaded, (TimeSpan?)TimeSpan.FromSeconds(0.1)), (e.Code, e.RetryAfter));
+        Assert.Equal(0, Admitted(0));
+        time.Advance(TimeSpan.FromSeconds(0.5));
+        Assert.Equal(5, Admitted(2_000));
+
+        // No more than the writes of one second are saved up.
+        time.Advance(TimeSpan.FromHours(1));
+        Assert.Equal(10, Admitted(2_000));
     }
 }

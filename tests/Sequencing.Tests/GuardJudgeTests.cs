@@ -163,6 +163,19 @@ public sealed class GuardJudgeTests : IDisposable
     }
 
     [Fact]
+    public void From_level_4_on_only_rights_that_name_the_guards_change_them()
+    {
+        Assert.Equal("ddd", Apply(
+            _hub.Allow("all", "write *\nmanage *\n"), _hub.Allow("rows", "write quicksilver.guards\nmanage *\n"), _hub.Allow("named", "manage quicksilver.guards\n")));
+        Assert.Equal("dd", Apply(Commands.As("all", Guard("json\n")), Commands.As("all", Commands.DeletePrefix(Guards, "f"))));
+        _hub.RaiseTo(Principal.GuardsByNameFeatureLevel);
+        ReadOnlyMemory<byte> Drop(string principal) => Commands.As(principal, Commands.Drop(GuardPolicy.Keyspace.Value));
+        Assert.Equal("----", Apply(Drop("all"), Commands.As("all", Guard("json\n")), Drop("rows"), Commands.As("rows", Commands.DeletePrefix(Guards, "f"))));
+        Assert.Contains("'*' does not include it", _outcomes[^1][0].Problem!, StringComparison.Ordinal);
+        Assert.Equal("ddd", Apply(Commands.As("rows", Guard("not-empty\n")), Commands.As("all", Write(true, Put("k", ""))), Drop("named")));
+    }
+
+    [Fact]
     public void Guards_that_cannot_be_read_are_refused()
     {
         Assert.Equal("---", Apply(Guard("no-empty\n"), Guard("schema {\"uniqueItems\":true}\n"), Commands.Put(Guards, "Flags", "json\n")));

@@ -61,9 +61,9 @@ internal sealed class GrpcErrors(IApiNode node) : Interceptor
         catch (QuicksilverException e)
         {
             var error = ApiError.Of(e)!;
-            if (error.IsAccess)
+            if (error.Refusal is { } refusal)
             {
-                node.OnRefused(context, error.Message);
+                node.OnRefused(context, refusal);
             }
 
             context.Response.ContentType = "application/grpc";
@@ -76,9 +76,9 @@ internal sealed class GrpcErrors(IApiNode node) : Interceptor
 
     private RpcException ToException(ServerCallContext context, ApiError error)
     {
-        if (error.IsAccess)
+        if (error.Refusal is { } refusal)
         {
-            node.OnRefused(context.GetHttpContext(), error.Message);
+            node.OnRefused(context.GetHttpContext(), refusal);
         }
 
         var trailers = new Metadata { { "quicksilver-error", error.Code } };

@@ -117,15 +117,35 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
     public override async Task<CommitResponse> Commit(CommitRequest request, ServerCallContext context)
     {
         var caller = await FindAsync(context, Math.Max(1, CommandBatch.ReadCount(request.Commands.ToPayload()))).ConfigureAwait(false);
-        var commands = new CommitManyRequest(request.Commands.ToPayload())
+        var (block, over) = Admit(request.Commands.ToPayload(), caller);
+        var commands = new CommitManyRequest(block)
         {
-            Cluster = request.Cluster.ToCluster(), History = request.History.ToHistory(), OnBehalf = caller.Principal,
+            Cluster = request.Cluster.ToCluster(), History = request.History.ToHistory(), OnBehalf = caller.Principal, Authors = caller.Writer is { } author ? [author] : null,
         };
         var answer = request.IsTransactions
             ? await caller.Node.CommitAsync(ShardOf(request.Keyspace, request.Shard), commands, context.CancellationToken).ConfigureAwait(false)
             : await caller.Node.CommitKeyspacesAsync(commands, context.CancellationToken).ConfigureAwait(false);
-        var refused = Array.Find(answer.Outcomes, outcome => outcome is { Kind: CommitKind.Denied, IsGuarded: false });
-        Audit(context, refused.Kind == CommitKind.Denied, refused.Problem);
-        return new() { Outcomes = { answer.Outcomes.Select(Wire.ToWire) }, Context = answer.Context.ToWire() };
+        foreach (var outcome in answer.Outcomes)
+        {
+            var refusal = outcome.IsGuarded ? RefusedOverride.Find(outcome.Problem) : outcome.Problem;
+            Audit(context, outcome.Kind == CommitKind.Denied && refusal is not null, refusal);
+        }
+
+        return new() { Outcomes = { answer.Outcomes.Concat(over).Select(Wire.ToWire) }, Context = answer.Context.ToWire() };
+    }
+
+    /// <summary>
+    /// The commands of a merged call that are within the caller's limit, and the outcomes of the rest. Refused as a whole, a call with more commands than
+    /// the limit would never pass.
+    /// </summary>
+    private static (Payload Block, CommitOutcome[] Over) Admit(Payload block, NodeCaller caller)
+    {
+        if (caller.Limited is not { } limited)
+        {
+            return (block, []);
+        }
+
+        var commands = CommandBatch.Unpack(block);
+        return (CommandBatch.Pack(commands[..limited.Admitted]), limited.Others.Repeat(commands.Length - limited.Admitted));
     }
 }

@@ -67,9 +67,9 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
                 error = new(500, Grpc.Core.StatusCode.Internal, "Internal", "The node has an error. Its log says more.");
             }
 
-            if (error.IsAccess)
+            if (error.Refusal is { } refusal)
             {
-                node.OnRefused(context, error.Message);
+                node.OnRefused(context, refusal);
             }
 
             // They are those of the value that there is none of now.
@@ -79,7 +79,11 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
     }
 
     /// <summary>Answers a request that may not be made.</summary>
-    public Task RefuseAsync(HttpContext context, string problem) => WriteAsync(context, new(403, Grpc.Core.StatusCode.PermissionDenied, "Refused", problem));
+    public Task RefuseAsync(HttpContext context, string problem)
+    {
+        node.OnRefused(context, problem);
+        return WriteAsync(context, new(403, Grpc.Core.StatusCode.PermissionDenied, "Refused", problem));
+    }
 
     private ValueTask<IQuicksilverClient> OpenAsync(HttpContext context, Parameters parameters) =>
         node.OpenAsync(context, parameters.Session(), writes: HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method) ? 0 : 1);

@@ -21,6 +21,8 @@ internal static class AccessCommands
         access.Subcommands.Add(Remove(add));
         access.Subcommands.Add(List(add));
         access.Subcommands.Add(Token(add));
+        access.Subcommands.Add(SecretCommands.Build(add));
+        access.Subcommands.Add(PrincipalCommands.WhoAmI(add));
         return access;
     }
 
@@ -186,7 +188,8 @@ internal static class AccessCommands
             run.EndWithReader();
             if (await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation) is null)
             {
-                return ExitCodes.Ok;
+                // With credentials the keyspace exists, and is hidden.
+                return run.Credentials is null ? ExitCodes.Ok : await RefuseAsync(run, "These credentials may not read access rights: that takes --access.");
             }
 
             await foreach (var row in run.Client.Keyspace(AccessPolicy.Keyspace.Value).ScanAsync(cancellation: run.Cancellation))
@@ -226,6 +229,7 @@ internal static class AccessCommands
 
     /// <summary>Keys say nothing to people.</summary>
     private static IEnumerable<string> Lines(AccessRule rule) => (rule with { Keys = [], Expires = default }).ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        .Concat(rule.Keys.Select(StaticSecret.IdOf).OfType<string>().Select(id => $"secret {id}"))
         .Concat(rule.Expires == LogTime.None ? [] : [$"until {DateTimeOffset.FromUnixTimeMilliseconds(rule.Expires.Value):u}"]);
 
     private static Command Token(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
@@ -248,6 +252,10 @@ internal static class AccessCommands
         if (run.Certificate is { } certificate)
         {
             authorities.ImportFromPemFile(CertificateFiles.Of(certificate).Authorities);
+        }
+        else if (run.Credentials is { } credentials)
+        {
+            authorities.ImportFromPemFile(credentials);
         }
 
         return authorities;

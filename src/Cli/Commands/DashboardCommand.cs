@@ -12,7 +12,9 @@ internal static class DashboardCommand
 {
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var write = new Option<bool>("--write") { Description = "Allow changes of keys, keyspaces and hub members" };
+        var write = new Option<bool>("--write") { Description = "Allow changes of keys, keyspaces and hub members, except guards and access rights" };
+        var writeGuards = new Option<bool>("--write-guards") { Description = "As --write, and also allow changes of guards" };
+        var writeAccess = new Option<bool>("--write-access") { Description = "As --write, and also allow changes of access rights" };
         var port = new Option<int>("--port") { Description = "Port to listen on; 0 for a free one", Validators = { Checks.Between(0, 65_535) } };
         var browser = new Option<bool>("--no-browser") { Description = "Print the address, do not open it" };
         var listen = new Option<string>("--listen")
@@ -23,17 +25,18 @@ internal static class DashboardCommand
         return add(
             new Verb(
                 "dashboard", "Shows the cluster in a browser until it is interrupted. Starts even if no node can be reached", "qs dashboard", "qs dashboard --write",
-                "qs dashboard --listen 0.0.0.0 --port 8443 --users users --certificate dashboard.pem") { write, port, browser, listen, users },
+                "qs dashboard --listen 0.0.0.0 --port 8443 --users users --certificate dashboard.pem") { write, writeGuards, writeAccess, port, browser, listen, users },
             (parsed, run) =>
             {
                 var address = IPAddress.TryParse(parsed.GetRequiredValue(listen), out var ip) ? ip : throw new FormatException($"--listen is '{parsed.GetValue(listen)}'; it must be an IP address.");
-                return RunAsync(run, new(address, parsed.GetValue(port)), parsed.GetValue(users), parsed.GetValue(write), mayOpen: !parsed.GetValue(browser));
+                var options = new DashboardOptions { Certificate = run.Certificate, MayWriteGuards = parsed.GetValue(writeGuards), MayWriteAccess = parsed.GetValue(writeAccess) };
+                options.MayWrite = parsed.GetValue(write) || options.MayWriteGuards || options.MayWriteAccess;
+                return RunAsync(run, new(address, parsed.GetValue(port)), parsed.GetValue(users), options, mayOpen: !parsed.GetValue(browser));
             });
     }
 
-    private static async Task<int> RunAsync(Invocation run, IPEndPoint endpoint, string? users, bool mayWrite, bool mayOpen)
+    private static async Task<int> RunAsync(Invocation run, IPEndPoint endpoint, string? users, DashboardOptions options, bool mayOpen)
     {
-        var options = new DashboardOptions { Certificate = run.Certificate, MayWrite = mayWrite };
         foreach (var gateway in run.Gateways)
         {
             options.Gateways.Add(gateway);
@@ -55,7 +58,7 @@ internal static class DashboardCommand
         else
         {
             run.WriteLine($"The dashboard is at {address}");
-            run.WriteLine($"{(mayWrite ? "It can change keys, keyspaces and hub members." : "It only reads; --write allows changes.")} Ctrl-C stops it.");
+            run.WriteLine($"{(options.MayWrite ? "It can change keys, keyspaces and hub members." : "It only reads; --write allows changes.")} Ctrl-C stops it.");
         }
 
         if (mayOpen && users is null)

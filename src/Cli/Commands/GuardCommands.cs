@@ -53,7 +53,12 @@ internal static class GuardCommands
                     return await PreviewAsync(run, name, rule);
                 }
 
-                await run.Client.Catalog.CreateAsync(GuardPolicy.Keyspace.Value, cancellation: run.Cancellation);
+                // To create it takes a right that a change of its rows does not.
+                if (await run.Client.Catalog.FindAsync(GuardPolicy.Keyspace.Value, ReadOptions.Linearizable, run.Cancellation) is null)
+                {
+                    await run.Client.Catalog.CreateAsync(GuardPolicy.Keyspace.Value, cancellation: run.Cancellation);
+                }
+
                 return run.Report(await run.Client.Keyspace(GuardPolicy.Keyspace.Value).PutAsync(name.Value, rule.ToString(), null, run.Cancellation), $"set the guards of {name}");
             });
     }
@@ -117,6 +122,11 @@ internal static class GuardCommands
             run.EndWithReader();
             if (await run.Client.Catalog.FindAsync(GuardPolicy.Keyspace.Value, cancellation: run.Cancellation) is null)
             {
+                if (run.Credentials is not null)
+                {
+                    await run.Errors.WriteLineAsync($"qs: There are no guards, or these credentials lack --read {GuardPolicy.Keyspace}.");
+                }
+
                 return ExitCodes.Ok;
             }
 

@@ -14,6 +14,11 @@ internal static class StatusCommand
         new Verb("status", "Shows every node that can be reached: role, leader, revision, upstream, lag, state", "qs status", "qs status --json"),
         async (_, run) =>
         {
+            if (run.Credentials is not null)
+            {
+                return await PrincipalCommands.StatusAsync(run);
+            }
+
             var inspection = await run.Inspector.StatusAsync(run.Cancellation);
             if (run.Json)
             {

@@ -215,7 +215,11 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
         async Task<CommitManyAnswer> CallAsync(CommitManyRequest request)
         {
             link.Lost.ThrowIfCancellationRequested();
-            request = request with { Cluster = session.Cluster, History = onlyIn.IsNone ? session.History : onlyIn, OnBehalf = session.OnBehalf };
+            request = request with
+            {
+                Cluster = session.Cluster, History = onlyIn.IsNone ? session.History : onlyIn, OnBehalf = session.OnBehalf,
+                Authors = session.Writer?.Invoke() is { } author ? [author] : null,
+            };
             var call = shard is { } to ? link.Node.CommitAsync(to, request) : link.Node.CommitKeyspacesAsync(request);
             var answer = await call.AsTask().WaitOrAbandonAsync(link).ConfigureAwait(false);
 

@@ -43,7 +43,7 @@ internal sealed class CommitRetryPolicy(
             case CommitKind.Unavailable:
                 return TryAgain(outcome.Problem ?? "the hub has no leader or is unreachable", null, left);
             case CommitKind.Overloaded:
-                return TryAgain("the hub is overloaded", outcome.RetryAfter, left);
+                return TryAgain(outcome.Problem ?? "the hub is overloaded", outcome.RetryAfter, left);
             case CommitKind.FromFuture when MayHaveHappened || isKnownId:
                 // It becomes valid by itself. A new id could make one write two.
                 return TryAgain("the node's clock is behind the time in the operation id", null, left);

@@ -24,6 +24,12 @@ public sealed record CommitManyRequest([property: Id(0)] Payload Commands)
     /// committed in this history only. A node that knows another one as the newest refuses them all as Unavailable, and its answer names that one.
     /// </summary>
     [Id(4)] public HistoryId History { get; init; }
+
+    /// <summary>
+    /// Names of writers with a certificate, for the change log: one for each command, or one for all. They give no right, and are not part of what makes
+    /// a retry the same request. Null for none, and from older builds.
+    /// </summary>
+    [Id(5)] public string?[]? Authors { get; init; }
 }
 
 /// <param name="Outcomes">One per command, in the order of the request.</param>

@@ -71,7 +71,7 @@ internal sealed partial class AuditLog(ILoggerFactory loggers)
         }
     }
 
-    /// <summary>Who made a change here since the start; null for all others. The change log knows the dashboard only by its certificate.</summary>
+    /// <summary>Who made a change here since the start; null for all others. Without certificates the change log has no names.</summary>
     public string? AuthorOf(LogPosition position)
     {
         lock (_gate)

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
+using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
@@ -28,6 +29,12 @@ internal static class Guard
         request.Host.HasValue && (BrowserGuard.IsOwnName(request.Host.Host) || hosts.Contains(request.Host.Host, StringComparer.OrdinalIgnoreCase));
 
     public static bool IsRead(HttpRequest request) => HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
+
+    /// <summary>Why a dashboard that writes does not change a keyspace; null if it does.</summary>
+    public static string? ProblemOfKeyspace(string? keyspace, DashboardOptions options) =>
+        keyspace == GuardPolicy.Keyspace.Value && !options.MayWriteGuards ? "This dashboard does not change guards. Use qs guard, or start it with --write-guards."
+        : keyspace == AccessPolicy.Keyspace.Value && !options.MayWriteAccess ? "This dashboard does not change access rights. Use qs access, or start it with --write-access."
+        : null;
 
     /// <summary>Why a change is refused, with the status; null where it may be made.</summary>
     /// <param name="isOfKey">Whether it puts or deletes one key.</param>

@@ -37,7 +37,7 @@ internal sealed class LoggedClient(IQuicksilverClient client, string by, IReadOn
         var isOwn = filter?.Principal is { } name && users.Contains(name);
         var page = await client.Catalog.ReadAuditPageAsync(isOwn ? filter! with { Principal = null } : filter, cancellation).ConfigureAwait(false);
         var entries = page.Entries.Select(entry => entry.Principal is null ? entry with { Principal = AuthorOf(entry.Revision) } : entry);
-        return page with { Entries = [.. isOwn ? entries.Where(entry => entry.Principal == filter!.Principal) : entries] };
+        return page with { Entries = [.. isOwn ? entries.Where(entry => entry.Principal == filter!.Principal || entry.Principal?.EndsWith($"/{filter.Principal}", StringComparison.Ordinal) == true) : entries] };
     }
 
     public ValueTask<CommitResult> RunAsync(string what, string keyspace, IReadOnlyList<string> keys, string? condition, Func<ValueTask<CommitResult>> write) =>

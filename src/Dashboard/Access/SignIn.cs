@@ -75,6 +75,9 @@ internal sealed class SignIn(DashboardOptions options, TimeProvider time)
                 : null;
     }
 
+    /// <summary>Whether a request claims to be signed in.</summary>
+    public static bool HasCookie(HttpRequest request) => request.Cookies.ContainsKey(CookieOf(request));
+
     /// <summary>Browsers send the cookies of one port to all others of the same host.</summary>
     private static string CookieOf(HttpRequest request) => $"quicksilver-{request.Host.Port ?? (request.IsHttps ? 443 : 80)}";
 

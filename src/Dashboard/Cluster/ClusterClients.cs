@@ -36,8 +36,10 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     public async ValueTask<IQuicksilverClient> OpenAsync(HttpContext request, SessionToken? session, int writes)
     {
         await CheckAsync(request).ConfigureAwait(false);
+        var user = _signIn.NameOf(request.Request)!;
         var client = new QuicksilverClient(_link.Value, _options, _time) { Session = session };
-        return new LoggedClient(client, _signIn.NameOf(request.Request)!, _users, _log);
+        client.SessionState.Writer = () => _transport is null ? null : Author.Of(_transport.Current.Name, user);
+        return new LoggedClient(client, user, _users, _log);
     }
 
     /// <inheritdoc/>
@@ -48,7 +50,7 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     /// <inheritdoc/>
     public void OnRefused(HttpContext request, string why)
     {
-        // He was signed in until now, and nobody refuses anything else here.
+        // DashboardSite logs what it refuses, and the cluster refuses nothing to a certificate.
     }
 
     public async ValueTask DisposeAsync()

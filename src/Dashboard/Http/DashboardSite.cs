@@ -13,7 +13,7 @@ namespace Quicksilver.Dashboard;
 /// </summary>
 internal sealed class DashboardSite(
     DashboardOptions options, SignIn signIn, Page page, OverviewFeed feed, RegionNodes nodes, Everywhere everywhere, Comparison comparison, HubChanges hub, HttpApi http,
-    IHostApplicationLifetime host)
+    RefusalLog refusals, IHostApplicationLifetime host)
 {
     private const string Data = "/v1";
     private const string Api = "/api";
@@ -58,19 +58,48 @@ internal sealed class DashboardSite(
         {
             Require(context, "POST");
             var ticket = await JsonBody.ReadAsync(context, fields => fields.Text("ticket")).ConfigureAwait(false);
-            context.Response.StatusCode = ticket is not null && signIn.TryEnter(context, ticket) ? StatusCodes.Status204NoContent : throw Refuse("This address is not good any more");
+            if (ticket is null || !signIn.TryEnter(context, ticket))
+            {
+                Log(context, "A sign-in to the dashboard has a wrong key.");
+                throw Refuse("This address is not good any more");
+            }
+
+            context.Response.StatusCode = StatusCodes.Status204NoContent;
             return;
         }
 
-        var by = signIn.NameOf(request) ?? throw Refuse("You are not signed in");
+        if (signIn.NameOf(request) is not { } by)
+        {
+            // A page that asks before its user has signed in is not worth a line.
+            if (SignIn.HasCookie(request))
+            {
+                Log(context, "A request to the dashboard has a cookie that has expired, or was made with a wrong key.");
+            }
+
+            throw Refuse("You are not signed in");
+        }
+
         if (!Guard.IsRead(request)
             && Guard.ProblemOfChange(request, options.MayWrite, RequestTarget.IsBelow(raw, Data) && RequestTarget.Parse(raw).Key is not null) is { } problem)
         {
+            if (problem.Status == StatusCodes.Status403Forbidden)
+            {
+                Log(context, $"'{by}': {problem.Why}");
+            }
+
             throw new BadRequestException(problem.Why, problem.Status);
+        }
+
+        if (!Guard.IsRead(request) && RequestTarget.IsBelow(raw, Data) && Guard.ProblemOfKeyspace(RequestTarget.Parse(raw).Keyspace, options) is { } reserved)
+        {
+            Log(context, $"'{by}': {reserved}");
+            throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, reserved, WriteOutcome.NotCommitted);
         }
 
         await (RequestTarget.IsBelow(raw, Data) ? http.HandleAsync(context, raw) : AnswerPageAsync(context, raw, path, by)).ConfigureAwait(false);
     }
+
+    private void Log(HttpContext context, string why) => refusals.Refused(context.Connection.RemoteIpAddress, context.Request.Method, why);
 
     private static QuicksilverException Refuse(string why) => new(QuicksilverErrorCode.CredentialsNeeded, $"{why}. Open the dashboard with the address that it has printed.");
 

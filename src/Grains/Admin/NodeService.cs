@@ -93,7 +93,7 @@ public sealed class NodeService(
     public async Task<CommitManyAnswer> Sequence(CommitManyRequest request)
     {
         using var span = node.Serve(Traces.ServeCommit);
-        var commands = CheckedCommands.Read(request.Commands);
+        var commands = CheckedCommands.Read(request);
         span?.SetTag(Traces.CommandsTag, commands.Count);
         if (hub.Sequencer is null || !_copies.IsFirst(request.Call))
         {

@@ -21,8 +21,8 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
     private readonly GatewayHello _self;
     private readonly LocalLink _link;
     private readonly TokenReader _tokens;
-    private readonly AuditLog _audit;
-    private readonly PrincipalLimits _limits = new();
+    private readonly RefusalLog _audit;
+    private readonly PrincipalLimits _limits;
     private readonly AccessGate _access;
     private readonly TimeProvider _time;
 
@@ -43,6 +43,7 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
         _access = new(engines.Node);
         _audit = new(time, loggers);
         _tokens = new(_access, time);
+        _limits = new(time);
     }
 
     /// <summary>Who sent a request, as it was found out last.</summary>
@@ -54,8 +55,9 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask<IQuicksilverClient> OpenAsync(HttpContext request, SessionToken? session, int writes)
     {
-        var principal = await AdmitAsync(request, writes).ConfigureAwait(false);
-        return new QuicksilverClient(_link, _options, _time, session: new(_time) { OnBehalf = principal }) { Session = session };
+        var (principal, _) = await AdmitAsync(request, writes).ConfigureAwait(false);
+        var author = writes > 0 ? AuthorOf(request, principal) : null;
+        return new QuicksilverClient(_link, _options, _time, session: new(_time) { OnBehalf = principal, Writer = author is null ? null : () => author }) { Session = session };
     }
 
     /// <inheritdoc/>
@@ -64,23 +66,30 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask<NodeCaller> CallAsync(HttpContext request, int? writes)
     {
-        var principal = await AdmitAsync(request, writes).ConfigureAwait(false);
+        var (principal, admission) = await AdmitAsync(request, writes).ConfigureAwait(false);
         var reason = _engines.Monitor.NotPreferred;
 
         // It names files and other nodes.
-        return new(_calls, principal, _self, reason is null || principal is null ? reason : $"{Health.ReadyPath} gives the reason to callers with a certificate");
+        return new(_calls, principal, _self, reason is null || principal is null ? reason : $"{Health.ReadyPath} gives the reason to callers with a certificate")
+        {
+            Writer = writes > 0 ? AuthorOf(request, principal) : null, Limited = admission?.Limited,
+        };
     }
 
+    private static string? AuthorOf(HttpContext request, string? principal) => principal is null && NodeSecurity.NameOf(request) is { } name ? Author.Of(name) : null;
+
     /// <summary>Who asks, as <see cref="FindPrincipalAsync"/>; counts until the request ends.</summary>
-    private async ValueTask<string?> AdmitAsync(HttpContext request, int? writes)
+    private async ValueTask<(string? Principal, PrincipalLimits.Admission? Admission)> AdmitAsync(HttpContext request, int? writes)
     {
         var principal = await FindPrincipalAsync(request).ConfigureAwait(false);
-        if (principal is not null && writes is { } count)
+        if (principal is null || writes is not { } count)
         {
-            request.Response.RegisterForDispose(_limits.Take(principal, _access.Current()?.FindRule(principal), count));
+            return (principal, null);
         }
 
-        return principal;
+        var admission = _limits.Take(principal, _access.Current()?.FindRule(principal), count);
+        request.Response.RegisterForDispose(admission);
+        return (principal, admission);
     }
 
     /// <inheritdoc/>
@@ -103,8 +112,9 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
             await StatusAsync(request).ConfigureAwait(false);
             return true;
         }
-        catch (QuicksilverException)
+        catch (QuicksilverException e)
         {
+            OnRefused(request, $"/metrics: {e.Message}");
             return false;
         }
     }
@@ -136,7 +146,7 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
         if (request.Request.Headers.Authorization.ToString() is { Length: > 0 } header)
         {
             return header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
-                ? await _tokens.FindPrincipalAsync(header[Scheme.Length..].Trim(), _engines.Node.Store.Progress.Cluster).ConfigureAwait(false)
+                ? await _tokens.FindPrincipalAsync(header[Scheme.Length..].Trim(), _engines.Node.Store.Progress.Cluster, request.Request.IsHttps).ConfigureAwait(false)
                 : throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "The header Authorization must be 'Bearer TOKEN'.");
         }
 
@@ -151,9 +161,5 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
                 QuicksilverErrorCode.CredentialsNeeded, "This cluster needs credentials. Send a token in the header Authorization (qs access token), or use a certificate of the cluster.");
     }
 
-    public ValueTask DisposeAsync()
-    {
-        _limits.Dispose();
-        return _link.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _link.DisposeAsync();
 }

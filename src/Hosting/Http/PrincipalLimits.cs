@@ -1,75 +1,86 @@
 using System.Collections.Concurrent;
-using System.Threading.RateLimiting;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
 /// <summary>What one principal may send to this node, so that he alone is told when it is too much. Safe for concurrent use.</summary>
-internal sealed class PrincipalLimits : IDisposable
+internal sealed class PrincipalLimits(TimeProvider time)
 {
     /// <summary>Requests of one principal at a time.</summary>
     private const int DefaultMaxCalls = 1_024;
 
-    private sealed record Limits(int MaxCalls, int? MaxWrites) : IDisposable
-    {
-        public ConcurrencyLimiter Calls { get; } = new(new() { PermitLimit = MaxCalls });
+    /// <summary>Shortest pause that is asked for, so that the next call can take several writes.</summary>
+    private const double MinPauseSeconds = 0.1;
 
-        /// <summary>Writes of one second may come at once. Without a timer: nobody would end that of one that is replaced.</summary>
-        public TokenBucketRateLimiter? Writes { get; } = MaxWrites is not { } writes
-            ? null
-            : new(new()
-            {
-                TokenLimit = writes, TokensPerPeriod = Math.Max(1, writes / 10), ReplenishmentPeriod = TimeSpan.FromSeconds(Math.Max(1, writes / 10) / (double)writes),
-                AutoReplenishment = false,
-            });
+    private readonly ConcurrentDictionary<string, Usage> _usage = new();
+
+    /// <summary>What a principal has used. Its own lock.</summary>
+    internal sealed class Usage
+    {
+        public int Calls { get; set; }
+
+        /// <summary>Writes that the limit has not made up for yet, as of <see cref="At"/>. Those of one second may come at once.</summary>
+        public double Writes { get; set; }
+
+        public long At { get; set; }
+    }
+
+    /// <summary>A request that counts until this is disposed.</summary>
+    internal sealed class Admission(Usage usage) : IDisposable
+    {
+        private Usage? _usage = usage;
+
+        /// <summary>How many of its writes are within the limit, and the outcome of those behind them; null if all are.</summary>
+        public (int Admitted, CommitOutcome Others)? Limited { get; init; }
 
         public void Dispose()
         {
-            Calls.Dispose();
-            Writes?.Dispose();
+            if (Interlocked.Exchange(ref _usage, null) is { } counted)
+            {
+                lock (counted)
+                {
+                    counted.Calls--;
+                }
+            }
         }
     }
 
-    private readonly ConcurrentDictionary<string, Limits> _limits = new();
-
-    /// <summary>Counts a request until the result is disposed. Throws <see cref="QuicksilverException"/> (Overloaded) where there are too many.</summary>
+    /// <summary>Counts a request. Throws <see cref="QuicksilverException"/> (Overloaded) if there are too many, or none of its writes is within the limit.</summary>
     /// <param name="rule">The principal's; null for one that has none.</param>
     /// <param name="writes">How many writes it has.</param>
-    public IDisposable Take(string principal, AccessRule? rule, int writes)
+    public Admission Take(string principal, AccessRule? rule, int writes)
     {
-        var (maxCalls, maxWrites) = (rule?.MaxCalls ?? DefaultMaxCalls, rule?.MaxWrites);
-
-        // One that is replaced still counts what began under it, and is left to the collector then.
-        var limits = _limits.AddOrUpdate(
-            principal, _ => new(maxCalls, maxWrites), (_, known) => known.MaxCalls == maxCalls && known.MaxWrites == maxWrites ? known : new(maxCalls, maxWrites));
-        if (writes > 0 && limits.Writes is { } rate)
+        var maxCalls = rule?.MaxCalls ?? DefaultMaxCalls;
+        var usage = _usage.GetOrAdd(principal, static _ => new());
+        lock (usage)
         {
-            rate.TryReplenish();
-            using var written = rate.AttemptAcquire(Math.Min(writes, limits.MaxWrites!.Value));
-            if (!written.IsAcquired)
+            if (usage.Calls >= maxCalls)
             {
-                throw Refuse($"'{principal}' may send {maxWrites} writes a second to this node", written.TryGetMetadata(MetadataName.RetryAfter, out var after) ? after : TimeSpan.FromSeconds(1), writes);
+                throw Refuse($"'{principal}' may send {maxCalls} requests at a time to this node", TimeSpan.FromSeconds(1), writes);
             }
-        }
 
-        var lease = limits.Calls.AttemptAcquire();
-        if (lease.IsAcquired)
+            var limited = writes > 0 && rule?.MaxWrites is { } maxWrites ? TakeWrites(principal, usage, maxWrites, writes) : null;
+            usage.Calls++;
+            return new(usage) { Limited = limited };
+        }
+    }
+
+    private (int Admitted, CommitOutcome Others)? TakeWrites(string principal, Usage usage, int maxWrites, int writes)
+    {
+        var now = time.GetTimestamp();
+        var used = Math.Clamp(usage.Writes - (time.GetElapsedTime(usage.At, now).TotalSeconds * maxWrites), 0, maxWrites);
+        var admitted = (int)Math.Min(writes, maxWrites - used);
+        (usage.Writes, usage.At) = (used + admitted, now);
+        if (admitted == writes)
         {
-            return lease;
+            return null;
         }
 
-        lease.Dispose();
-        throw Refuse($"'{principal}' may send {maxCalls} requests at a time to this node", TimeSpan.FromSeconds(1), writes);
+        var why = $"'{principal}' may send {maxWrites} writes a second to this node";
+        var pause = TimeSpan.FromSeconds(Math.Max(MinPauseSeconds, (usage.Writes + 1 - maxWrites) / maxWrites));
+        return admitted == 0 ? throw Refuse(why, pause, writes) : (admitted, CommitOutcome.Of(CommitKind.Overloaded, default, (int)pause.TotalMilliseconds, why));
     }
 
     private static QuicksilverException Refuse(string why, TimeSpan after, int writes) =>
         new(QuicksilverErrorCode.Overloaded, $"{why}. Send fewer, or change the limit with qs access set.", writes > 0 ? WriteOutcome.NotCommitted : WriteOutcome.NotAWrite) { RetryAfter = after };
-
-    public void Dispose()
-    {
-        foreach (var limits in _limits.Values)
-        {
-            limits.Dispose();
-        }
-    }
 }

@@ -8,9 +8,9 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>Finds out who signed a token, by the public keys in the policies of this node. Safe for concurrent use.</summary>
-internal sealed class TokenReader(AccessGate access, TimeProvider time)
+/// <param name="maxKnown">Most tokens that are remembered; then all are forgotten.</param>
+internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxKnown = 10_000)
 {
-    private const int MaxKnown = 10_000;
     private const int MaxLength = 4_096;
 
     private static readonly JsonWebTokenHandler s_handler = new();
@@ -18,13 +18,22 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time)
     // A signature costs more than the read that it is for; what else can change is looked at each time.
     private readonly ConcurrentDictionary<string, (string Principal, string Key, DateTimeOffset Expires)> _known = new();
 
-    /// <summary>The principal of a token. Throws <see cref="QuicksilverException"/> (CredentialsNeeded) for one that is not good now.</summary>
-    public async ValueTask<string> FindPrincipalAsync(string token, ClusterUuid cluster)
+    /// <summary>Tokens that are remembered.</summary>
+    public int KnownCount => _known.Count;
+
+    /// <summary>The principal of a token or static secret. Throws <see cref="QuicksilverException"/> (CredentialsNeeded) for one that is not good now.</summary>
+    /// <param name="isTls">Whether it came over TLS.</param>
+    public async ValueTask<string> FindPrincipalAsync(string token, ClusterUuid cluster, bool isTls)
     {
         if (access.Current() is not { } policy)
         {
             throw new QuicksilverException(
                 QuicksilverErrorCode.Unavailable, $"This node does not replicate '{AccessPolicy.Keyspace}', so it cannot check tokens. Add it to Quicksilver:Keyspaces, or use another node.");
+        }
+
+        if (StaticSecret.IsMeant(token))
+        {
+            return FindOwner(token, policy, isTls);
         }
 
         if (_known.TryGetValue(token, out var known))
@@ -39,7 +48,7 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time)
         {
             if (await ReadAsync(token, key, cluster).ConfigureAwait(false) is { } expires)
             {
-                if (_known.Count >= MaxKnown)
+                if (_known.Count >= maxKnown)
                 {
                     _known.Clear();
                 }
@@ -52,6 +61,11 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time)
         // Whether there is such a principal is not for everybody to know.
         throw Refuse("it was not signed with a key of a principal, is for another cluster, or has expired. Check the clocks");
     }
+
+    private static string FindOwner(string secret, AccessPolicy policy, bool isTls) =>
+        !isTls ? throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "A secret is accepted over TLS only. Use HTTPS, and replace this secret: it was sent in plain text.")
+        : StaticSecret.KeyOf(secret) is { } key && policy.FindOwner(key) is { } principal ? principal
+        : throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "The secret is refused: it was removed, or is not of this cluster. Make a new one with qs access secret add.");
 
     private static string? SubjectOf(string token)
     {

@@ -136,6 +136,10 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     /// <summary>The row of a principal, or null.</summary>
     public AccessRule? FindRule(string principal) => _rows.GetValueOrDefault(PrincipalPrefix + principal);
 
+    /// <summary>The principal that has a key, or null.</summary>
+    public string? FindOwner(string key) =>
+        _owners.TryGetValue(key, out var row) && row.StartsWith(PrincipalPrefix, StringComparison.Ordinal) ? row[PrincipalPrefix.Length..] : null;
+
     /// <summary>What a principal may do. One that does not exist, or is over, may do nothing.</summary>
     public Principal Of(string principal, LogTime now)
     {

@@ -1,9 +1,24 @@
 namespace Quicksilver.Model;
 
 /// <summary>What one principal may do.</summary>
-internal sealed class Principal(IReadOnlyList<AccessGrant> grants)
+/// <param name="isGuardsByName">Whether only a right that names the keyspace of the guards changes it, and none with <c>*</c>.</param>
+internal sealed class Principal(IReadOnlyList<AccessGrant> grants, bool isGuardsByName = false)
 {
+    /// <summary>From this feature level on, <c>*</c> gives no right to change the guards.</summary>
+    public const int GuardsByNameFeatureLevel = 4;
+
     public static readonly Principal Nobody = new([]);
+
+    private Principal? _byName;
+
+    /// <summary>As a hub with a feature level judges its writes.</summary>
+    public Principal At(int featureLevel) => featureLevel < GuardsByNameFeatureLevel ? this : _byName ??= new(grants, isGuardsByName: true);
+
+    /// <summary>True for a keyspace that <c>*</c> gives no right to change.</summary>
+    public bool MustName(string keyspace) => isGuardsByName && keyspace == GuardPolicy.Keyspace.Value;
+
+    private bool Covers(AccessGrant grant, AccessRight right, string keyspace) =>
+        grant.Right == right && (right != AccessRight.Read && MustName(keyspace) ? grant.Pattern == keyspace : grant.IsFor(keyspace));
 
     /// <summary>Its rights as the policies write them.</summary>
     public IReadOnlyList<string> Lines => new AccessRule { Grants = grants }.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
@@ -13,7 +28,7 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants)
     /// <summary>For a keyspace as a whole.</summary>
     public bool MayManage(string keyspace) => keyspace == AccessPolicy.Keyspace.Value
         ? May(AccessRight.Access)
-        : grants.Any(grant => grant.Right == AccessRight.Manage && grant.IsFor(keyspace));
+        : grants.Any(grant => Covers(grant, AccessRight.Manage, keyspace));
 
     /// <summary>For one key, or for all keys with a prefix.</summary>
     public bool May(AccessRight right, string keyspace, ReadOnlySpan<byte> key) => For(right, keyspace).Include(key);
@@ -21,7 +36,7 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants)
     /// <summary>What a right covers of one keyspace: to be found once for many keys.</summary>
     public AccessScope For(AccessRight right, string keyspace) => keyspace == AccessPolicy.Keyspace.Value
         ? May(AccessRight.Access) ? AccessScope.All : default
-        : new([.. grants.Where(grant => grant.Right == right && grant.IsFor(keyspace)).Select(grant => grant.Prefix)]);
+        : new([.. grants.Where(grant => Covers(grant, right, keyspace)).Select(grant => grant.Prefix)]);
 
     /// <summary>For all keys from one on, up to another.</summary>
     /// <param name="to">The first key that is not among them; empty for no end.</param>

@@ -60,5 +60,7 @@ internal static class WriteRights
 
     /// <summary>A keyspace that it has no right to answers like one that does not exist.</summary>
     private static CommitOutcome Refuse(Principal who, string name, string keyspace, string what) =>
-        who.Sees(keyspace) ? CommitOutcome.Denied($"'{name}' may not {what} keyspace '{keyspace}'") : CommitOutcome.KeyspaceNotFound;
+        who.Sees(keyspace)
+            ? CommitOutcome.Denied($"'{name}' may not {what} keyspace '{keyspace}'{(who.MustName(keyspace) ? ": the right must name it, '*' does not include it" : "")}")
+            : CommitOutcome.KeyspaceNotFound;
 }

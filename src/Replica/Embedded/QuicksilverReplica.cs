@@ -43,6 +43,7 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
 
         // The link to the upstream merges commits; two mergers one behind the other would only wait for each other. Reads make no calls.
         _client = new(_link, new() { Deadline = options.Deadline, MergeCommits = false, MergeReads = false }, time);
+        _client.SessionState.Writer = () => _transport is null ? null : Author.Of(_transport.Current.Name);
     }
 
     /// <inheritdoc/>

@@ -1,3 +1,4 @@
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Grains;
@@ -19,8 +20,9 @@ internal sealed class CheckedCommands
     public IReadOnlyList<ReadOnlyMemory<byte>> Good { get; }
 
     /// <param name="problemOf">What else speaks against a command, or null.</param>
-    public static CheckedCommands Read(Payload block, Func<ReadOnlyMemory<byte>, string?>? problemOf = null)
+    public static CheckedCommands Read(CommitManyRequest request, Func<ReadOnlyMemory<byte>, string?>? problemOf = null)
     {
+        var block = request.Commands;
         ReadOnlyMemory<byte>[] commands;
         try
         {
@@ -42,7 +44,8 @@ internal sealed class CheckedCommands
             bad += problems[i] is null ? 0 : 1;
         }
 
-        return new(problems, bad == 0 ? commands : [.. commands.Where((_, i) => problems[i] is null)]);
+        var named = AuthoredCommands.Of(commands, request.Authors);
+        return new(problems, bad == 0 ? named : AuthoredCommands.Keep(named, i => problems[i] is null));
     }
 
     /// <summary>The outcomes of the whole call, where all good commands have this one.</summary>

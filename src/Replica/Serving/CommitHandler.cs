@@ -57,7 +57,7 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
     {
         using var span = node.Serve(Traces.ServeCommit);
         var commands = CheckedCommands.Read(
-            request.Commands,
+            request,
             command => request.OnBehalf is not null && command.Length > Limits.MaxTransactionBytes - MaxWrapperBytes
                 ? $"The transaction has {command.Length} bytes; the limit with credentials is {Limits.MaxTransactionBytes - MaxWrapperBytes}."
                 : request.OnBehalf is not null && CommandView.Parse(command.Span).Kind == CommandKind.OnBehalf

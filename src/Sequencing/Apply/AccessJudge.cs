@@ -14,12 +14,13 @@ internal sealed class AccessJudge(ApplyBatch batch)
     {
         var name = Encoding.ASCII.GetString(principal);
         return (WriteRights.NamedBy(command) ?? batch.FindKeyspace(command.Keyspace)?.Name) is { Value: var keyspace }
-            ? WriteRights.Judge(Policies.Current.Of(name, now), name, keyspace, command)
+            ? WriteRights.Judge(Policies.Current.Of(name, now).At(batch.FeatureLevel), name, keyspace, command)
             : CommitOutcome.KeyspaceNotFound;
     }
 
     /// <summary>What a principal may do; null for a writer who is none, and may everything.</summary>
-    public Principal? Find(ReadOnlySpan<byte> principal, LogTime now) => principal.IsEmpty ? null : Policies.Current.Of(Encoding.ASCII.GetString(principal), now);
+    public Principal? Find(ReadOnlySpan<byte> principal, LogTime now) =>
+        Author.IsPrincipal(principal) ? Policies.Current.Of(Encoding.ASCII.GetString(principal), now).At(batch.FeatureLevel) : null;
 
     /// <summary>Whether a principal may hear whether a write would change something: that tells him the value.</summary>
     public bool MayCompare(ReadOnlySpan<byte> principal, in CommandView command, LogTime now)

@@ -43,7 +43,7 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access)
 
         var isAlone = _left == Limits.MaxGuardWork;
         var insists = (command.Options & CommandOptions.OverrideGuard) != 0;
-        var breach = FindBreach(rule, command, isPrincipal: !principal.IsEmpty, insists, ref overridden);
+        var breach = FindBreach(rule, command, Author.IsPrincipal(principal), insists, ref overridden);
         if (_left < 0)
         {
             if (!isAlone)
@@ -62,7 +62,7 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access)
         overridden |= found.Kind;
         var refusal = $"The guard '{GuardRule.WordOf(found.Kind)}' of keyspace '{keyspace.Name}' refuses this: {found.Text}";
         return !insists ? CommitOutcome.Guarded($"{refusal}. If it is meant, repeat it with --override-guard (HTTP: overrideGuard=true, .NET: OverrideGuard = true)")
-            : access.Find(principal, now)?.MayManage(keyspace.Name.Value) == false ? CommitOutcome.Guarded($"{refusal}. To override it takes the right to manage the keyspace, which '{Encoding.ASCII.GetString(principal)}' does not have")
+            : access.Find(principal, now)?.MayManage(keyspace.Name.Value) == false ? CommitOutcome.Guarded(RefusedOverride.Tell(refusal, Encoding.ASCII.GetString(principal), keyspace.Name))
             : null;
     }
 

@@ -120,11 +120,14 @@ internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnatio
             var id = new ProposalId(incarnation, ++_number);
             _entry.Clear();
             EntryFormat.WriteHeader(_entry, new(id, _lastStamp, progress.Position.Revision, progress.Chain), commands);
+            Span<byte> name = stackalloc byte[Names.MaxLength];
             foreach (var submission in submissions)
             {
-                foreach (var command in submission.Commands)
+                for (var i = 0; i < submission.Commands.Count; i++)
                 {
-                    EntryFormat.WriteCommand(_entry, default, command.Span);
+                    // Members of earlier builds would take the name for that of a principal without rights.
+                    var author = progress.FeatureLevel >= Author.FeatureLevel ? AuthoredCommands.AuthorOf(submission.Commands, i) : null;
+                    EntryFormat.WriteCommand(_entry, name[..System.Text.Encoding.ASCII.GetBytes(author.AsSpan(), name)], submission.Commands[i].Span);
                 }
             }
 

@@ -96,8 +96,8 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
     private bool Takes => !_stopping && _drained is null && _log.Leadership.IsLeader;
 
     /// <param name="known">For each command its outcome, or null.</param>
-    private static List<ReadOnlyMemory<byte>> Without(CommitOutcome?[] known, IReadOnlyList<ReadOnlyMemory<byte>> commands) =>
-        [.. commands.Where((_, i) => known[i] is null)];
+    private static IReadOnlyList<ReadOnlyMemory<byte>> Without(CommitOutcome?[] known, IReadOnlyList<ReadOnlyMemory<byte>> commands) =>
+        AuthoredCommands.Keep(commands, i => known[i] is null);
 
     /// <param name="known">For each command its outcome, or null.</param>
     /// <param name="others">The outcomes of those without, in their order.</param>

@@ -38,6 +38,6 @@ internal sealed class AccessPolicies
     public CommitOutcome? Judge(View view, string principal, in CommandView command, LogTime now) =>
         Of(view) is not { } policy ? null
         : (WriteRights.NamedBy(command) ?? view.FindKeyspace(command.Keyspace)?.Name) is { Value: var keyspace }
-            ? WriteRights.Judge(policy.Of(principal, now), principal, keyspace, command)
+            ? WriteRights.Judge(policy.Of(principal, now).At(view.Progress.FeatureLevel), principal, keyspace, command)
             : view.Progress.Subscription.IsAll ? CommitOutcome.KeyspaceNotFound : null;
 }

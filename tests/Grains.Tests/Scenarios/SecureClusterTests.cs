@@ -53,6 +53,21 @@ public sealed class SecureClusterTests(SecuredCluster secured) : IClassFixture<S
     }
 
     [Fact]
+    public async Task A_write_through_a_follower_has_the_name_of_its_certificate_and_its_retry_through_a_region_takes_no_effect()
+    {
+        var leader = await _cluster.LeaderAsync(Stop);
+        var options = Options(_cluster.Hubs.First(node => node != leader));
+        options.FollowLeader = false;
+        await using var client = new QuicksilverClient(options, TimeProvider.System, NullLoggerFactory.Instance);
+        await client.Catalog.CreateAsync("authors", cancellation: Stop);
+        var first = await client.Keyspace("authors").PutAsync("k", "v", cancellation: Stop);
+
+        await using var other = new QuicksilverClient(Options("us", "us"), TimeProvider.System, NullLoggerFactory.Instance);
+        Assert.Equal(first, await other.Keyspace("authors").PutAsync("k", "v", new() { OperationId = first.OperationId }, Stop));
+        Assert.Equal("cert:checkout", Assert.Single(await client.Keyspace("authors").History.ListAsync("k", Stop).ToListAsync(Stop)).Principal);
+    }
+
+    [Fact]
     public async Task Only_the_nodes_of_a_hub_reach_the_node_service_of_its_members()
     {
         var services = _cluster["hub-0"].Services;

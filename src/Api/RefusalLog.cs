@@ -4,13 +4,13 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Api;
 
 /// <summary>
 /// Logs what callers had no right to, as one JSON object a line. Who tries does so again and again: the same is counted and told once a minute. What was
 /// changed is in the change log, with who changed it.
 /// </summary>
-internal sealed partial class AuditLog(TimeProvider time, ILoggerFactory loggers)
+internal sealed partial class RefusalLog(TimeProvider time, ILoggerFactory loggers)
 {
     private const string Category = "Quicksilver.Audit";
     private const int MaxKept = 1_000;

@@ -1,0 +1,121 @@
+using System.CommandLine;
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.Json;
+using Quicksilver.Cli.CommandLine;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary>What only the HTTP API tells a principal: <c>qs access whoami</c>, and <c>qs status</c> with credentials.</summary>
+internal static class PrincipalCommands
+{
+    private const int MaxAnswerBytes = 1 << 20;
+
+    public static Command WhoAmI(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
+        new Verb("whoami", "Prints the name and the rights of the credentials", "qs access whoami --credentials ada.key --gateway 10.0.0.1:8080"),
+        async (_, run) =>
+        {
+            foreach (var answer in await AskAllAsync(run, "/access"))
+            {
+                if (answer is not { } caller)
+                {
+                    continue;
+                }
+
+                if (run.Json)
+                {
+                    WriteJson(run, caller);
+                }
+                else
+                {
+                    run.WriteLine(Text(caller, "principal") + string.Concat(caller.GetProperty("rights").EnumerateArray().Select(right => $"\n  {right}")));
+                }
+
+                return ExitCodes.Ok;
+            }
+
+            return ExitCodes.Unavailable;
+        });
+
+    /// <summary>Only the nodes that are named: a principal does not hear of others.</summary>
+    public static async Task<int> StatusAsync(Invocation run)
+    {
+        var answers = await AskAllAsync(run, "/status");
+        var table = new TextTable(("node", 0), ("region", 3), ("revision", 1), ("lag", 2), ("version", 4), ("state", 0));
+        foreach (var node in answers.OfType<JsonElement>())
+        {
+            table.Add(Text(node, "node"), Text(node, "region"), Text(node, "revision"), Text(node, "lagSeconds", " s"), Text(node, "version"), Text(node, "state"));
+            if (run.Json)
+            {
+                WriteJson(run, node);
+            }
+        }
+
+        if (!run.Json)
+        {
+            run.Write(Encoding.UTF8.GetBytes(table.Render(run.Around.Width)));
+        }
+
+        return Array.TrueForAll(answers, answer => answer is not null) ? ExitCodes.Ok : ExitCodes.Unavailable;
+    }
+
+    private static string Text(JsonElement answer, string name, string unit = "") => answer.TryGetProperty(name, out var value) ? $"{value}{unit}" : "?";
+
+    private static void WriteJson(Invocation run, JsonElement answer) => run.WriteJson(json =>
+    {
+        foreach (var property in answer.EnumerateObject())
+        {
+            property.WriteTo(json);
+        }
+    });
+
+    /// <summary>The answer of each gateway; null for one that gave none, which is reported. Throws if one refuses the credentials.</summary>
+    private static async Task<JsonElement?[]> AskAllAsync(Invocation run, string path)
+    {
+        using var credentials = Credentials.Parse(await File.ReadAllTextAsync(
+            run.Credentials ?? throw new ArgumentException("This needs --credentials. A certificate of the cluster has all rights."), run.Cancellation));
+        bool IsNode(X509Certificate2? certificate, X509Chain? chain) => certificate is not null && PeerName.Of(certificate) is { IsNode: true }
+            && PeerCertificate.IsOf(certificate, chain?.ChainPolicy.ExtraStore ?? [], credentials.Authorities, TimeProvider.System.GetUtcNow());
+
+        using var http = new HttpClient(new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false, SslOptions = new() { RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsNode(certificate as X509Certificate2, chain) },
+        });
+        (http.Timeout, http.MaxResponseContentBufferSize) = (run.Deadline, MaxAnswerBytes);
+        http.DefaultRequestHeaders.Authorization = new("Bearer", credentials.CreateToken(TimeProvider.System.GetUtcNow()));
+        var scheme = credentials.Authorities.Count > 0 ? "https" : "http";
+        var answers = await Task.WhenAll(run.Gateways.Select(gateway => AskAsync(http, new($"{scheme}://{gateway}{path}"), run.Cancellation)));
+        foreach (var (gateway, (_, problem)) in run.Gateways.Zip(answers))
+        {
+            if (problem is not null)
+            {
+                await run.Errors.WriteLineAsync($"qs: {gateway}: {problem}");
+            }
+        }
+
+        return Array.ConvertAll(answers, answer => answer.Body);
+    }
+
+    private static async Task<(JsonElement? Body, string? Problem)> AskAsync(HttpClient http, Uri address, CancellationToken cancellation)
+    {
+        try
+        {
+            using var response = await http.GetAsync(address, cancellation);
+            var body = JsonSerializer.Deserialize<JsonElement>(await response.Content.ReadAsByteArrayAsync(cancellation));
+            if (body.ValueKind != JsonValueKind.Object)
+            {
+                return (null, "does not respond as the HTTP port of a node");
+            }
+
+            return response.IsSuccessStatusCode ? (body, null)
+                : response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden ? throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, Text(body, "detail"))
+                : (null, Text(body, "detail"));
+        }
+        catch (Exception e) when (e is HttpRequestException or JsonException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        {
+            return (null, $"does not respond as the HTTP port of a node ({e.GetBaseException().Message})");
+        }
+    }
+}
