@@ -20,6 +20,13 @@ internal static class StatusCommand
 
     private static async Task<int> RunAsync(Invocation run, bool showsDisk)
     {
+        if (run.Credentials is not null)
+        {
+            return showsDisk
+                ? throw new ArgumentException("'qs status --disk' needs a certificate of the cluster (--certificate).")
+                : await PrincipalCommands.StatusAsync(run);
+        }
+
         var inspection = await run.Inspector.StatusAsync(run.Cancellation);
         if (run.Json)
         {
