@@ -179,22 +179,12 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     private static WriteLink NewWriteLink(ILink link, Session session, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers) =>
         new(link, links, time, loggers) { Newest = () => session.History };
 
-    private static Credentials ReadCredentials(string file)
-    {
-        try
-        {
-            return Credentials.Parse(File.ReadAllText(file));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
-        {
-            throw new ArgumentException($"Cannot use the credentials '{file}': {e.Message}", e);
-        }
-    }
-
     private static GatewayLink StartLink(Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
     {
         links = GatewayLink.Checked(links, time, loggers);
-        IGatewayDialer dialer = options.Credentials is { } file ? new ApiDialer(links, ReadCredentials(file), time) : new GatewayDialer(links, time, loggers);
+        IGatewayDialer dialer = options.Credentials is { } file
+            ? new ApiDialer(links, new(file, options.Authorities, time, loggers), time)
+            : new GatewayDialer(links, time, loggers);
 
         // Of a single gateway nothing is asked: there is nothing to choose.
         var link = links.Gateways.Count > 1

@@ -55,12 +55,15 @@ public sealed class QuicksilverClientOptions
     /// <summary>PEM file with the private key of <see cref="Certificate"/>. Default: the same name with <c>.key</c>.</summary>
     public string? CertificateKey { get; set; }
 
-    /// <summary>PEM file with the authority of the cluster. Default: <c>ca.pem</c> beside <see cref="Certificate"/>.</summary>
+    /// <summary>
+    /// PEM file with the authorities of the cluster. A file that is replaced is used within 10 s. Default: <c>ca.pem</c> beside
+    /// <see cref="Certificate"/>, or the authorities in <see cref="Credentials"/>.
+    /// </summary>
     public string? Authorities { get; set; }
 
     /// <summary>
-    /// File with credentials (<c>qs access add</c>), for an application with limited rights. <see cref="Gateways"/> are HTTP ports of nodes then. Default
-    /// none.
+    /// File with credentials (<c>qs access add</c>), for an application with limited rights. <see cref="Gateways"/> are HTTP ports of nodes then. A file
+    /// that is replaced is used within 10 s. Default none.
     /// </summary>
     public string? Credentials { get; set; }
 
@@ -101,9 +104,14 @@ public sealed class QuicksilverClientOptions
             return $"MinBackoff is {MinBackoff}; it must be 1 to {Backoff.Max.TotalMilliseconds:0} ms";
         }
 
-        if (Certificate is null && (CertificateKey ?? Authorities) is not null)
+        if (Certificate is null && CertificateKey is not null)
         {
-            return "CertificateKey and Authorities belong to a Certificate, which is not set";
+            return "CertificateKey belongs to a Certificate, which is not set";
+        }
+
+        if ((Certificate ?? Credentials) is null && Authorities is not null)
+        {
+            return "Authorities belong to a Certificate or to Credentials, and neither is set";
         }
 
         if (Credentials is not null && (Certificate is not null || Gateways.Count == 0))

@@ -39,7 +39,7 @@ internal static partial class NodeSecurity
             {
                 transport = new(files, time, problem => LogNotReplaced(logger, problem), expires => LogExpires(logger, files.Certificate, expires.UtcDateTime))
                 {
-                    AllowsPlain = settings.AllowsPlain,
+                    AllowsPlain = settings.AllowsPlain, OnClosed = (peer, why, count) => LogClosed(logger, count, peer, why),
                 };
             }
             catch (CertificateException e)
@@ -143,9 +143,10 @@ internal static partial class NodeSecurity
         new PlainTextGuard(from => refusals.AddPlain(from, transport), NeedsHttps, time).Guard(listener, () => listener.UseHttps(new TlsHandshakeCallbackOptions
         {
             HandshakeTimeout = PeerStream.HandshakeLimit,
-            OnConnection = _ =>
+            OnConnection = handshake =>
             {
-                var options = transport.ForServer(static _ => null, why => refusals.Add(null, why));
+                var options = transport.ForServer(
+                    static _ => null, why => refusals.Add(handshake.Connection.RemoteEndPoint, why), OrleansTls.ToPeerConnection(handshake.Connection));
                 var judge = options.RemoteCertificateValidationCallback!;
                 options.RemoteCertificateValidationCallback = (sender, certificate, chain, errors) => certificate is null || judge(sender, certificate, chain, errors);
                 return new(options);
@@ -197,6 +198,9 @@ internal static partial class NodeSecurity
 
     [LoggerMessage(1, LogLevel.Warning, "Refused a connection to the {Port} port from {Address}: {Why}")]
     private static partial void LogRefused(ILogger logger, string port, string address, string why);
+
+    [LoggerMessage(6, LogLevel.Warning, "Closed {Count} connections with {Peer}: {Why}")]
+    private static partial void LogClosed(ILogger logger, int count, PeerName? peer, string why);
 
     [LoggerMessage(4, LogLevel.Warning, "A connection to the {Port} port from {Address} does not use TLS. It will be refused without Security:Plain")]
     private static partial void LogPlain(ILogger logger, string port, string address);

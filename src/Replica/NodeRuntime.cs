@@ -29,6 +29,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
     private readonly LogCompactor _retainer;
     private readonly Scrubber _scrubber;
     private readonly NodeInstruments _instruments;
+    private readonly RevocationWatch? _revocations;
     private readonly TimeProvider _time;
 
     /// <param name="directory">Closed with this, as the store.</param>
@@ -75,6 +76,10 @@ internal sealed class NodeRuntime : IAsyncDisposable
         _instruments = new(Node, Monitor, _replicator, _link, Source, _scrubber, time);
         Answers = _link is null ? null : Answer(new RegionRouter(Node, _link));
         Reports = new Reports(Node, _link, settings.Link.Transport, time, loggers.CreateLogger<Reports>());
+
+        // Not in Start: the gateway opens before that.
+        _revocations = settings.Link.Transport is { } secured ? new(store, secured, hasPorts: !IsEmbedded, loggers.CreateLogger<RevocationWatch>()) : null;
+        _revocations?.Start();
     }
 
     public NodeContext Node { get; }
@@ -177,6 +182,11 @@ internal sealed class NodeRuntime : IAsyncDisposable
         Store.EndWaits();
         await _stopping.CancelAsync().ConfigureAwait(false);
         _stopping.Dispose();
+        if (_revocations is not null)
+        {
+            await _revocations.DisposeAsync().ConfigureAwait(false);
+        }
+
         await _scrubber.DisposeAsync().ConfigureAwait(false);
         await _retainer.DisposeAsync().ConfigureAwait(false);
         try

@@ -34,6 +34,15 @@ public sealed class ManifestTests
         var objects = await LoadAsync(directory);
         Assert.NotEmpty(objects);
         var certificates = objects.OfType<Certificate>().ToDictionary(certificate => certificate.Spec.SecretName, certificate => Assert.Single(certificate.Spec.Uris));
+
+        // The ca.crt of a secret holds one authority, and a change of the authority needs two.
+        var pods = objects.Select(one => (one as V1StatefulSet)?.Spec.Template ?? (one as V1Deployment)?.Spec.Template ?? (one as V1CronJob)?.Spec.JobTemplate.Spec.Template);
+        foreach (var sources in pods.SelectMany(pod => pod?.Spec.Volumes ?? []).Select(volume => volume.Projected?.Sources).OfType<IList<V1VolumeProjection>>())
+        {
+            Assert.Single(sources, source => source.ConfigMap?.Name == "authorities");
+            Assert.DoesNotContain(sources.SelectMany(source => source.Secret?.Items ?? []), item => item.Path == "ca.pem");
+        }
+
         foreach (var set in objects.OfType<V1StatefulSet>())
         {
             var pod = set.Spec.Template.Spec;
@@ -46,7 +55,8 @@ public sealed class ManifestTests
 
             var region = variables.FirstOrDefault(variable => variable.Name == "Quicksilver__Region")?.Value ?? "hub";
             Assert.Equal(region == "hub" ? "OnDelete" : null, set.Spec.UpdateStrategy?.Type);
-            var files = pod.Volumes.Where(volume => volume.Projected is not null).SelectMany(volume => volume.Projected.Sources).ToLookup(source => source.Secret.Name, source => source.Secret.Items);
+            var files = pod.Volumes.Where(volume => volume.Projected is not null).SelectMany(volume => volume.Projected.Sources)
+                .Where(source => source.Secret is not null).ToLookup(source => source.Secret.Name, source => source.Secret.Items);
             for (var i = 0; i < set.Spec.Replicas; i++)
             {
                 var node = $"{set.Metadata.Name}-{i}";

@@ -21,7 +21,8 @@ public sealed class SecuringTests
     {
         await using var cluster = await ProcessCluster.StartAsync(Stop, regions: ["eu"]);
         var commands = Document.All.Single(page => page.Path == Page).Blocks().Where(block => block.Language == "sh").SelectMany(block => block.Commands())
-            .Where(command => command.StartsWith("qs certificates ", StringComparison.Ordinal)).ToList();
+            .Where(command => command.StartsWith("qs certificates ", StringComparison.Ordinal))
+            .TakeWhile(command => !command.StartsWith("qs certificates renew", StringComparison.Ordinal)).ToList();
         Assert.NotEmpty(commands);
         foreach (var command in commands)
         {

@@ -5,7 +5,7 @@ metadata: { name: backup }
 spec:
   secretName: backup-certificate
   issuerRef: { kind: Issuer, name: quicksilver }
-  privateKey: { algorithm: ECDSA, size: 256 }
+  privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
   usages: [digital signature, server auth, client auth]
   uris: ["quicksilver://prod/backup"]
   dnsNames: [backup]

@@ -43,4 +43,5 @@ spec:
               projected:
                 defaultMode: 0440
                 sources:
-                  - secret: { name: backup-certificate, items: [{ key: tls.crt, path: backup.pem }, { key: tls.key, path: backup.key }, { key: ca.crt, path: ca.pem }] }
+                  - configMap: { name: authorities }
+                  - secret: { name: backup-certificate, items: [{ key: tls.crt, path: backup.pem }, { key: tls.key, path: backup.key }] }

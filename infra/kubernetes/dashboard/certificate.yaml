@@ -5,7 +5,7 @@ metadata: { name: dashboard }
 spec:
   secretName: dashboard
   issuerRef: { kind: Issuer, name: quicksilver }
-  privateKey: { algorithm: ECDSA, size: 256 }
+  privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
   usages: [digital signature, server auth, client auth]
   uris: ["quicksilver://prod/dashboard"]
   # Names by which browsers reach it.

@@ -42,8 +42,9 @@ spec:
           projected:
             defaultMode: 0440
             sources:
+              - configMap: { name: authorities }
               - secret: { name: dashboard-users }
-              - secret: { name: dashboard, items: [{ key: tls.crt, path: dashboard.pem }, { key: tls.key, path: dashboard.key }, { key: ca.crt, path: ca.pem }] }
+              - secret: { name: dashboard, items: [{ key: tls.crt, path: dashboard.pem }, { key: tls.key, path: dashboard.key }] }
 ---
 apiVersion: v1
 kind: Service

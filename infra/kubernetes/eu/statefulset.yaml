@@ -18,6 +18,7 @@ spec:
           projected:
             defaultMode: 0440
             sources:
+              - configMap: { name: authorities }
               - secret: { name: membership }
-              - secret: { name: eu-0, items: [{ key: tls.crt, path: eu-0.pem }, { key: tls.key, path: eu-0.key }, { key: ca.crt, path: ca.pem }] }
+              - secret: { name: eu-0, items: [{ key: tls.crt, path: eu-0.pem }, { key: tls.key, path: eu-0.key }] }
               - secret: { name: eu-1, items: [{ key: tls.crt, path: eu-1.pem }, { key: tls.key, path: eu-1.key }] }

@@ -3,7 +3,7 @@ kind: Certificate
 metadata: { name: any }
 spec:
   issuerRef: { kind: Issuer, name: quicksilver }
-  privateKey: { algorithm: ECDSA, size: 256 }
+  privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
   usages: [digital signature, server auth, client auth]
   # For monitoring, as its server_name, and for HTTP: eu-gateway.quicksilver.svc. Nodes and clients look at the URI only.
   dnsNames: [quicksilver, "*.quicksilver.svc"]

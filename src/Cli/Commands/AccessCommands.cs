@@ -17,6 +17,8 @@ internal static class AccessCommands
         access.Subcommands.Add(Add(add));
         access.Subcommands.Add(Set(add));
         access.Subcommands.Add(AddKey(add));
+        access.Subcommands.Add(AccessKeyCommands.List(add));
+        access.Subcommands.Add(AccessKeyCommands.Remove(add));
         access.Subcommands.Add(Role(add));
         access.Subcommands.Add(Remove(add));
         access.Subcommands.Add(List(add));
@@ -174,8 +176,7 @@ internal static class AccessCommands
             {
                 var name = Check(parsed.GetRequiredValue(principal));
                 var key = (parsed.GetValue(isRole) ? AccessPolicy.RolePrefix : AccessPolicy.PrincipalPrefix) + name;
-                return run.Report(
-                    await run.Client.Keyspace(AccessPolicy.Keyspace.Value).DeleteAsync(key, new() { SkipUnchanged = true }, run.Cancellation), $"removed {name}", $"{name} does not exist");
+                return await Removal.RunAsync(run, AccessPolicy.Keyspace, key, $"removed {name}", $"{key} does not exist, so nothing was removed. See qs access list.");
             });
     }
 

@@ -109,11 +109,12 @@ internal static class BackupCommands
         var backup = PlaceArgument("backup");
         var data = new Argument<string>("data") { Description = "Empty data directory of the first node of the new hub" };
         var at = Moment.Option("--at", "State to restore, if not the end of the backup");
+        var ignore = RestoredAccessReport.IgnoreOption();
         return add(
             new Verb(
                 "restore", "Copies a backup into an empty data directory. The hub node that starts with it becomes a new hub",
                 "qs restore /backups/prod /var/lib/quicksilver/hub-0", "qs restore /backups/prod /var/lib/quicksilver/hub-0 --at 2026-12-24T08:00:00Z")
-            { backup, data, at },
+            { backup, data, at, ignore },
             BackupPlaces.With(backup, (parsed, run, place) =>
             {
                 (Revision? Revision, DateTimeOffset? Time) then = default;
@@ -123,13 +124,16 @@ internal static class BackupCommands
                     then.Time = then.Revision is null ? time : null;
                 }
 
-                var done = BackupReader.PrepareRestore(place, parsed.GetRequiredValue(data), then.Revision, then.Time, run.Cancellation);
+                var access = new RestoredAccess(keepsRevocations: !parsed.GetValue(ignore));
+                var done = BackupReader.PrepareRestore(place, parsed.GetRequiredValue(data), then.Revision, then.Time, run.Cancellation, access);
+                RestoredAccessReport.Write(run, access);
                 if (run.Json)
                 {
                     run.WriteJson(json =>
                     {
                         json.WriteNumber("revision", done.Revision.Value);
                         json.WriteString("time", Text(done.Time));
+                        RestoredAccessReport.Write(json, access);
                     });
                 }
                 else

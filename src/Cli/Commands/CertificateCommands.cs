@@ -5,24 +5,26 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
-/// <summary><c>qs certificates init|node|application|renew|show</c></summary>
+/// <summary><c>qs certificates init|node|application|renew|show</c>, and those of <see cref="RevocationCommands"/></summary>
 internal static class CertificateCommands
 {
     private const string DefaultDirectory = "certificates";
 
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var certificates = new Command("certificates", "Makes and renews the certificates of a cluster, for TLS on all its ports. Needs no gateway");
+        var certificates = new Command("certificates", "Makes, renews and revokes the certificates of a cluster, for TLS on all its ports. Only revocation needs a gateway");
         var directory = new Option<string>("--directory")
         {
             Description = "Directory with the authority (ca.pem, ca.key) and what it made", DefaultValueFactory = _ => DefaultDirectory, HelpName = "PATH",
         };
         var days = new Option<int>("--days") { Description = "Days that it is valid", DefaultValueFactory = _ => (int)CertificateAuthority.DefaultLife.TotalDays, Validators = { Checks.Between(1, 3_650) } };
         var cluster = new Argument<string>("cluster") { Description = "Name of the cluster, for example prod" };
+        var from = new Option<string?>("--from") { Description = "Directory of the authority that this one replaces: makes its certificates again, with new keys", HelpName = "PATH" };
         certificates.Subcommands.Add(add(
-            new Verb("init", "Makes the certificate authority of a cluster. Whoever has its ca.key can make valid certificates: keep it away from the nodes", "qs certificates init prod") { cluster, directory },
+            new Verb("init", "Makes the certificate authority of a cluster. Whoever has its ca.key can make valid certificates: keep it away from the nodes", "qs certificates init prod") { cluster, from, directory },
             (parsed, run) =>
             {
+                var replaced = parsed.GetValue(from) is { } old ? FilesToReplace(old, parsed.GetRequiredValue(cluster)) : [];
                 var authority = CertificateAuthority.Create(parsed.GetRequiredValue(directory), parsed.GetRequiredValue(cluster), TimeProvider.System);
                 if (run.Json)
                 {
@@ -31,6 +33,12 @@ internal static class CertificateCommands
                 else
                 {
                     run.WriteLine($"made the authority of cluster {authority.Cluster} in {authority.Directory}");
+                }
+
+                foreach (var file in replaced)
+                {
+                    using var made = authority.Renew(Path.GetFullPath(file), CertificateAuthority.DefaultLife, withNewKey: true);
+                    Tell(run, authority.Directory, made, "made");
                 }
 
                 return Task.FromResult(ExitCodes.Ok);
@@ -58,9 +66,14 @@ internal static class CertificateCommands
             }));
 
         var names = new Argument<string[]>("names") { Description = "What to renew; ca for the authority. Default: everything in the directory", Arity = ArgumentArity.ZeroOrMore };
+        var newKey = new Option<bool>("--new-key") { Description = "Makes new keys, and archives the old certificates so that they can be revoked" };
         certificates.Subcommands.Add(add(
-            new Verb("renew", "Renews certificates, also expired ones, with the same keys and names. Nodes use replaced files without a restart", "qs certificates renew", "qs certificates renew eu-0 --days 90") { names, days, directory },
-            (parsed, run) => Task.FromResult(Renew(parsed.GetRequiredValue(directory), parsed.GetValue(names) ?? [], TimeSpan.FromDays(parsed.GetValue(days)), run))));
+            new Verb("renew", "Renews certificates, also expired ones, with the same keys and names. Nodes use replaced files without a restart", "qs certificates renew", "qs certificates renew eu-0 --days 90") { names, newKey, days, directory },
+            (parsed, run) =>
+            {
+                var (place, chosen, life) = (parsed.GetRequiredValue(directory), parsed.GetValue(names) ?? [], TimeSpan.FromDays(parsed.GetValue(days)));
+                return Task.FromResult(parsed.GetValue(newKey) ? ReplaceKeys(place, chosen, life, run) : Renew(place, chosen, life, run));
+            }));
         certificates.Subcommands.Add(add(
             new Verb("show", "Lists the certificates in a directory, and when they expire", "qs certificates show") { directory },
             (parsed, run) =>
@@ -72,6 +85,8 @@ internal static class CertificateCommands
 
                 return Task.FromResult(ExitCodes.Ok);
             }));
+        certificates.Subcommands.Add(RevocationCommands.Revoke(add));
+        certificates.Subcommands.Add(RevocationCommands.List(add));
         return certificates;
     }
 
@@ -126,6 +141,33 @@ internal static class CertificateCommands
         return ExitCodes.Ok;
     }
 
+    private static int ReplaceKeys(string directory, string[] names, TimeSpan life, Invocation run)
+    {
+        if (names.Length == 0 || names.Contains(Path.GetFileNameWithoutExtension(CertificateAuthority.CertificateFile)))
+        {
+            throw new ArgumentException("--new-key needs the names of nodes or applications. To replace the authority, use qs certificates init --from.");
+        }
+
+        var authority = CertificateAuthority.Open(directory, TimeProvider.System);
+        foreach (var name in names)
+        {
+            using var renewed = authority.ReplaceKey($"{name}.pem", life, out var archived);
+            Tell(run, directory, renewed, "made a new key and");
+            run.Errors.WriteLine($"The old certificate is valid until you run: qs certificates revoke {archived}");
+        }
+
+        return ExitCodes.Ok;
+    }
+
+    /// <summary>The certificates of nodes and applications in a directory. Checked before anything is written.</summary>
+    private static List<string> FilesToReplace(string directory, string cluster)
+    {
+        var files = Files(directory).Where(file => NameIn(file) is not null).ToList();
+        return files.Find(file => PeerName.Parse(NameIn(file)!)!.Cluster != cluster) is { } other
+            ? throw new ArgumentException($"'{other}' is for {NameIn(other)}, not for cluster '{cluster}'. A new authority must keep the name of the cluster.")
+            : files;
+    }
+
     /// <summary>Whom a file is for; null where it is none of ours, which is nobody's fault: people keep other files beside them.</summary>
     private static string? NameIn(string file)
     {
@@ -162,12 +204,13 @@ internal static class CertificateCommands
                 {
                     json.WriteString("file", file);
                     json.WriteString("name", name);
+                    json.WriteString("key", KeyId.Of(certificate));
                     json.WriteString("expires", certificate.NotAfter.ToUniversalTime());
                 });
             }
             else
             {
-                run.WriteLine($"{file}  {name}  {(certificate.NotAfter < TimeProvider.System.GetLocalNow().DateTime ? "EXPIRED" : "valid until")} {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}");
+                run.WriteLine($"{file}  {name}  {(certificate.NotAfter < TimeProvider.System.GetLocalNow().DateTime ? "EXPIRED" : "valid until")} {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}  key {KeyId.Of(certificate)}");
             }
         }
     }

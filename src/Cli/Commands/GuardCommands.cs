@@ -157,9 +157,7 @@ internal static class GuardCommands
             async (parsed, run) =>
             {
                 var name = parsed.GetRequiredValue(keyspace);
-                return run.Report(
-                    await run.Client.Keyspace(GuardPolicy.Keyspace.Value).DeleteAsync(name, new() { SkipUnchanged = true }, run.Cancellation),
-                    $"removed the guards of {name}", $"{name} has no guards");
+                return await Removal.RunAsync(run, GuardPolicy.Keyspace, name, $"removed the guards of {name}", $"{name} has no guards, so nothing was removed. See qs guard list.");
             });
     }
 }

@@ -101,7 +101,8 @@ public static class BackupReader
         PrepareRestore(new BackupDirectory(backup), data, at, time, cancellation);
 
     /// <summary>The same from any place.</summary>
-    internal static (Revision Revision, DateTimeOffset Time) PrepareRestore(IBackupPlace backup, string data, Revision? at, DateTimeOffset? time, CancellationToken cancellation)
+    internal static (Revision Revision, DateTimeOffset Time) PrepareRestore(
+        IBackupPlace backup, string data, Revision? at, DateTimeOffset? time, CancellationToken cancellation, RestoredAccess? access = null)
     {
         var restore = Path.Combine(data, RestoreDirectory);
         if (Directory.Exists(data) && Directory.EnumerateFileSystemEntries(data).Any(entry => entry != restore))
@@ -163,6 +164,7 @@ public static class BackupReader
             }
         }
 
+        (access ?? new()).Prepare(backup, files, chosen, wanted, restore, cancellation);
         var plan = Path.Combine(restore, PlanFile);
         File.WriteAllText(plan + ".partial", wanted.Value.ToString(CultureInfo.InvariantCulture));
         File.Move(plan + ".partial", plan);

@@ -17,21 +17,16 @@ namespace Quicksilver.Client;
 /// </remarks>
 internal sealed class ApiDialer : IGatewayDialer, IDisposable
 {
-    /// <summary>A token is used for this long; the node takes it for a little longer.</summary>
-    private static readonly TimeSpan TokenPeriod = Credentials.TokenLife - TimeSpan.FromMinutes(3);
-
     /// <summary>A session can have several connections, and its heartbeat takes only one. HTTP/2 pings end any other that is silent within 10 s.</summary>
     private static readonly TimeSpan PingAfter = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(5);
 
     private readonly GatewayLinkOptions _options;
-    private readonly Credentials _credentials;
+    private readonly CredentialFiles _credentials;
     private readonly TimeProvider _time;
-    private readonly Lock _gate = new();
-    private (string Text, long At, DateTimeOffset Time)? _token;
 
-    public ApiDialer(GatewayLinkOptions options, Credentials credentials, TimeProvider time)
+    public ApiDialer(GatewayLinkOptions options, CredentialFiles credentials, TimeProvider time)
     {
         (_options, _credentials, _time) = (options, credentials, time);
     }
@@ -49,26 +44,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", dialer.Token);
+            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", dialer._credentials.Token);
             return base.SendAsync(request, cancellationToken);
-        }
-    }
-
-    private string Token
-    {
-        get
-        {
-            lock (_gate)
-            {
-                // Nodes go by the clock, which a machine that slept or was set has moved by another time than has passed.
-                var now = _time.GetUtcNow();
-                if (_token is not { } token || _time.GetElapsedTime(token.At) >= TokenPeriod || (now - token.Time).Duration() >= TokenPeriod)
-                {
-                    _token = token = (_credentials.CreateToken(now), _time.GetTimestamp(), now);
-                }
-
-                return token.Text;
-            }
         }
     }
 

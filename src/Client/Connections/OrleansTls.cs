@@ -22,7 +22,7 @@ internal static class OrleansTls
             try
             {
                 using var limit = new CancellationTokenSource(PeerStream.HandshakeLimit, transport.Time);
-                await secured.AuthenticateAsClientAsync(transport.ForClient(judge, why => refusal = why), limit.Token).ConfigureAwait(false);
+                await secured.AuthenticateAsClientAsync(transport.ForClient(judge, why => refusal = why, ToPeerConnection(context)), limit.Token).ConfigureAwait(false);
             }
             catch (AuthenticationException e)
             {
@@ -43,7 +43,7 @@ internal static class OrleansTls
             try
             {
                 using var limit = new CancellationTokenSource(PeerStream.HandshakeLimit, transport.Time);
-                await secured.AuthenticateAsServerAsync(transport.ForServer(judge, why => refusal = why), limit.Token).ConfigureAwait(false);
+                await secured.AuthenticateAsServerAsync(transport.ForServer(judge, why => refusal = why, ToPeerConnection(context)), limit.Token).ConfigureAwait(false);
             }
             catch (Exception e) when (e is AuthenticationException or IOException or OperationCanceledException)
             {
@@ -53,6 +53,13 @@ internal static class OrleansTls
 
             await RunAsync(context, secured, next).ConfigureAwait(false);
         });
+
+    /// <summary>A connection of Orleans or Kestrel, for <see cref="PeerTransport"/> to close.</summary>
+    public static PeerConnection ToPeerConnection(BaseConnectionContext context)
+    {
+        var closed = context.ConnectionClosed;
+        return new(() => context.Abort(new("The certificate of the other side is no longer accepted.")), () => closed.IsCancellationRequested);
+    }
 
     private static async Task RunAsync(ConnectionContext context, SslStream secured, ConnectionDelegate next)
     {

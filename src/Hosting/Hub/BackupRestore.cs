@@ -64,6 +64,7 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
         {
             using var store = NodeRuntime.OpenStore(settings.ToRuntime(), aside);
             var progress = Fill(store, revision, cancellation);
+            RevocationInstaller.Install(store, KeptRevocations.Read(_source));
             LogRestored(progress.Position.Revision.Value, DateTimeOffset.FromUnixTimeMilliseconds(progress.LogTime.Value));
             built = aside.DatabasePath;
         }

@@ -65,7 +65,8 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
 
     /// <summary>Why these mutations must not be made, or null: what cannot be read would take somebody's rights without a word.</summary>
     /// <param name="checksPrincipals">Whether a role must not become too large for a principal who has it. His last rights would not count.</param>
-    public string? ProblemOf(ReadOnlySpan<byte> mutations, bool checksPrincipals)
+    /// <param name="takesRevocations">Whether <see cref="RevocationRows"/> may be put.</param>
+    public string? ProblemOf(ReadOnlySpan<byte> mutations, bool checksPrincipals, bool takesRevocations = false)
     {
         var next = IRowPolicy<AccessPolicy>.WithMutations(this, mutations);
         if (next._rows.Count > MaxRows)
@@ -86,6 +87,11 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
             if (mutation.Kind == MutationKind.PutReference)
             {
                 return $"A policy has at most {Limits.MaxValueBytes} bytes.";
+            }
+
+            if (takesRevocations && RevocationRows.KeyIdOf(mutation.Key) is not null)
+            {
+                continue;
             }
 
             if (NameOf(mutation.Key) is not { } name)

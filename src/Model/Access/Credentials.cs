@@ -76,7 +76,7 @@ internal sealed class Credentials : IDisposable
     }
 
     /// <summary>The file: text before the key, which readers of PEM pass over.</summary>
-    public override string ToString() => $"principal: {Principal}\ncluster: {Cluster}\n{_key.ExportPkcs8PrivateKeyPem()}\n{string.Concat(Authorities.Select(authority => authority.ExportCertificatePem() + "\n"))}";
+    public override string ToString() => $"principal: {Principal}\ncluster: {Cluster}\nkey: {KeyId.Of(PublicKey)}\n{_key.ExportPkcs8PrivateKeyPem()}\n{string.Concat(Authorities.Select(authority => authority.ExportCertificatePem() + "\n"))}";
 
     public void Dispose() => _key.Dispose();
 }

@@ -103,12 +103,29 @@ public sealed class CertificateAuthority
 
     /// <summary>Makes a certificate anew, with the same key and names. Throws <see cref="IOException"/> where it is none of a node or application.</summary>
     /// <param name="file">The certificate, in the authority's directory.</param>
-    public X509Certificate2 Renew(string file, TimeSpan life)
+    public X509Certificate2 Renew(string file, TimeSpan life) => Renew(file, life, withNewKey: false);
+
+    /// <summary>
+    /// Makes a certificate again with a new key. The old one is archived below <c>replaced</c>, so that it can be revoked. Throws <see cref="IOException"/>.
+    /// </summary>
+    /// <param name="archived">Path of the old certificate.</param>
+    internal X509Certificate2 ReplaceKey(string file, TimeSpan life, out string archived)
+    {
+        using var old = ReadAll(PathOf(file))[0];
+        var copy = Path.Combine("replaced", $"{Path.GetFileNameWithoutExtension(file)}-{KeyId.Of(old)}.pem");
+        archived = PathOf(copy);
+        CreateDirectory(Path.GetDirectoryName(archived)!);
+        Write(copy, old.ExportCertificatePem(), isSecret: false);
+        return Renew(file, life, withNewKey: true);
+    }
+
+    /// <param name="file">In the authority's directory, or a full path.</param>
+    internal X509Certificate2 Renew(string file, TimeSpan life, bool withNewKey)
     {
         using var old = ReadAll(PathOf(file))[0];
         var name = PeerName.Of(old) ?? throw new IOException($"'{PathOf(file)}' does not name a node or application.");
         var alternatives = old.Extensions.OfType<X509SubjectAlternativeNameExtension>().First();
-        return Issue(name, [.. alternatives.EnumerateDnsNames(), .. alternatives.EnumerateIPAddresses().Select(address => address.ToString())], life);
+        return Issue(name, [.. alternatives.EnumerateDnsNames(), .. alternatives.EnumerateIPAddresses().Select(address => address.ToString())], life, withNewKey);
     }
 
     private void WriteAuthority(string cluster, ECDsa key)
@@ -125,12 +142,12 @@ public sealed class CertificateAuthority
         Write(CertificateFile, string.Join('\n', others.Prepend(certificate).Select(one => one.ExportCertificatePem())), isSecret: false);
     }
 
-    private X509Certificate2 Issue(PeerName name, IReadOnlyCollection<string> hosts, TimeSpan life)
+    private X509Certificate2 Issue(PeerName name, IReadOnlyCollection<string> hosts, TimeSpan life, bool withNewKey = false)
     {
         ThrowIfTaken(name);
         using var issuer = ReadIssuer();
         var keyFile = $"{name.Name}.key";
-        using var key = ReadOrMakeKey(keyFile);
+        using var key = withNewKey ? ECDsa.Create(ECCurve.NamedCurves.nistP256) : ReadOrMakeKey(keyFile);
         var request = new CertificateRequest($"CN={name.Name}", key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
         names.AddUri(new Uri(name.ToString()));

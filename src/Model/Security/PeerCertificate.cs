@@ -21,10 +21,14 @@ internal sealed record CertificateFiles(string Certificate, string Key, string A
 /// </summary>
 internal sealed class PeerCertificate
 {
-    private readonly X509Certificate2Collection _authorities;
+    private const string OtherAuthority = "the certificate is not from this cluster's authority";
 
-    private PeerCertificate(X509Certificate2 own, X509Certificate2Collection between, X509Certificate2Collection authorities, PeerName name)
+    private readonly X509Certificate2Collection _authorities;
+    private readonly Func<string, bool>? _isRevoked;
+
+    private PeerCertificate(X509Certificate2 own, X509Certificate2Collection between, X509Certificate2Collection authorities, PeerName name, Func<string, bool>? isRevoked)
     {
+        _isRevoked = isRevoked;
         Own = own;
         Between = between;
         _authorities = authorities;
@@ -48,7 +52,8 @@ internal sealed class PeerCertificate
     /// Reads the files. Throws <see cref="CertificateException"/> with the file, what is wrong and what to do: also where others may read the key, or where
     /// the certificate is of none of the authorities, or over.
     /// </summary>
-    public static PeerCertificate Load(CertificateFiles files, DateTimeOffset now)
+    /// <param name="isRevoked">Asked with the <see cref="KeyId"/> of each certificate of another process.</param>
+    public static PeerCertificate Load(CertificateFiles files, DateTimeOffset now, Func<string, bool>? isRevoked = null)
     {
         ThrowIfReadable(files.Key);
         var chain = ReadAll(files.Certificate);
@@ -56,8 +61,8 @@ internal sealed class PeerCertificate
         var own = ReadKey(files, chain[0]);
         var between = new X509Certificate2Collection(chain.Skip(1).ToArray());
         var name = PeerName.Of(own) ?? throw new CertificateException(files.Certificate, "it does not name a node or application of a Quicksilver cluster. Make it with qs certificates.");
-        var loaded = new PeerCertificate(own, between, authorities, name);
-        return loaded.ProblemOf(own, between, now) is { } problem
+        var loaded = new PeerCertificate(own, between, authorities, name, isRevoked);
+        return loaded.ProblemOfChain(own, between, now) is { } problem
             ? throw new CertificateException(files.Certificate, $"{problem}. Renew it with qs certificates renew, or check {files.Authorities}.")
             : loaded;
     }
@@ -72,7 +77,8 @@ internal sealed class PeerCertificate
         }
     }
 
-    private static X509Certificate2Collection ReadAll(string file)
+    /// <summary>The certificates in a file, one at least. Throws <see cref="CertificateException"/>.</summary>
+    public static X509Certificate2Collection ReadAll(string file)
     {
         var found = new X509Certificate2Collection();
         try
@@ -133,21 +139,30 @@ internal sealed class PeerCertificate
         return chain;
     }
 
-    /// <summary>What is wrong with a certificate that another process shows, or null: it is of one of our authorities, not over, and names somebody of this cluster.</summary>
+    /// <summary>What is wrong with a certificate that another process shows, or null: it is of one of our authorities, not over, not revoked, and names somebody of this cluster.</summary>
     /// <param name="between">What it was sent with.</param>
-    public string? ProblemOf(X509Certificate2? certificate, X509Certificate2Collection between, DateTimeOffset now)
-    {
-        if (certificate is null)
-        {
-            return "no certificate was sent";
-        }
+    public string? ProblemOf(X509Certificate2? certificate, X509Certificate2Collection between, DateTimeOffset now) =>
+        certificate is null ? "no certificate was sent" : ProblemOfChain(certificate, between, now) ?? RevocationOf(certificate);
 
+    /// <summary>Why a connection with this certificate must not stay open, or null. It may have expired: a missed renewal stops no running cluster.</summary>
+    public string? ProblemOfOpen(X509Certificate2 certificate, X509Certificate2Collection between, DateTimeOffset now)
+    {
+        using var chain = ChainOf(between, _authorities, now);
+        chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
+        return chain.Build(certificate) ? RevocationOf(certificate) : OtherAuthority;
+    }
+
+    private string? RevocationOf(X509Certificate2 certificate) =>
+        KeyId.Of(certificate) is var key && _isRevoked?.Invoke(key) == true ? $"the certificate of {PeerName.Of(certificate)} with key {key} is revoked" : null;
+
+    private string? ProblemOfChain(X509Certificate2 certificate, X509Certificate2Collection between, DateTimeOffset now)
+    {
         using var chain = ChainOf(between, _authorities, now);
         if (!chain.Build(certificate))
         {
             var isOver = Array.Exists(chain.ChainStatus, status => status.Status == X509ChainStatusFlags.NotTimeValid);
             return Array.Exists(chain.ChainStatus, status => status.Status != X509ChainStatusFlags.NotTimeValid)
-                ? "the certificate is not from this cluster's authority"
+                ? OtherAuthority
                 : isOver ? $"the certificate is valid from {certificate.NotBefore:u} to {certificate.NotAfter:u}, and it is {now.UtcDateTime:u}" : "the certificate is not valid";
         }
 

@@ -31,7 +31,7 @@ internal static class PeerStream
         var secured = new SslStream(plain);
         try
         {
-            await secured.AuthenticateAsClientAsync(transport.ForClient(judge, problem => refusal = problem), stop).ConfigureAwait(false);
+            await secured.AuthenticateAsClientAsync(transport.ForClient(judge, problem => refusal = problem, PeerConnection.Of(socket)), stop).ConfigureAwait(false);
             return secured;
         }
         catch (Exception e)
@@ -70,7 +70,7 @@ internal static class PeerStream
 
             if (first[0] == Handshake)
             {
-                await secured.AuthenticateAsServerAsync(transport.ForServer(judge, problem => refusal = problem), stop).ConfigureAwait(false);
+                await secured.AuthenticateAsServerAsync(transport.ForServer(judge, problem => refusal = problem, PeerConnection.Of(socket)), stop).ConfigureAwait(false);
                 return secured;
             }
 

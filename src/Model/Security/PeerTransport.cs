@@ -7,11 +7,13 @@ namespace Quicksilver.Model;
 
 /// <summary>
 /// TLS between the nodes and trusted applications of one cluster, for every port alike: both sides show a certificate, and are known by its name.
-/// Replaced files are taken by themselves; connections that are open live on. Safe for concurrent use.
+/// Replaced files are taken by themselves; open connections stay, unless the other side is revoked or its authority is removed.
+/// Safe for concurrent use.
 /// </summary>
 internal sealed class PeerTransport : IDisposable
 {
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(10);
+    /// <summary>How often files are read again.</summary>
+    public static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(10);
 
     /// <summary>From so long before its end on, a certificate that expires is told of, once a day.</summary>
     private static readonly TimeSpan TellBefore = TimeSpan.FromDays(30);
@@ -24,6 +26,8 @@ internal sealed class PeerTransport : IDisposable
     private readonly Action<DateTimeOffset>? _onExpires;
     private readonly ITimer _timer;
     private readonly Lock _looking = new();
+    private readonly PeerConnections _connections = new();
+    private volatile IReadOnlySet<string> _revoked = new HashSet<string>();
     private long? _toldAt;
     private volatile PeerCertificate _current;
     private string _fingerprint;
@@ -34,7 +38,7 @@ internal sealed class PeerTransport : IDisposable
     public PeerTransport(CertificateFiles files, TimeProvider time, Action<string> onProblem, Action<DateTimeOffset>? onExpires = null)
     {
         (_files, _time, _onProblem, _onExpires) = (files, time, onProblem, onExpires);
-        _current = PeerCertificate.Load(files, time.GetUtcNow());
+        _current = PeerCertificate.Load(files, time.GetUtcNow(), IsRevoked);
 
         // After them: what is replaced between the two is taken by the next look.
         _fingerprint = "";
@@ -43,6 +47,9 @@ internal sealed class PeerTransport : IDisposable
 
     /// <summary>While a cluster is being secured: connections without TLS are taken, and made where the other side has none.</summary>
     public bool AllowsPlain { get; init; }
+
+    /// <summary>Told whose open connections were closed, why, and how many.</summary>
+    public Action<PeerName?, string, int>? OnClosed { get; init; }
 
     /// <summary>The clock that certificates and handshakes are judged by.</summary>
     public TimeProvider Time => _time;
@@ -53,7 +60,8 @@ internal sealed class PeerTransport : IDisposable
     /// <summary>The side that was connected to.</summary>
     /// <param name="judge">Why somebody of this cluster may not connect here, or null.</param>
     /// <param name="refused">Told why a handshake was refused.</param>
-    public SslServerAuthenticationOptions ForServer(Func<PeerName, string?> judge, Action<string>? refused = null) => new()
+    /// <param name="connection">Is closed if the other side loses its trust later.</param>
+    public SslServerAuthenticationOptions ForServer(Func<PeerName, string?> judge, Action<string>? refused = null, PeerConnection? connection = null) => new()
     {
         ServerCertificateContext = _current.Context,
         ClientCertificateRequired = true,
@@ -63,13 +71,14 @@ internal sealed class PeerTransport : IDisposable
         AllowTlsResume = false,
         AllowRenegotiation = false,
         CertificateChainPolicy = OnlyWhatWasSent(),
-        RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsAdmitted(certificate, chain, judge, refused),
+        RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsAdmitted(certificate, chain, judge, refused, connection),
     };
 
     /// <summary>The side that connects.</summary>
     /// <param name="judge">Why somebody of this cluster is not whom this side wants, or null.</param>
     /// <param name="refused">Told why a handshake was refused.</param>
-    public SslClientAuthenticationOptions ForClient(Func<PeerName, string?> judge, Action<string>? refused = null) => new()
+    /// <param name="connection">Is closed if the other side loses its trust later.</param>
+    public SslClientAuthenticationOptions ForClient(Func<PeerName, string?> judge, Action<string>? refused = null, PeerConnection? connection = null) => new()
     {
         // Not the name of a host: whoever answers is known by his own.
         TargetHost = _current.Name.Cluster,
@@ -78,7 +87,7 @@ internal sealed class PeerTransport : IDisposable
         AllowTlsResume = false,
         AllowRenegotiation = false,
         CertificateChainPolicy = OnlyWhatWasSent(),
-        RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsAdmitted(certificate, chain, judge, refused),
+        RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsAdmitted(certificate, chain, judge, refused, connection),
     };
 
     /// <summary>
@@ -91,17 +100,47 @@ internal sealed class PeerTransport : IDisposable
     };
 
     /// <summary>Judges what the other side shows.</summary>
-    public bool IsAdmitted(X509Certificate? certificate, X509Chain? chain, Func<PeerName, string?> judge, Action<string>? refused)
+    public bool IsAdmitted(X509Certificate? certificate, X509Chain? chain, Func<PeerName, string?> judge, Action<string>? refused, PeerConnection? connection = null)
     {
-        var shown = certificate as X509Certificate2;
-        var problem = _current.ProblemOf(shown, chain?.ChainPolicy.ExtraStore ?? [], _time.GetUtcNow()) ?? judge(PeerName.Of(shown!)!);
-        if (problem is not null)
+        var (shown, between) = (certificate as X509Certificate2, chain?.ChainPolicy.ExtraStore ?? []);
+
+        // Before the check: a concurrent revocation is then seen by the check, or finds the connection.
+        if (connection is not null && shown is not null)
         {
-            refused?.Invoke(problem);
+            _connections.Add(connection, shown, between);
         }
 
-        return problem is null;
+        if ((_current.ProblemOf(shown, between, _time.GetUtcNow()) ?? judge(PeerName.Of(shown!)!)) is not { } problem)
+        {
+            return true;
+        }
+
+        if (connection is not null)
+        {
+            _connections.Remove(connection);
+        }
+
+        refused?.Invoke(problem);
+        return false;
     }
+
+    /// <summary>Replaces the revocation list, and closes the connections of the certificates on it.</summary>
+    /// <param name="keys">Their <see cref="KeyId"/>s. Not changed afterwards.</param>
+    public void Revoke(IReadOnlySet<string> keys)
+    {
+        lock (_looking)
+        {
+            if (!_revoked.SetEquals(keys))
+            {
+                _revoked = keys;
+                CloseUntrusted();
+            }
+        }
+    }
+
+    public bool IsRevoked(string key) => _revoked.Contains(key);
+
+    private void CloseUntrusted() => _connections.Close((certificate, between) => _current.ProblemOfOpen(certificate, between, _time.GetUtcNow()), OnClosed);
 
     /// <summary>What is in the files, not when they were written: behind a symbolic link that does not tell of a change.</summary>
     private string Fingerprint()
@@ -130,6 +169,7 @@ internal sealed class PeerTransport : IDisposable
     {
         try
         {
+            _connections.RemoveClosed();
             var now = _time.GetUtcNow();
             if (_current.Expires - now < TellBefore && (_toldAt is not { } last || _time.GetElapsedTime(last) >= TellPeriod))
             {
@@ -144,13 +184,14 @@ internal sealed class PeerTransport : IDisposable
                 return;
             }
 
-            var replaced = PeerCertificate.Load(_files, now);
+            var replaced = PeerCertificate.Load(_files, now, IsRevoked);
             if (replaced.Name != _current.Name)
             {
                 throw new CertificateException(_files.Certificate, $"it is for {replaced.Name}, and the one in use is for {_current.Name}.");
             }
 
             (_current, _fingerprint, _problem) = (replaced, fingerprint, null);
+            CloseUntrusted();
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -7,6 +7,9 @@ namespace Quicksilver.Sequencing;
 /// <summary>Judges what principals may write, by the policies as the batch sees them.</summary>
 internal sealed class AccessJudge(ApplyBatch batch)
 {
+    /// <summary>From this level on, the policies may have revoked certificates.</summary>
+    private const int RevocationsFeatureLevel = 4;
+
     public StagedPolicy<AccessPolicy> Policies { get; } = new(batch);
 
     /// <summary>Null where the principal may do this; else the outcome that refuses it.</summary>
@@ -44,5 +47,8 @@ internal sealed class AccessJudge(ApplyBatch batch)
 
     /// <summary>Why the policies must not be changed so, or null.</summary>
     public string? ProblemOf(in CommandView command, KeyspaceState keyspace) =>
-        keyspace.Name == AccessPolicy.Keyspace ? Policies.Current.ProblemOf(command.MutationBytes, batch.FeatureLevel >= EntryApplier.StrictFeatureLevel) : null;
+        keyspace.Name == AccessPolicy.Keyspace
+            ? Policies.Current.ProblemOf(
+                command.MutationBytes, batch.FeatureLevel >= EntryApplier.StrictFeatureLevel, takesRevocations: batch.FeatureLevel >= RevocationsFeatureLevel)
+            : null;
 }

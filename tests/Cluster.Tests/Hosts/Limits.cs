@@ -24,6 +24,9 @@ internal static class Limits
     /// <summary>For <c>qs status</c> and the dashboard to report a change.</summary>
     public static TimeSpan Status => Seconds(15);
 
+    /// <summary>For every connected node to reject what was revoked.</summary>
+    public static TimeSpan Revocation => Seconds(5);
+
     /// <summary>For a process to start and serve.</summary>
     public static TimeSpan Start => Seconds(30);
 

@@ -23,7 +23,8 @@ public sealed class SecuringTests : IDisposable
         await using var cluster = await LiveCluster.StartAsync(Stop, hubs: 3);
         string[] nodes = ["eu", "us", .. cluster.Hubs];
         var commands = Document.All.Single(page => page.Path == "docs/security.md").Blocks().Where(block => block.Language == "sh").SelectMany(block => block.Commands())
-            .Where(command => command.StartsWith("qs certificates ", StringComparison.Ordinal)).ToList();
+            .Where(command => command.StartsWith("qs certificates ", StringComparison.Ordinal))
+            .TakeWhile(command => !command.StartsWith("qs certificates renew", StringComparison.Ordinal)).ToList();
         Assert.NotEmpty(commands);
 
         // The regions have other names here.

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Quicksilver.Testing.Hosts;
@@ -5,22 +6,32 @@ namespace Quicksilver.Testing.Hosts;
 /// <summary>HTTPS to the nodes with a certificate of the cluster, as <c>curl</c> does it. Thread-safe.</summary>
 public sealed class HostHttp(string certificate) : IDisposable
 {
+    /// <summary>The body of an answer that did not come.</summary>
+    public const string TimedOut = "no response in time";
+
     private const string SessionHeader = "Quicksilver-Session";
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler
+    // The last one is in use. Earlier ones finish their requests.
+    private readonly ConcurrentStack<HttpClient> _clients = new([Open(certificate)]);
+
+    /// <summary>Reads the files again, for the requests that start from now on.</summary>
+    public void Reload() => _clients.Push(Open(certificate));
+
+    private static X509ChainPolicy Trusting(string authorities)
+    {
+        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        policy.CustomTrustStore.ImportFromPemFile(authorities);
+        return policy;
+    }
+
+    private static HttpClient Open(string certificate) => new(new SocketsHttpHandler
     {
         UseProxy = false,
         ConnectTimeout = TimeSpan.FromSeconds(5),
         SslOptions =
         {
             ClientCertificates = [X509Certificate2.CreateFromPemFile(certificate, Path.ChangeExtension(certificate, "key"))],
-            CertificateChainPolicy = new()
-            {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                CustomTrustStore =
-                    { X509CertificateLoader.LoadCertificateFromFile(Path.Combine(Path.GetDirectoryName(certificate)!, "ca.pem")) },
-                RevocationMode = X509RevocationMode.NoCheck,
-            },
+            CertificateChainPolicy = Trusting(Path.Combine(Path.GetDirectoryName(certificate)!, "ca.pem")),
         },
     });
 
@@ -41,16 +52,16 @@ public sealed class HostHttp(string certificate) : IDisposable
 
         try
         {
-            using var response = await _http.SendAsync(request, bound.Token);
+            using var response = await _clients.First().SendAsync(request, bound.Token);
             return new(
                 (int)response.StatusCode, await response.Content.ReadAsStringAsync(bound.Token),
                 response.Headers.TryGetValues(SessionHeader, out var tokens) ? tokens.Single() : null);
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
         {
-            return new(0, e is OperationCanceledException ? "no response in time" : e.Message);
+            return new(0, e is OperationCanceledException ? TimedOut : e.Message);
         }
     }
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose() => _clients.ToList().ForEach(client => client.Dispose());
 }

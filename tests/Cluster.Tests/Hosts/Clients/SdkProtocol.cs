@@ -19,7 +19,7 @@ internal sealed class SdkProtocol : IProtocol
     public static SdkProtocol WithCredentials(HostCluster cluster, Host node) =>
         Connect(new() { Credentials = cluster.Credentials }, [node.Http]);
 
-    private static SdkProtocol Connect(QuicksilverClientOptions options, IEnumerable<string> gateways)
+    public static SdkProtocol Connect(QuicksilverClientOptions options, IEnumerable<string> gateways)
     {
         options.Deadline = Limits.Call;
         foreach (var gateway in gateways)

@@ -1,0 +1,41 @@
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary>Removal of something by its name. A name that does not exist is an error: a script must not believe that it has revoked what it mistyped.</summary>
+internal static class Removal
+{
+    /// <summary>Deletes a row of a system keyspace, and returns the exit code.</summary>
+    /// <param name="missing">What to say if there is no such row.</param>
+    public static async Task<int> RunAsync(Invocation run, KeyspaceName keyspace, string key, string done, string missing)
+    {
+        CommitResult result;
+        try
+        {
+            result = await run.Client.Keyspace(keyspace.Value).DeleteAsync(key, new() { SkipUnchanged = true }, run.Cancellation);
+        }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound)
+        {
+            return NotFound(run, missing);
+        }
+
+        if (result.Status != CommitStatus.Unchanged)
+        {
+            return run.Report(result, done);
+        }
+
+        if (run.Json)
+        {
+            run.Report(result, done);
+        }
+
+        return NotFound(run, missing);
+    }
+
+    public static int NotFound(Invocation run, string missing)
+    {
+        run.Errors.WriteLine($"qs: {missing}");
+        return ExitCodes.NotFound;
+    }
+}

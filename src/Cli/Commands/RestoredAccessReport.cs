@@ -1,0 +1,67 @@
+using System.CommandLine;
+using System.Text.Json;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary>What <c>qs restore</c> says about access: the revocations that it keeps, and the principals that it brings back.</summary>
+internal static class RestoredAccessReport
+{
+    public static Option<bool> IgnoreOption() => new("--ignore-revocations")
+    {
+        Description = "Restore access rights as they were, also keys, rights and certificates that were revoked later",
+    };
+
+    public static void Write(Utf8JsonWriter json, RestoredAccess access)
+    {
+        json.WriteStartArray("keptRevocations");
+        foreach (var change in access.Kept)
+        {
+            json.WriteStringValue(change.Key);
+        }
+
+        json.WriteEndArray();
+        json.WriteStartArray("principals");
+        foreach (var (name, keys) in Principals(access))
+        {
+            json.WriteStartObject();
+            json.WriteString("name", name);
+            json.WriteStartArray("keys");
+            keys.ForEach(key => json.WriteStringValue(key));
+            json.WriteEndArray();
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+        json.WriteNumber("revocationsKnownUntil", access.KnownUntil!.Position.Revision.Value);
+    }
+
+    /// <summary>The problems, and without <c>--json</c> the lists.</summary>
+    public static void Write(Invocation run, RestoredAccess access)
+    {
+        access.Problems.ForEach(problem => run.Errors.WriteLine($"qs: later revocations may be missing. Cannot use {problem}"));
+        if (run.Json || access.Rows.Count + access.Kept.Count == 0)
+        {
+            return;
+        }
+
+        foreach (var (key, value) in access.Kept)
+        {
+            run.WriteLine($"kept a later revocation: {key} {(value is null ? "is removed" : RevocationRows.KeyIdOf(key) is null ? "has fewer keys or rights" : $"({value}) is revoked")}");
+        }
+
+        foreach (var (name, keys) in Principals(access))
+        {
+            run.WriteLine($"brings back principal {name}, {(keys.Count == 0 ? "without a key" : $"with keys {string.Join(", ", keys)}")}");
+        }
+
+        var until = access.KnownUntil!;
+        run.WriteLine(
+            $"Revocations after revision {until.Position.Revision} ({DateTimeOffset.FromUnixTimeMilliseconds(until.LogTime.Value):u}) are not restored: repeat them, also those of certificates.");
+    }
+
+    private static IEnumerable<(string Name, List<string> Keys)> Principals(RestoredAccess access) =>
+        access.Rows.Keys.Where(key => key.StartsWith(AccessPolicy.PrincipalPrefix, StringComparison.Ordinal)).Order(StringComparer.Ordinal)
+            .Select(key => (key[AccessPolicy.PrincipalPrefix.Length..], (KeptRevocations.RuleOf(access.Rows, key)?.Keys ?? []).Select(KeyId.Of).ToList()));
+}

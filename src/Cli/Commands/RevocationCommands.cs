@@ -1,0 +1,126 @@
+using System.CommandLine;
+using System.Security.Cryptography.X509Certificates;
+using Quicksilver.Cli.CommandLine;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary><c>qs certificates revoke|revoked</c></summary>
+internal static class RevocationCommands
+{
+    public static Command Revoke(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var file = new Argument<string>("file") { Description = "The certificate, in PEM" };
+        var undo = new Option<bool>("--undo") { Description = "Accepts the certificate again, after a revocation by mistake" };
+        return add(
+            new Verb("revoke", "Makes all nodes reject a certificate and its renewals, and close its connections", "qs certificates revoke certificates/checkout.pem") { file, undo },
+            async (parsed, run) =>
+            {
+                var (name, id) = Read(run, parsed.GetRequiredValue(file), parsed.GetValue(undo));
+                if (parsed.GetValue(undo))
+                {
+                    return await Removal.RunAsync(
+                        run, AccessPolicy.Keyspace, RevocationRows.Prefix + id, $"accepted key {id} of {name} again", $"Key {id} of {name} is not revoked. See qs certificates revoked.");
+                }
+
+                CommitResult result;
+                try
+                {
+                    await run.Client.Catalog.CreateAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation);
+                    result = await run.Client.Keyspace(AccessPolicy.Keyspace.Value).PutAsync(RevocationRows.Prefix + id, name.ToString(), new() { SkipUnchanged = true }, run.Cancellation);
+                }
+                catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied && e.Message.Contains(AccessPolicy.RolePrefix + "NAME", StringComparison.Ordinal))
+                {
+                    // Below the feature level the hub answers as earlier versions do: it lists the keys that it knows.
+                    await run.Errors.WriteLineAsync("qs: This hub cannot revoke certificates yet. Upgrade all nodes, then run qs hub upgrade.");
+                    return ExitCodes.Error;
+                }
+
+                var code = run.Report(result, $"revoked key {id} of {name}", $"key {id} of {name} is revoked already");
+                await WarnOfPartialNodesAsync(run);
+                return code;
+            });
+    }
+
+    /// <summary>A certificate of another cluster or authority is an error: revoking it would change nothing.</summary>
+    private static (PeerName Name, string Id) Read(Invocation run, string file, bool isUndo)
+    {
+        var now = TimeProvider.System.GetUtcNow();
+        X509Certificate2Collection chain = [.. CertificateAuthority.ReadAll(file)];
+        var name = PeerName.Of(chain[0])
+            ?? throw new InvalidDataException($"'{file}' is not the certificate of a node or application. An authority is not revoked but removed from ca.pem.");
+        var id = KeyId.Of(chain[0]);
+        if (isUndo)
+        {
+            return (name, id);
+        }
+
+        PeerCertificate own;
+        try
+        {
+            own = PeerCertificate.Load(CertificateFiles.Of(run.Certificate ?? throw new ArgumentException("To revoke a certificate, connect with another one: set --certificate.")), now);
+        }
+        catch (CertificateException e)
+        {
+            throw new ArgumentException(e.Message, e);
+        }
+
+        return own.ProblemOfOpen(chain[0], chain, now) is { } problem ? throw new InvalidDataException($"'{file}' was not revoked: {problem}.")
+            : id == KeyId.Of(own.Own) ? throw new InvalidDataException($"'{file}' was not revoked: this command connects with it. Set --certificate to another one.")
+            : (name, id);
+    }
+
+    private static async Task WarnOfPartialNodesAsync(Invocation run)
+    {
+        try
+        {
+            foreach (var node in (await run.Inspector.StatusAsync(run.Cancellation)).Nodes)
+            {
+                if (Subscription.TryCreate(node.Keyspaces, out var held, out _) && !held.Includes(AccessPolicy.Keyspace))
+                {
+                    await run.Errors.WriteLineAsync($"qs: {node.Node} still accepts it, because it does not replicate '{AccessPolicy.Keyspace}'. Add that to its Keyspaces.");
+                }
+            }
+        }
+        catch (QuicksilverException e)
+        {
+            await run.Errors.WriteLineAsync($"qs: Cannot check whether all nodes replicate revocations: {e.Message}");
+        }
+    }
+
+    public static Command List(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
+        new Verb("revoked", "Lists the revoked certificates", "qs certificates revoked"),
+        async (_, run) =>
+        {
+            run.EndWithReader();
+            if (await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation) is null)
+            {
+                return ExitCodes.Ok;
+            }
+
+            await foreach (var row in run.Client.Keyspace(AccessPolicy.Keyspace.Value).ScanAsync(cancellation: run.Cancellation))
+            {
+                if (RevocationRows.KeyIdOf(row.Key.Span) is not { } id)
+                {
+                    continue;
+                }
+
+                if (run.Json)
+                {
+                    run.WriteJson(json =>
+                    {
+                        json.WriteString("key", id);
+                        json.WriteString("name", row.Entry.Text);
+                        json.WriteNumber("revision", row.Entry.Revision.Value);
+                    });
+                }
+                else
+                {
+                    run.WriteLine($"{id}  {row.Entry.Text}  since revision {row.Entry.Revision}");
+                }
+            }
+
+            return ExitCodes.Ok;
+        });
+}

@@ -1,0 +1,93 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>The step of a restore that finds out who will have access, and leaves the <see cref="KeptRevocations"/> for the node.</summary>
+internal sealed class RestoredAccess(bool keepsRevocations = true)
+{
+    /// <summary>The policies as the restored hub will have them.</summary>
+    public Dictionary<string, string> Rows { get; private set; } = [];
+
+    public IReadOnlyList<PolicyChange> Kept { get; private set; } = [];
+
+    /// <summary>Revocations after this position are not known.</summary>
+    public BackupPosition? KnownUntil { get; private set; }
+
+    /// <summary>Later files that could not be used, each with the reason.</summary>
+    public List<string> Problems { get; } = [];
+
+    /// <summary>To be called before the directory gets its plan, so that no node starts without the revocations.</summary>
+    /// <param name="files">All files of the backup.</param>
+    /// <param name="chosen">Those that are restored. Checked copies are in <paramref name="directory"/>.</param>
+    public void Prepare(
+        IBackupPlace backup, IReadOnlyList<BackupFile> files, IReadOnlyList<BackupFile> chosen, Revision revision, string directory, CancellationToken cancellation)
+    {
+        var copies = new BackupDirectory(directory);
+        BackupPolicies policies;
+        using (var state = copies.Open(chosen[0], cancellation))
+        {
+            policies = BackupPolicies.OfState(state, cancellation);
+        }
+
+        foreach (var file in chosen.Skip(1))
+        {
+            using var changes = copies.Open(file, cancellation);
+            policies.Follow(changes, revision, cancellation);
+        }
+
+        Rows = new(policies.Rows);
+        if (keepsRevocations)
+        {
+            policies = ReadLatest(policies, backup, [.. files], cancellation);
+            Kept = KeptRevocations.Between(Rows, policies.Rows);
+        }
+
+        KnownUntil = policies.At;
+        foreach (var (key, value) in Kept)
+        {
+            Rows.Remove(key);
+            if (value is not null)
+            {
+                Rows.Add(key, value);
+            }
+        }
+
+        KeptRevocations.Write(directory, Kept);
+    }
+
+    /// <summary>Reads on as far as the files permit. A corrupted one does not fail the restore: it may be the reason for restoring an earlier revision.</summary>
+    private BackupPolicies ReadLatest(BackupPolicies policies, IBackupPlace backup, List<BackupFile> unread, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var at = policies.At.Position.Revision;
+            unread.RemoveAll(file => file.Last <= at);
+
+            // The latest state saves all changes before it, and bridges gaps.
+            if ((unread.FindLast(file => file.IsState) ?? unread.FindLast(file => file.First <= at.Next)) is not { } next)
+            {
+                Problems.AddRange(unread.Select(file => $"{file.Name}: Revisions before it are missing.").Take(1));
+                return policies;
+            }
+
+            unread.Remove(next);
+            using var stream = backup.Open(next, cancellation);
+            try
+            {
+                if (next.IsState)
+                {
+                    var state = BackupPolicies.OfState(stream, cancellation);
+                    policies = state.At.MayShareLog(policies.At) ? state : throw new MalformedDataException("It is of another cluster or history.");
+                }
+                else
+                {
+                    policies.Follow(stream, next.Last, cancellation);
+                }
+            }
+            catch (MalformedDataException e)
+            {
+                Problems.Add($"{next.Name}: {e.Message}");
+            }
+        }
+    }
+}
