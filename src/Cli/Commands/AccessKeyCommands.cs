@@ -24,7 +24,7 @@ internal static class AccessKeyCommands
                     return NoPrincipal(run, name);
                 }
 
-                foreach (var id in found.Rule.Keys.Select(KeyId.Of))
+                foreach (var id in found.Rule.Keys.Where(key => StaticSecret.IdOf(key) is null).Select(KeyId.Of))
                 {
                     if (run.Json)
                     {
