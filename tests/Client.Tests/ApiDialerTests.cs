@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -11,6 +12,7 @@ namespace Quicksilver.Client.Tests;
 /// </summary>
 public sealed class ApiDialerTests : IDisposable
 {
+    private readonly TempDirectory _directory = new();
     private readonly TcpListener _port = new(IPAddress.Loopback, 0);
     private readonly ApiDialer _dialer;
     private readonly FoundGateway _found;
@@ -23,7 +25,10 @@ public sealed class ApiDialerTests : IDisposable
         // Neither heartbeats nor time-outs of calls end anything here.
         var never = TimeSpan.FromHours(1);
         var options = new GatewayLinkOptions { Gateways = [gateway], HeartbeatPeriod = never, ResponseTimeout = never, ProbeTimeout = never };
-        _dialer = new(options, Credentials.Create("shop", new(1, 2), []), TimeProvider.System);
+        using var credentials = Credentials.Create("shop", new(1, 2), []);
+        var file = _directory.Sub("shop.key");
+        File.WriteAllText(file, credentials.ToString());
+        _dialer = new(options, new(file, authorities: null, TimeProvider.System, NullLoggerFactory.Instance), TimeProvider.System);
         var hello = new GatewayHello("", "", NodeId.Parse("eu-0"), RegionName.Parse("eu"), NodeRole.Replica, [gateway]);
         _found = new(gateway, new(ProbeResult.Quicksilver, hello, "", new(IPAddress.None, 0)));
     }
@@ -63,5 +68,6 @@ public sealed class ApiDialerTests : IDisposable
     {
         _dialer.Dispose();
         _port.Dispose();
+        _directory.Dispose();
     }
 }
