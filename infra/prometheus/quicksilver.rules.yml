@@ -78,3 +78,9 @@ groups:
         expr: max(delta(quicksilver_raft_term[15m])) > 3
         labels: { severity: warning }
         annotations: { summary: The hub changes its leader often. Writes stall at each election. }
+      - alert: QuicksilverBackupOld
+        # For hourly backups. Each node knows only of those that were taken from it.
+        expr: min(quicksilver_backup_age_seconds) > 2 * 3600 or absent(quicksilver_backup_age_seconds)
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "No backup has completed for 3 hours, or no node knows of one." }

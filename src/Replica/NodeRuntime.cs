@@ -54,7 +54,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
             Func<NodeId, PeerProof?, bool>? isAdmitted = settings.Link.Transport is { } transport
                 ? new ChildIdentity(transport, time, loggers.CreateLogger<ChildIdentity>()).IsAdmitted
                 : null;
-            Source = new(settings.NodeId, store, clock, new(), time, () => _replicator?.Path ?? [], isAdmitted);
+            Source = new(settings.NodeId, store, clock, new(), time, () => _replicator?.Path ?? [], isAdmitted) { LastBackup = new(directory.Path, time) };
             Snapshots = new(settings.NodeId, store, hub?.TermOf, new(), time, isAdmitted);
         }
 

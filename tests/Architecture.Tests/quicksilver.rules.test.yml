@@ -24,6 +24,8 @@ tests:
       - { series: 'quicksilver_certificate_expires_seconds{otel_scope_node="eu-0"}', values: "1300000x61" }
       - { series: 'quicksilver_replication_bootstraps_total{otel_scope_node="eu-0"}', values: "0x20 1x40" }
       - { series: 'quicksilver_replication_refused_total{otel_scope_node="eu-0"}', values: "0x50 1 2x9" }
+      - { series: 'quicksilver_backup_age_seconds{otel_scope_node="hub-0"}', values: "90000+60x61" }
+      - { series: 'quicksilver_backup_age_seconds{otel_scope_node="hub-1"}', values: "7100+60x61" }
     alert_rule_test:
       - { alertname: QuicksilverNoLeader, eval_time: 1h }
       - { alertname: QuicksilverHubDegraded, eval_time: 1h }
@@ -40,6 +42,7 @@ tests:
       - { alertname: QuicksilverSnapshotsRepeated, eval_time: 1h }
       - { alertname: QuicksilverPagesRejected, eval_time: 1h }
       - { alertname: QuicksilverElectionsFrequent, eval_time: 1h }
+      - { alertname: QuicksilverBackupOld, eval_time: 1h }
 
   # The hub has lost a member and its leader, after many elections. The region eu has every trouble; us has only little room above a high minimum.
   - interval: 1m
@@ -67,6 +70,7 @@ tests:
       - { series: 'quicksilver_polls_refused_total{otel_scope_node="us-0"}', values: "0+1x61" }
       - { series: 'quicksilver_replication_bootstraps_total{otel_scope_node="eu-0"}', values: "0x20 1x10 2x10 3x20" }
       - { series: 'quicksilver_replication_refused_total{otel_scope_node="eu-0"}', values: "0x50 4x10" }
+      - { series: 'quicksilver_backup_age_seconds{otel_scope_node="hub-0"}', values: "7300+60x61" }
     alert_rule_test:
       - alertname: QuicksilverNoLeader
         eval_time: 1h
@@ -132,8 +136,12 @@ tests:
         eval_time: 1h
         exp_alerts:
           - { exp_labels: { severity: warning }, exp_annotations: { summary: "The hub changes its leader often. Writes stall at each election." } }
+      - alertname: QuicksilverBackupOld
+        eval_time: 1h
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "No backup has completed for 3 hours, or no node knows of one." } }
 
-  # A hub of five has lost one member.
+  # A hub of five has lost one member, and was never backed up.
   - interval: 1m
     input_series:
       - { series: 'quicksilver_raft_leader{otel_scope_node="hub-0"}', values: "1x61" }
@@ -146,3 +154,7 @@ tests:
         eval_time: 1h
         exp_alerts:
           - { exp_labels: { severity: warning }, exp_annotations: { summary: "A hub member does not run, or there are fewer than three. Remove this alert for a hub of one." } }
+      - alertname: QuicksilverBackupOld
+        eval_time: 1h
+        exp_alerts:
+          - { exp_labels: { severity: warning }, exp_annotations: { summary: "No backup has completed for 3 hours, or no node knows of one." } }

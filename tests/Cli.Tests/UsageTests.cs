@@ -70,6 +70,8 @@ public sealed class UsageTests
     [InlineData("backup http://account.blob.core.windows.net/backups")]
     [InlineData("backup verify https://account.blob.core.windows.net/backups?sv=2025-01-05")]
     [InlineData("restore s3:///prod data")]
+    [InlineData("backup saved --keep 30")]
+    [InlineData("backup saved --full-every week")]
     [InlineData("status --timeout 0,5")]
     [InlineData("import flags nowhere.ndjson --rate 1,000")]
     [InlineData("import flags nowhere.ndjson --yes")]

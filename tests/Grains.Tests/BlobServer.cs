@@ -3,6 +3,7 @@ using Amazon.S3;
 using Azure.Storage.Blobs;
 using Azure.Storage.Sas;
 using Quicksilver.Cli.Blobs;
+using Quicksilver.Client;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Grains.Tests;
@@ -15,6 +16,8 @@ internal sealed class BlobServer : IAsyncDisposable
 
     private static readonly string s_seaweed = Repository.PathOf("artifacts", "seaweedfs");
 
+    private static readonly BlobCalls s_calls = new(TimeSpan.FromSeconds(60), TimeProvider.System);
+
     private readonly TempDirectory _directory = new();
     private ChildProcess? _process;
     private int _ports;
@@ -26,7 +29,7 @@ internal sealed class BlobServer : IAsyncDisposable
     public string Place { get; private set; } = $"s3://{Container}/prod";
 
     /// <summary>The same backup with other credentials, where there are such.</summary>
-    public IBlobPlace Other { get; private set; } = null!;
+    public IBackupPlace Other { get; private set; } = null!;
 
     /// <summary>What is missing to run one, or null.</summary>
     public static string? Missing(string kind) => kind == "Azure" ? Azurite.Missing
@@ -60,7 +63,7 @@ internal sealed class BlobServer : IAsyncDisposable
             BlobContainerSasPermissions.Read | BlobContainerSasPermissions.Write | BlobContainerSasPermissions.List, TimeProvider.System.GetUtcNow().AddDays(1));
         Place = $"{endpoint}/{Container}/prod{sas.Query}";
         Secret = sas.Query[(sas.Query.IndexOf("sig=", StringComparison.Ordinal) + 4)..];
-        Other = AzureBackup.At($"{endpoint}/{Container}/prod/", connection);
+        Other = AzureBackup.At($"{endpoint}/{Container}/prod/", connection, null, s_calls);
     }
 
     private async Task StartS3Async(CancellationToken stop)
@@ -110,7 +113,7 @@ internal sealed class BlobServer : IAsyncDisposable
                 }
             },
             "a bucket", stop);
-        Other = S3Backup.At(Place);
+        Other = S3Backup.At(Place, s_calls);
     }
 
     private async Task StartAsync(string[] command, int port, CancellationToken stop)

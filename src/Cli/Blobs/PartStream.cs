@@ -1,12 +1,13 @@
 namespace Quicksilver.Cli.Blobs;
 
 /// <summary>
-/// Collects what is written and sends it in parts, as blob storage takes it: a flush sends what is enough for one, and <see cref="CompleteAsync"/> the rest.
+/// Collects what is written and sends it in parts, as blob storage takes it: a flush sends all whole parts, and <see cref="CompleteAsync"/> the rest.
 /// Between flushes everything is in memory.
 /// </summary>
 /// <param name="maxParts">As many as the storage takes for one blob.</param>
 /// <param name="send">Gets the number of a part, from 0, and its content, which is valid until it returns.</param>
-internal sealed class PartStream(int maxParts, Func<int, Stream, Task> send) : Stream
+/// <param name="fixedBytes">Size of every part but the last one; null for parts that grow.</param>
+internal sealed class PartStream(int maxParts, Func<int, ArraySegment<byte>, Task> send, int? fixedBytes = null) : Stream
 {
     private const int LeastBytes = 16 << 20;
 
@@ -40,22 +41,37 @@ internal sealed class PartStream(int maxParts, Func<int, Stream, Task> send) : S
         // Only the asynchronous one may take as long as a network.
     }
 
-    public override Task FlushAsync(CancellationToken cancellationToken) =>
-        _waiting.Length >= (1 + (_parts / PartsOfOneSize)) * (long)LeastBytes ? SendAsync() : Task.CompletedTask;
+    private int PartBytes => fixedBytes ?? (1 + (_parts / PartsOfOneSize)) * LeastBytes;
 
-    public Task CompleteAsync() => _waiting.Length > 0 ? SendAsync() : Task.CompletedTask;
+    public override async Task FlushAsync(CancellationToken cancellationToken)
+    {
+        while (_waiting.Length >= PartBytes)
+        {
+            await SendAsync(PartBytes);
+        }
+    }
 
-    private async Task SendAsync()
+    public async Task CompleteAsync()
+    {
+        while (_waiting.Length > 0)
+        {
+            await SendAsync((int)Math.Min(PartBytes, _waiting.Length));
+        }
+    }
+
+    private async Task SendAsync(int count)
     {
         if (_parts == maxParts)
         {
             throw new IOException($"The storage takes no file of more than {_sentBytes >> 30} GiB. Back up to a directory.");
         }
 
-        // A view: a library may close what it has sent.
-        await send(_parts++, new MemoryStream(_waiting.GetBuffer(), 0, (int)_waiting.Length, writable: false));
-        _sentBytes += _waiting.Length;
-        _waiting.SetLength(0);
+        var buffer = _waiting.GetBuffer();
+        await send(_parts++, new(buffer, 0, count));
+        _sentBytes += count;
+        var rest = (int)_waiting.Length - count;
+        buffer.AsSpan(count, rest).CopyTo(buffer);
+        _waiting.SetLength(rest);
     }
 
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();

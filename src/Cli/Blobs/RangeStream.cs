@@ -6,6 +6,9 @@ internal sealed class RangeStream(long length, Func<long, Memory<byte>, Task> fe
 {
     private const int BufferBytes = 4 << 20;
 
+    /// <summary>Of the first request at a position: many files are opened only for their start or end.</summary>
+    private const int FirstBytes = 64 << 10;
+
     private byte[] _buffer = [];
     private long _start;
     private int _count;
@@ -29,8 +32,8 @@ internal sealed class RangeStream(long length, Func<long, Memory<byte>, Task> fe
 
         if (Position < _start || Position >= _start + _count)
         {
+            var count = (int)Math.Min(_count > 0 && Position == _start + _count ? BufferBytes : FirstBytes, length - Position);
             (_start, _count) = (Position, 0);
-            var count = (int)Math.Min(BufferBytes, length - Position);
             _buffer = _buffer.Length >= count ? _buffer : new byte[count];
 
             // The files of backups are read synchronously, and the library has only this.

@@ -17,12 +17,19 @@ internal static class BackupCommands
     {
         var directory = PlaceArgument("directory");
         var full = new Option<bool>("--full") { Description = "Write the whole state again, not only what changed. Older files can then be deleted" };
+        var fullEvery = DurationOption("--full-every", "Write the whole state again if the newest one is this old, such as 7d");
+        var keep = DurationOption("--keep", "After the backup, delete the files that no restore within this time needs, such as 30d");
+        var follow = new Option<bool>("--follow-restore") { Description = "If the hub was restored, start a new backup in a folder restored-TIME, instead of failing" };
         var backup = add(
-            new Verb("backup", "Backs up all keyspaces while writes continue: the first run writes the whole state, later ones what has changed since", "qs backup /backups/prod", "qs backup https://ACCOUNT.blob.core.windows.net/CONTAINER/prod --full")
-            { directory, full },
+            new Verb("backup", "Backs up all keyspaces while writes continue: the first run writes the whole state, later ones what has changed since", "qs backup /backups/prod", "qs backup https://ACCOUNT.blob.core.windows.net/CONTAINER/prod --full-every 7d --keep 30d")
+            { directory, full, fullEvery, keep, follow },
             BackupPlaces.With(directory, async (parsed, run, place) =>
             {
-                var writer = new BackupWriter(run.Gateways, TimeProvider.System, NullLoggerFactory.Instance) { Timeout = run.Deadline, Certificate = run.Certificate };
+                var writer = new BackupWriter(run.Gateways, TimeProvider.System, NullLoggerFactory.Instance)
+                {
+                    Timeout = run.Deadline, Certificate = run.Certificate, FollowsRestore = parsed.GetValue(follow),
+                    FullEvery = parsed.GetValue(fullEvery) is { } period ? Durations.Parse(period) : null,
+                };
                 var next = ReportPeriod;
                 var began = TimeProvider.System.GetTimestamp();
                 void Report(long bytes)
@@ -40,6 +47,7 @@ internal static class BackupCommands
                     await run.Errors.WriteAsync("\r\e[K");
                 }
 
+                var deleted = parsed.GetValue(keep) is { } kept ? Prune(place, Durations.Parse(kept), done, run.Cancellation) : 0;
                 if (run.Json)
                 {
                     run.WriteJson(json =>
@@ -48,6 +56,7 @@ internal static class BackupCommands
                         json.WriteNumber("revision", done.Revision.Value);
                         json.WriteString("time", Text(done.Time));
                         json.WriteNumber("bytes", done.Bytes);
+                        json.WriteNumber("deleted", deleted);
                     });
                 }
                 else
@@ -55,6 +64,10 @@ internal static class BackupCommands
                     run.WriteLine(done.File is null
                         ? $"nothing has changed since revision {done.Revision}"
                         : $"backed up to revision {done.Revision} ({Text(done.Time)}): {done.File}, {Size(done.Bytes)}");
+                    if (deleted > 0)
+                    {
+                        run.WriteLine($"deleted {deleted} old {(deleted == 1 ? "file" : "files")}");
+                    }
                 }
 
                 return ExitCodes.Ok;
@@ -63,12 +76,25 @@ internal static class BackupCommands
         return backup;
     }
 
+    private static int Prune(IBackupPlace place, TimeSpan keep, BackupRun done, CancellationToken cancellation)
+    {
+        try
+        {
+            return BackupRetention.Prune(place, keep, TimeProvider.System.GetUtcNow(), cancellation);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            throw new IOException($"The backup is complete up to revision {done.Revision}, but --keep failed. {e.Message}", e);
+        }
+    }
+
     private static Command Verify(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var directory = PlaceArgument("directory");
+        var exact = ExactOption();
         return add(
-            new Verb("verify", "Reads a backup and checks every block and record. Needs no node", "qs backup verify /backups/prod") { directory },
-            BackupPlaces.With(directory, (parsed, run, place) =>
+            new Verb("verify", "Reads a backup and checks every block and record. Needs no node", "qs backup verify /backups/prod") { directory, exact },
+            WithNewest(directory, exact, (parsed, run, place) =>
             {
                 var code = ExitCodes.NotFound;
                 foreach (var file in BackupReader.Check(place, run.Cancellation))
@@ -110,12 +136,13 @@ internal static class BackupCommands
         var data = new Argument<string>("data") { Description = "Empty data directory of the first node of the new hub" };
         var at = Moment.Option("--at", "State to restore, if not the end of the backup");
         var ignore = RestoredAccessReport.IgnoreOption();
+        var exact = ExactOption();
         return add(
             new Verb(
                 "restore", "Copies a backup into an empty data directory. The hub node that starts with it becomes a new hub",
                 "qs restore /backups/prod /var/lib/quicksilver/hub-0", "qs restore /backups/prod /var/lib/quicksilver/hub-0 --at 2026-12-24T08:00:00Z")
-            { backup, data, at, ignore },
-            BackupPlaces.With(backup, (parsed, run, place) =>
+            { backup, data, at, ignore, exact },
+            WithNewest(backup, exact, (parsed, run, place) =>
             {
                 (Revision? Revision, DateTimeOffset? Time) then = default;
                 if (parsed.GetValue(at) is { } text)
@@ -144,6 +171,24 @@ internal static class BackupCommands
                 return Task.FromResult(ExitCodes.Ok);
             }));
     }
+
+    /// <summary>Runs a command on the backup of the hub that was restored last, and says so if that is in a folder.</summary>
+    private static Func<ParseResult, Invocation, Task<int>> WithNewest(
+        Argument<string> argument, Option<bool> exact, Func<ParseResult, Invocation, IBackupPlace, Task<int>> command) =>
+        BackupPlaces.With(argument, (parsed, run, root) =>
+        {
+            var place = parsed.GetValue(exact) ? root : BackupHistories.Newest(root, run.Cancellation);
+            if (place != root)
+            {
+                run.Errors.WriteLine($"qs: reading '{place.Name}', the backup since the last restore. For an earlier one, name its folder or add --exact.");
+            }
+
+            return command(parsed, run, place);
+        });
+
+    private static Option<bool> ExactOption() => new("--exact") { Description = "Read the files in this place itself, not those in its newest folder restored-TIME" };
+
+    private static Option<string?> DurationOption(string name, string description) => new(name) { Description = description, HelpName = "DURATION", Validators = { Durations.Check } };
 
     private static Argument<string> PlaceArgument(string name) => new(name) { Description = $"Where the backup is: {BackupPlaces.Forms}" };
 

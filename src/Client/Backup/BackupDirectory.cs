@@ -17,7 +17,7 @@ internal sealed class BackupDirectory(string directory) : IBackupPlace
     public void Prepare(DateTimeOffset now)
     {
         // With the names that only WriteAsync gives.
-        foreach (var left in Directory.CreateDirectory(directory).EnumerateFiles("????????.???.partial", new EnumerationOptions()))
+        foreach (var left in PrivateFiles.CreateDirectory(directory).EnumerateFiles("????????.???.partial", new EnumerationOptions()))
         {
             if (now - left.LastWriteTimeUtc > KeepPartial)
             {
@@ -38,7 +38,11 @@ internal sealed class BackupDirectory(string directory) : IBackupPlace
     public Stream Open(BackupFile file, CancellationToken cancellation) =>
         new FileStream(NameOf(file.Name), FileMode.Open, FileAccess.Read, FileShare.Read, BufferBytes, FileOptions.SequentialScan);
 
-    public void Copy(BackupFile file, string path, CancellationToken cancellation) => File.Copy(NameOf(file.Name), path);
+    public IReadOnlyList<string> Folders(CancellationToken cancellation) => [.. new DirectoryInfo(directory).EnumerateDirectories().Select(folder => folder.Name)];
+
+    public IBackupPlace Below(string folder) => new BackupDirectory(NameOf(folder));
+
+    public void Delete(BackupFile file, CancellationToken cancellation) => File.Delete(NameOf(file.Name));
 
     public async Task WriteAsync(string file, Func<Stream, Task> write, CancellationToken cancellation)
     {
@@ -46,7 +50,8 @@ internal sealed class BackupDirectory(string directory) : IBackupPlace
         try
         {
             // On disk before it gets its name.
-            var stream = new FileStream(partial, FileMode.CreateNew, FileAccess.Write, FileShare.None, BufferBytes, FileOptions.WriteThrough);
+            var stream = PrivateFiles.Open(
+                partial, new() { Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.None, BufferSize = BufferBytes, Options = FileOptions.WriteThrough });
             await using (stream.ConfigureAwait(false))
             {
                 await write(stream).ConfigureAwait(false);
@@ -59,5 +64,9 @@ internal sealed class BackupDirectory(string directory) : IBackupPlace
             File.Delete(partial);
             throw;
         }
+
+        // Before older files are deleted for it. The directory itself may be new.
+        DurableNames.Flush(directory);
+        DurableNames.Flush(NameOf(".."));
     }
 }

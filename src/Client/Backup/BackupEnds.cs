@@ -27,7 +27,17 @@ internal static class BackupEnds
         var ends = new List<BackupPosition>();
         foreach (var file in files.Skip(first))
         {
-            var end = Read(place, file, cancellation);
+            BackupPosition end;
+            try
+            {
+                end = Read(place, file, cancellation);
+            }
+            catch (ArchivedFileException) when (files.LastOrDefault(other => other.IsState) is { } state && state != file && state.Last >= file.Last)
+            {
+                // The last changes of a cluster that is rarely written may be much older than its newest state.
+                end = Read(place, state, cancellation);
+            }
+
             if (ends.Count > 0 && !end.MayShareLog(ends[0]))
             {
                 throw Foreign(place, file, files[first]);

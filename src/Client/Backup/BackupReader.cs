@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -19,10 +20,9 @@ public static class BackupReader
     /// <summary>File there that says up to which revision. It is written last.</summary>
     internal const string PlanFile = "revision";
 
-    private const UnixFileMode OnlyOwner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-
     /// <summary>Reads every file of a backup and checks every row block and record. Throws <see cref="IOException"/>.</summary>
-    public static IEnumerable<CheckedBackupFile> Check(string directory, CancellationToken cancellation) => Check(new BackupDirectory(directory), cancellation);
+    public static IEnumerable<CheckedBackupFile> Check(string directory, CancellationToken cancellation) =>
+        Check(BackupHistories.Newest(new BackupDirectory(directory), cancellation), cancellation);
 
     /// <summary>The same at any place.</summary>
     internal static IEnumerable<CheckedBackupFile> Check(IBackupPlace place, CancellationToken cancellation)
@@ -38,7 +38,7 @@ public static class BackupReader
                 problem = before is { } last ? ProblemAfter(last.File, last.End, file, end) : file.IsState ? null : "no state before it can be used";
                 before = problem is null ? (file, end) : before;
             }
-            catch (MalformedDataException e)
+            catch (Exception e) when (e is MalformedDataException or ArchivedFileException)
             {
                 problem = e.Message;
             }
@@ -57,7 +57,7 @@ public static class BackupReader
 
     /// <summary>Reads a file up to a revision and returns where it stands there. Throws <see cref="MalformedDataException"/> where it is damaged.</summary>
     /// <param name="until">Ends before the first change that is later; null for none.</param>
-    private static BackupPosition Read(BackupFile file, Stream stream, Revision upTo, CancellationToken cancellation, LogTime? until = null)
+    internal static BackupPosition Read(BackupFile file, Stream stream, Revision upTo, CancellationToken cancellation, LogTime? until = null)
     {
         var at = BackupStream.ReadStart(stream);
         var (section, after, isHeader) = (SnapshotSection.Rows, Array.Empty<byte>(), true);
@@ -89,6 +89,7 @@ public static class BackupReader
 
     /// <summary>
     /// Prepares the data directory of a hub node that is to begin with a backup; the node does the rest when it is started. What is copied is checked.
+    /// A call that was interrupted is resumed by the next one.
     /// Throws <see cref="InvalidDataException"/> where the backup does not have that revision or is damaged, and where the directory has data;
     /// <see cref="IOException"/>.
     /// </summary>
@@ -98,18 +99,14 @@ public static class BackupReader
     /// <param name="time">Restore what there was at this time; null where <paramref name="at"/> says it.</param>
     /// <returns>The revision that the hub will begin with, and its time.</returns>
     public static (Revision Revision, DateTimeOffset Time) PrepareRestore(string backup, string data, Revision? at, DateTimeOffset? time, CancellationToken cancellation) =>
-        PrepareRestore(new BackupDirectory(backup), data, at, time, cancellation);
+        PrepareRestore(BackupHistories.Newest(new BackupDirectory(backup), cancellation), data, at, time, cancellation);
 
     /// <summary>The same from any place.</summary>
     internal static (Revision Revision, DateTimeOffset Time) PrepareRestore(
         IBackupPlace backup, string data, Revision? at, DateTimeOffset? time, CancellationToken cancellation, RestoredAccess? access = null)
     {
         var restore = Path.Combine(data, RestoreDirectory);
-        if (Directory.Exists(data) && Directory.EnumerateFileSystemEntries(data).Any(entry => entry != restore))
-        {
-            throw new InvalidDataException($"'{data}' is not empty. A hub is restored into an empty data directory.");
-        }
-
+        RestoreCopy.RequireEmpty(data);
         var files = backup.List(cancellation);
         if (files.Count == 0)
         {
@@ -125,32 +122,14 @@ public static class BackupReader
         }
 
         RequireOneLog(backup, files, chosen[0], cancellation);
-        if (Directory.Exists(restore))
-        {
-            // Of a call that did not get to its end.
-            Directory.Delete(restore, recursive: true);
-        }
-
-        if (OperatingSystem.IsWindows())
-        {
-            Directory.CreateDirectory(restore);
-        }
-        else
-        {
-            Directory.CreateDirectory(data, OnlyOwner);
-            Directory.CreateDirectory(restore, OnlyOwner);
-        }
-
+        RestoreCopy.Prepare(data, chosen);
         BackupPosition? end = null;
         foreach (var file in chosen)
         {
             var before = end;
-            // The copy is what the node reads.
-            backup.Copy(file, Path.Combine(restore, file.Name), cancellation);
-            using var copy = new BackupDirectory(restore).Open(file, cancellation);
             try
             {
-                end = Read(file, copy, wanted, cancellation);
+                end = RestoreCopy.Fetch(backup, file, restore, copy => Read(file, copy, wanted, cancellation), cancellation);
             }
             catch (MalformedDataException e)
             {
@@ -166,29 +145,45 @@ public static class BackupReader
 
         (access ?? new()).Prepare(backup, files, chosen, wanted, restore, cancellation);
         var plan = Path.Combine(restore, PlanFile);
-        File.WriteAllText(plan + ".partial", wanted.Value.ToString(CultureInfo.InvariantCulture));
+        using (var partial = PrivateFiles.Open(plan + ".partial", new() { Mode = FileMode.Create, Access = FileAccess.Write, Options = FileOptions.WriteThrough }))
+        {
+            partial.Write(Encoding.ASCII.GetBytes(wanted.Value.ToString(CultureInfo.InvariantCulture)));
+        }
+
+        // Invariant: also after a power cut, there is no plan without its files and revocations.
+        DurableNames.Flush(restore);
         File.Move(plan + ".partial", plan);
+        DurableNames.Flush(restore);
         return (wanted, TimeOf(end!.LogTime));
     }
 
-    /// <summary>A state of another cluster would be restored without a word where it is the latest one.</summary>
+    /// <summary>
+    /// A state of another cluster would be restored without notice if it is the latest one. So its start is compared with that of the first state and of its
+    /// neighbours. The restore does not need these: one that cannot be read is skipped.
+    /// </summary>
     private static void RequireOneLog(IBackupPlace backup, IReadOnlyList<BackupFile> files, BackupFile chosen, CancellationToken cancellation)
     {
         BackupPosition? StartOf(BackupFile file)
         {
-            using var stream = backup.Open(file, cancellation);
             try
             {
+                using var stream = backup.Open(file, cancellation);
                 return BackupStream.ReadStart(stream);
+            }
+            catch (Exception e) when (file != chosen && e is MalformedDataException or IOException or UnauthorizedAccessException)
+            {
+                return null;
             }
             catch (MalformedDataException e)
             {
-                return file == chosen ? throw BackupEnds.Damaged(backup, file, e) : null;
+                throw BackupEnds.Damaged(backup, file, e);
             }
         }
 
         var start = StartOf(chosen);
-        if (files.FirstOrDefault(file => file.IsState && file != chosen && StartOf(file)?.MayShareLog(start!) == false) is { } other)
+        var states = files.Where(file => file.IsState).ToList();
+        var own = states.IndexOf(chosen);
+        if (states.Where((_, i) => i != own && (i == 0 || Math.Abs(i - own) == 1)).FirstOrDefault(file => StartOf(file)?.MayShareLog(start!) == false) is { } other)
         {
             throw BackupEnds.Foreign(backup, chosen, other);
         }
@@ -202,17 +197,23 @@ public static class BackupReader
     {
         // Invariant: found is not later than the time, and later is.
         var (found, later) = (default(Revision?), default(Revision?));
-        var damaged = new List<(BackupFile File, MalformedDataException Why)>();
+        var damaged = new List<(BackupFile File, Exception Why)>();
         var until = new LogTime(Math.Max(0, time.ToUnixTimeMilliseconds()));
-        foreach (var file in files)
+
+        // States from the newest back, then the changes after the first one that is old enough: files before it are not opened.
+        foreach (var file in files.Where(file => file.IsState).Reverse().Concat(files.Where(file => !file.IsState)))
         {
+            if (file.Last <= found || file.First > later)
+            {
+                continue;
+            }
+
             using var stream = backup.Open(file, cancellation);
             try
             {
                 var start = BackupStream.ReadStart(stream);
                 if (start.LogTime > until)
                 {
-                    // Not the end of the search: changes that reach over a state begin earlier, and come after it.
                     later = later < start.Position.Revision ? later : start.Position.Revision;
                     continue;
                 }
@@ -228,7 +229,7 @@ public static class BackupReader
 
                 found = found > end.Position.Revision ? found : end.Position.Revision;
             }
-            catch (MalformedDataException e)
+            catch (Exception e) when (e is MalformedDataException or ArchivedFileException)
             {
                 damaged.Add((file, e));
             }
@@ -243,7 +244,8 @@ public static class BackupReader
 
         if (damaged.Find(broken => broken.File.Last >= next && !(broken.File.First >= later)) is { File: { } needed, Why: var why })
         {
-            throw BackupEnds.Damaged(backup, needed, why, $"It may have the state of {Text(time)}. To use another file, say a revision in place of the time.");
+            var help = $"It may have the state of {Text(time)}. To use another file, say a revision in place of the time.";
+            throw why is MalformedDataException malformed ? BackupEnds.Damaged(backup, needed, malformed, help) : new InvalidDataException($"{why.Message} {help}", why);
         }
 
         return found is null || later is null

@@ -20,9 +20,25 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
 
     private static readonly RegionName s_region = RegionName.Parse("backup");
 
+    /// <summary>The highest position that this run has written.</summary>
+    private BackupPosition? _written;
+
     /// <param name="ends">As <see cref="BackupEnds.Find"/> found them.</param>
     /// <param name="full">Write the state also where there is a backup.</param>
     public async Task<BackupRun> RunAsync(IReadOnlyList<BackupPosition> ends, bool full, CancellationToken cancellation)
+    {
+        var run = await WriteMissingAsync(ends, full, cancellation).ConfigureAwait(false);
+
+        // For the node's metric. The backup is complete without it, and a report that is lost shows as an alert.
+        Task reported = AskAsync(source.Changes.Open(RequestAt(_written ?? ends[^1]) with { IsBackedUp = true }), cancellation);
+        await reported.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return run;
+    }
+
+    /// <summary>The cluster and position of the node.</summary>
+    public Task<SourceDescription> DescribeAsync(CancellationToken cancellation) => AskAsync(source.Changes.Describe(), cancellation);
+
+    private async Task<BackupRun> WriteMissingAsync(IReadOnlyList<BackupPosition> ends, bool full, CancellationToken cancellation)
     {
         var end = ends.Count > 0 ? ends[^1] : null;
         var state = full || end is null ? await WriteStateAsync(end, cancellation).ConfigureAwait(false) : null;
@@ -39,8 +55,8 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
         return state ?? await WriteStateAsync(end, cancellation).ConfigureAwait(false);
     }
 
-    private static InvalidDataException OtherCluster() =>
-        new("The directory has the backup of another cluster, or of this one before it was restored. Use another directory.");
+    private InvalidDataException OtherCluster() => new(
+        $"'{place.Name}' has the backup of another cluster, or of another history of this one. Use another directory, or after a restore 'qs backup --follow-restore'.");
 
     private async Task<T> AskAsync<T>(ValueTask<T> call, CancellationToken cancellation)
     {
@@ -158,7 +174,9 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
     }
 
     private Task<OpenPullAnswer> OpenAsync(BackupPosition from, CancellationToken cancellation) =>
-        AskAsync(source.Changes.Open(new(source.Name, s_region, "", from.Cluster, from.Position, from.Chain) { Proof = source.Prove() }), cancellation);
+        AskAsync(source.Changes.Open(RequestAt(from)), cancellation);
+
+    private OpenPullRequest RequestAt(BackupPosition at) => new(source.Name, s_region, "", at.Cluster, at.Position, at.Chain) { Proof = source.Prove() };
 
     /// <summary>Returns the revision of the node.</summary>
     private Revision RequireOpen(OpenPullAnswer opened, BackupPosition end) => opened.Status switch
@@ -225,6 +243,8 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
                 bytes = file.Position;
             },
             cancellation).ConfigureAwait(false);
+
+        _written = _written?.Position.Revision > end.Position.Revision ? _written : end;
 
         // Who may write may not be allowed to read: that is to be known before the backup is needed.
         return BackupEnds.Read(place, BackupFile.List([name])[0], cancellation) == end

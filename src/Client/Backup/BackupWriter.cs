@@ -22,6 +22,12 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
     /// <summary>Certificate of the caller, with its key and <c>ca.pem</c> beside it; null for a cluster without TLS.</summary>
     public string? Certificate { get; init; }
 
+    /// <summary>A run writes the whole state if the newest one is this old and has changes after it; null for never.</summary>
+    internal TimeSpan? FullEvery { get; init; }
+
+    /// <summary>After a restore, a run starts a new backup in a folder of the place, instead of failing.</summary>
+    internal bool FollowsRestore { get; init; }
+
     /// <summary>
     /// Adds what changed since the last run, or, where there is none, the whole state. A file gets its name when it is whole and on disk. Throws
     /// <see cref="QuicksilverException"/> where no node answers or the node refuses, <see cref="InvalidDataException"/> where the directory has the backup of
@@ -33,10 +39,12 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
         WriteAsync(new BackupDirectory(directory), full, onBytes, cancellation);
 
     /// <summary>The same at any place.</summary>
-    internal async Task<BackupRun> WriteAsync(IBackupPlace place, bool full, Action<long>? onBytes, CancellationToken cancellation)
+    internal async Task<BackupRun> WriteAsync(IBackupPlace root, bool full, Action<long>? onBytes, CancellationToken cancellation)
     {
-        place.Prepare(time.GetUtcNow());
+        root.Prepare(time.GetUtcNow());
+        var place = BackupHistories.Newest(root, cancellation);
         var ends = BackupEnds.Find(place, cancellation);
+        full = full || (FullEvery is { } period && BackupRetention.IsFullDue(place, period, time.GetUtcNow(), cancellation));
         using var transport = ClientCertificate.Load(Certificate, time, loggers);
         var link = new GatewayLink(new() { Gateways = gateways, Transport = transport }, time, loggers);
         await using var closing = link.ConfigureAwait(false);
@@ -45,7 +53,22 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
         using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.Lost);
         try
         {
-            return await new BackupTransfer(BackupSource.Of(session, time.GetUtcNow()), place, time, onBytes).RunAsync(ends, full, bound.Token).ConfigureAwait(false);
+            var source = BackupSource.Of(session, time.GetUtcNow());
+            if (FollowsRestore && ends.Count > 0)
+            {
+                var node = await new BackupTransfer(source, place, time, onBytes).DescribeAsync(bound.Token).ConfigureAwait(false);
+                if (BackupHistories.Successor(root, ends[^1], node.Cluster, node.Position.History) is { } successor)
+                {
+                    (place, ends) = (successor, []);
+                }
+            }
+
+            if (place != root)
+            {
+                place.Prepare(time.GetUtcNow());
+            }
+
+            return await new BackupTransfer(source, place, time, onBytes).RunAsync(ends, full, bound.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (session.Lost.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {

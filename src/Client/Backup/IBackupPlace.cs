@@ -2,7 +2,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
-/// <summary>Where the files of a backup are: a directory, or a part of a blob storage. Its errors are of the kinds that it documents itself.</summary>
+/// <summary>Where the files of a backup are: a directory, or a part of a blob storage. Throws <see cref="IOException"/> and <see cref="UnauthorizedAccessException"/>.</summary>
 internal interface IBackupPlace
 {
     /// <summary>As messages name it: without credentials.</summary>
@@ -22,17 +22,14 @@ internal interface IBackupPlace
     /// <summary>A stream that reads from any position, and fetches only what is read.</summary>
     Stream Open(BackupFile file, CancellationToken cancellation);
 
-    /// <summary>Copies a file to a path where there is none.</summary>
-    void Copy(BackupFile file, string path, CancellationToken cancellation)
-    {
-        using var from = Open(file, cancellation);
-        using var to = new FileStream(path, FileMode.CreateNew, FileAccess.Write);
-        for (var buffer = new byte[1 << 20]; from.Read(buffer) is > 0 and var count;)
-        {
-            cancellation.ThrowIfCancellationRequested();
-            to.Write(buffer.AsSpan(0, count));
-        }
-    }
+    /// <summary>Names of the folders directly in this place.</summary>
+    IReadOnlyList<string> Folders(CancellationToken cancellation);
+
+    /// <summary>The place in a folder, which need not exist.</summary>
+    IBackupPlace Below(string folder);
+
+    /// <summary>Deletes a file, if it exists.</summary>
+    void Delete(BackupFile file, CancellationToken cancellation);
 
     /// <summary>
     /// Writes a file that nobody sees before <paramref name="write"/> has returned and all of it is durable. Where that fails there is no such file, or the one
@@ -40,3 +37,7 @@ internal interface IBackupPlace
     /// </summary>
     Task WriteAsync(string file, Func<Stream, Task> write, CancellationToken cancellation);
 }
+
+/// <summary>The storage has moved a file to an archive tier, from which it cannot be read.</summary>
+internal sealed class ArchivedFileException(string file, Exception? inner = null)
+    : IOException($"'{file}' is in an archive tier. Bring it back with the tools of the storage, then run the command again.", inner);

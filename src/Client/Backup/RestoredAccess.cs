@@ -55,7 +55,7 @@ internal sealed class RestoredAccess(bool keepsRevocations = true)
         KeptRevocations.Write(directory, Kept);
     }
 
-    /// <summary>Reads on as far as the files permit. A corrupted one does not fail the restore: it may be the reason for restoring an earlier revision.</summary>
+    /// <summary>Reads on as far as the files permit. A corrupted or archived one does not fail the restore: it may be the reason for restoring an earlier revision.</summary>
     private BackupPolicies ReadLatest(BackupPolicies policies, IBackupPlace backup, List<BackupFile> unread, CancellationToken cancellation)
     {
         while (true)
@@ -84,7 +84,7 @@ internal sealed class RestoredAccess(bool keepsRevocations = true)
                     policies.Follow(stream, next.Last, cancellation);
                 }
             }
-            catch (MalformedDataException e)
+            catch (Exception e) when (e is MalformedDataException or ArchivedFileException)
             {
                 Problems.Add($"{next.Name}: {e.Message}");
             }

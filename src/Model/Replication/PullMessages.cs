@@ -41,6 +41,9 @@ public sealed record OpenPullRequest(
     /// None from older builds, and from a caller that is not a node.
     /// </summary>
     [Id(9)] public HistoryId Newest { get; init; }
+
+    /// <summary>The caller has completed a backup up to <see cref="Position"/>, and needs no session. Older builds ignore this, and open one.</summary>
+    [Id(10)] public bool IsBackedUp { get; init; }
 }
 
 /// <summary>How the records of a page are packed. On the wire: explicit numbers, append-only.</summary>

@@ -51,6 +51,9 @@ internal sealed class NodeInstruments : IDisposable
         if (source is not null)
         {
             _meter.CreateObservableGauge("quicksilver.children", () => source.Children.Count, description: "Downstream nodes that replicate from this node.");
+            _meter.CreateObservableGauge(
+                "quicksilver.backup.age", () => Measure(source.LastBackup?.AgeIn(node.Store.Progress.Position.History)?.TotalSeconds), unit: "s",
+                description: "Age of the last backup that was completed from this node.");
             _meter.CreateObservableCounter("quicksilver.pages.records", () => source.Bytes.Raw, unit: "By", description: "Records sent to downstream nodes, before compression.");
             _meter.CreateObservableCounter("quicksilver.pages.sent", () => source.Bytes.Sent, unit: "By", description: "Records sent to downstream nodes, as sent.");
         }

@@ -62,6 +62,9 @@ public sealed class LogSource(
     // A source that restarts must not give out the numbers of its last life: a late request would take another child's turn.
     private long _lastSession = time.GetUtcNow().UtcTicks;
 
+    /// <summary>Where completed backups are recorded; null for nowhere.</summary>
+    internal LastBackup? LastBackup { get; init; }
+
     /// <summary>Children with an open session.</summary>
     public IReadOnlyList<PullChild> Children
     {
@@ -150,7 +153,14 @@ public sealed class LogSource(
         }
 
         long session = 0;
-        if (status == OpenPullStatus.Open)
+        if (request.IsBackedUp)
+        {
+            if (status is OpenPullStatus.Open or OpenPullStatus.TooOld && clock.Age is { } lag)
+            {
+                LastBackup?.Record(progress.Position.History, lag);
+            }
+        }
+        else if (status == OpenPullStatus.Open)
         {
             lock (_gate)
             {

@@ -42,7 +42,7 @@ internal sealed class BackedUpHub : IDisposable
     {
         while (_hub.Store.Progress.Position.Revision.Next.Value is var next && next <= revision)
         {
-            _hub.Now = new(TimeOf(next).ToUnixTimeMilliseconds());
+            _hub.Commands.IssuedAt = _hub.Now = new(TimeOf(next).ToUnixTimeMilliseconds());
             _hub.ApplyOne(_hub.Commands.Put(HubStore.Flags, $"k{next % 50}", $"{next}"));
         }
     }

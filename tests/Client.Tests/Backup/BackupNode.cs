@@ -11,6 +11,8 @@ internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDispo
 {
     private readonly SnapshotSource _state;
     private readonly LogSource _changes;
+    private readonly NodeStore _store;
+    private readonly TimeProvider _time;
     private int _pulls;
     private int _blocks;
 
@@ -18,8 +20,12 @@ internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDispo
     {
         var self = NodeId.Parse("hub-0");
         _state = new(self, store, null, new() { MaxBlockBytes = 1_000 }, time);
-        _changes = new(self, store, new HubLogClock(store, () => true, time), new() { MaxPageBytes = 1_000 }, time);
+        _changes = new(self, store, new HubLogClock(store, () => true, time), new() { MaxPageBytes = 1_000 }, time) { LastBackup = new(store.Path, time) };
+        (_store, _time) = (store, time);
     }
+
+    /// <summary>As the node would report it after a restart.</summary>
+    public TimeSpan? BackupAge => new LastBackup(_store.Path, _time).AgeIn(_store.Progress.Position.History);
 
     /// <summary>How often somebody began to pull changes.</summary>
     public int Pulls => Volatile.Read(ref _pulls);

@@ -155,6 +155,24 @@ public sealed class BackupTransferTests : IDisposable
         Assert.Equal($"{kept[0]} {Changes(11, 20)} {kept[1]} {StateOf(10)}", _hub.Files);
     }
 
+    [Fact]
+    public async Task Node_knows_the_age_of_the_last_completed_backup_also_after_a_restart()
+    {
+        Assert.Null(_hub.Node.BackupAge);
+        await _hub.BackUpAsync(10);
+        _hub.Time.Advance(TimeSpan.FromHours(1));
+        _hub.Node.Fault = new Orleans.Runtime.OrleansException("The silo is stopping.");
+        await Assert.ThrowsAsync<QuicksilverException>(() => _hub.BackUpAsync(20));
+        Assert.InRange(_hub.Node.BackupAge!.Value, TimeSpan.FromMinutes(60), TimeSpan.FromMinutes(61));
+
+        // A run that finds no changes counts too.
+        _hub.Node.Fault = null;
+        await _hub.BackUpAsync(20);
+        _hub.Time.Advance(TimeSpan.FromHours(5));
+        Assert.Null((await _hub.BackUpAsync(20)).File);
+        Assert.InRange(_hub.Node.BackupAge!.Value, TimeSpan.Zero, TimeSpan.FromMinutes(1));
+    }
+
     /// <summary>Each flush takes as long as a test says.</summary>
     private sealed class SlowPlace(BackupDirectory directory, Func<Task> flush) : IBackupPlace
     {
@@ -172,6 +190,12 @@ public sealed class BackupTransferTests : IDisposable
         public IReadOnlyList<BackupFile> List(CancellationToken cancellation) => directory.List(cancellation);
 
         public Stream Open(BackupFile file, CancellationToken cancellation) => directory.Open(file, cancellation);
+
+        public IReadOnlyList<string> Folders(CancellationToken cancellation) => directory.Folders(cancellation);
+
+        public IBackupPlace Below(string folder) => directory.Below(folder);
+
+        public void Delete(BackupFile file, CancellationToken cancellation) => directory.Delete(file, cancellation);
 
         public async Task WriteAsync(string file, Func<Stream, Task> write, CancellationToken cancellation)
         {

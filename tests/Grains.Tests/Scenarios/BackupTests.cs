@@ -76,6 +76,17 @@ public sealed class BackupTests : IDisposable
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("Use another directory", run.Errors, StringComparison.Ordinal);
         await RefuseDamagedAsync(had.Keys.Last());
+
+        // A scheduled job starts a new backup below the old one, which the other commands then use.
+        Assert.Matches("restored-[0-9TZ]+/state-", (await cluster.QsAsync("hub", "backup", Backup, "--follow-restore")).Output);
+        var last = await client.Keyspace("other").PutAsync("k", "v", cancellation: Stop);
+        Assert.Matches("restored-[0-9TZ]+/changes-", (await cluster.QsAsync("hub", "backup", Backup, "--follow-restore")).Output);
+        restore = await QsRun.StartAsync("restore", Backup, _directory.Sub("again"));
+        Assert.Contains($"prepared revision {last.Revision} ", restore.Output, StringComparison.Ordinal);
+        Assert.Contains("since the last restore", restore.Errors, StringComparison.Ordinal);
+
+        // Only the old one has the corrupted file.
+        Assert.Equal((0, 1), ((await QsRun.StartAsync("backup", "verify", Backup)).ExitCode, (await QsRun.StartAsync("backup", "verify", Backup, "--exact")).ExitCode));
     }
 
     [Fact(Explicit = true)]

@@ -159,6 +159,10 @@ public sealed class SecureClusterTests(SecuredCluster secured) : IClassFixture<S
         }
 
         await Eventually.TrueAsync(() => _cluster["eu"].Status.Lag is not null, "a known lag", Stop);
+
+        // The age of a backup is there after the first one.
+        var backup = new BackupWriter([_cluster.Gateway("eu")], TimeProvider.System, NullLoggerFactory.Instance) { Certificate = PathOf("checkout.pem"), Timeout = Eventually.Deadline };
+        await backup.WriteAsync(_directory.Sub("backup"), full: false, onBytes: null, Stop);
         using var handler = new HttpClientHandler { ServerCertificateCustomValidationCallback = static (_, _, _, _) => true };
         handler.ClientCertificates.Add(X509Certificate2.CreateFromPemFile(PathOf("checkout.pem"), PathOf("checkout.key")));
         using var http = new HttpClient(handler);
