@@ -65,4 +65,11 @@ module names 'modules/names.bicep' = {
   }
 }
 
+module backups 'modules/backup.bicep' = {
+  name: 'backup'
+  scope: groups[0]
+  params: { name: '${prefix}-backup', location: regions[0].location, issuer: region[0].outputs.issuer }
+}
+
+output backup object = { url: backups.outputs.url, clientId: backups.outputs.clientId }
 output postgresql array = [for (r, i) in regions: { region: r.name, host: region[i].outputs.postgresql }]

@@ -81,6 +81,24 @@ public sealed class ManifestTests
         Assert.Equal(gateways, ValueOf(region, "Quicksilver__Upstreams").Split(','));
     }
 
+    [Theory]
+    [InlineData("backup", "--full-every --keep --follow-restore")]
+    [InlineData("restore", "")]
+    public async Task Job_has_a_deadline_the_identity_that_Azure_trusts_and_a_valid_command(string directory, string options)
+    {
+        var objects = await LoadAsync($"infra/kubernetes/{directory}");
+        var job = objects.OfType<V1CronJob>().Select(cron => cron.Spec.JobTemplate.Spec).Concat(objects.OfType<V1Job>().Select(once => once.Spec)).Single();
+        var account = Assert.Single(objects.OfType<V1ServiceAccount>()).Metadata;
+        Assert.NotNull(job.ActiveDeadlineSeconds);
+        Assert.Equal((account.Name, "true"), (job.Template.Spec.ServiceAccountName, job.Template.Metadata.Labels["azure.workload.identity/use"]));
+        var bicep = await File.ReadAllTextAsync(Repository.PathOf("infra", "azure", "modules", "backup.bicep"), TestContext.Current.CancellationToken);
+        Assert.Contains($"'system:serviceaccount:{account.NamespaceProperty}:{account.Name}'", bicep, StringComparison.Ordinal);
+
+        string[] args = [.. job.Template.Spec.Containers[0].Command.Skip(1)];
+        Assert.Empty(Cli.QsCommand.Parse(Cli.QsCommand.Build(Stream.Null, TextWriter.Null), args).Errors);
+        Assert.Equal(options, string.Join(' ', args.Where(word => word.StartsWith("--", StringComparison.Ordinal))));
+    }
+
     private static string ValueOf(V1StatefulSet set, string variable) => set.Spec.Template.Spec.Containers[0].Env.Single(other => other.Name == variable).Value;
 
     /// <summary>What would be applied. A field that the API does not know is an error.</summary>

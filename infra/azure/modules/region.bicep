@@ -63,6 +63,8 @@ resource cluster 'Microsoft.ContainerService/managedClusters@2025-01-01' = {
     dnsPrefix: name
     disableLocalAccounts: true
     aadProfile: { managed: true, adminGroupObjectIDs: [administrators] }
+    oidcIssuerProfile: { enabled: true }
+    securityProfile: { workloadIdentity: { enabled: true } }
     autoUpgradeProfile: { upgradeChannel: 'patch', nodeOSUpgradeChannel: 'NodeImage' }
     networkProfile: { networkPlugin: 'azure', networkDataplane: 'cilium', networkPolicy: 'cilium', loadBalancerSku: 'standard' }
     agentPoolProfiles: [
@@ -109,3 +111,4 @@ resource postgresql 'Microsoft.DBforPostgreSQL/flexibleServers@2024-08-01' = {
 
 output network networkType = { name: network.name, id: network.id }
 output postgresql string = postgresql.properties.fullyQualifiedDomainName
+output issuer string = cluster.properties.oidcIssuerProfile.issuerURL

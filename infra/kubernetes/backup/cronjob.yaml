@@ -7,8 +7,13 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      # No other job starts while one runs. It must be enough for a full backup.
+      activeDeadlineSeconds: 21600
       template:
+        metadata:
+          labels: { azure.workload.identity/use: "true" }
         spec:
+          serviceAccountName: backup
           restartPolicy: Never
           automountServiceAccountToken: false
           enableServiceLinks: false
@@ -21,7 +26,7 @@ spec:
           containers:
             - name: backup
               image: quicksilver
-              command: [/qs/qs, backup, $(BACKUP)]
+              command: [/qs/qs, backup, $(BACKUP), --full-every, 7d, --keep, 30d, --follow-restore]
               envFrom:
                 - secretRef: { name: backup }
               env:

@@ -2,4 +2,4 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: quicksilver
-resources: [cronjob.yaml, certificate.yaml]
+resources: [account, cronjob.yaml, certificate.yaml]

@@ -10,9 +10,14 @@ apiVersion: batch/v1
 kind: Job
 metadata: { name: restore }
 spec:
-  backoffLimit: 0
+  # Each attempt resumes the one before.
+  backoffLimit: 3
+  activeDeadlineSeconds: 21600
   template:
+    metadata:
+      labels: { azure.workload.identity/use: "true" }
     spec:
+      serviceAccountName: backup
       restartPolicy: Never
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -2,4 +2,4 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: quicksilver
-resources: [job.yaml]
+resources: [../backup/account, job.yaml]

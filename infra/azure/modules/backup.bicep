@@ -1,0 +1,44 @@
+// Storage for backups, and the identity that the jobs of infra/kubernetes/backup and infra/kubernetes/restore have there.
+param name string
+param location string
+
+@description('OIDC issuer of the Kubernetes cluster in which the jobs run.')
+param issuer string
+
+resource storage 'Microsoft.Storage/storageAccounts@2024-01-01' = {
+  name: 'qsbackup${uniqueString(resourceGroup().id)}'
+  location: location
+  kind: 'StorageV2'
+  sku: { name: 'Standard_GRS' }
+  properties: { minimumTlsVersion: 'TLS1_2', allowBlobPublicAccess: false, allowSharedKeyAccess: false }
+
+  resource blobs 'blobServices' = {
+    name: 'default'
+    // The jobs may delete files, so deletions can be undone.
+    properties: { deleteRetentionPolicy: { enabled: true, days: 7 } }
+
+    resource container 'containers' = { name: 'backups' }
+  }
+}
+
+resource identity 'Microsoft.ManagedIdentity/userAssignedIdentities@2023-01-31' = {
+  name: name
+  location: location
+
+  resource jobs 'federatedIdentityCredentials' = {
+    name: 'kubernetes'
+    properties: { issuer: issuer, subject: 'system:serviceaccount:quicksilver:backup', audiences: ['api://AzureADTokenExchange'] }
+  }
+}
+
+// Storage Blob Data Contributor.
+var blobContributor = subscriptionResourceId('Microsoft.Authorization/roleDefinitions', 'ba92f5b4-2d11-453d-a403-e96b0029c9fe')
+
+resource mayUseBackups 'Microsoft.Authorization/roleAssignments@2022-04-01' = {
+  name: guid(storage::blobs::container.id, identity.id, blobContributor)
+  scope: storage::blobs::container
+  properties: { principalId: identity.properties.principalId, principalType: 'ServicePrincipal', roleDefinitionId: blobContributor }
+}
+
+output url string = '${storage.properties.primaryEndpoints.blob}${storage::blobs::container.name}'
+output clientId string = identity.properties.clientId
