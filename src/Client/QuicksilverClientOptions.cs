@@ -56,7 +56,7 @@ public sealed class QuicksilverClientOptions
     public string? CertificateKey { get; set; }
 
     /// <summary>
-    /// PEM file with the authorities of the cluster. A file that is replaced is used within 10 s. Default: <c>ca.pem</c> beside
+    /// PEM file with the authorities of the cluster. A file that is replaced is used within 5 s. Default: <c>ca.pem</c> beside
     /// <see cref="Certificate"/>, or the authorities in <see cref="Credentials"/>.
     /// </summary>
     public string? Authorities { get; set; }

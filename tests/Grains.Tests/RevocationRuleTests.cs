@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -64,6 +65,26 @@ public sealed class RevocationRuleTests : IDisposable
         var proof = PeerProof.Of(revoked.Current, own.Current.Name.Name, revoked.Current.Name.Name);
         Assert.EndsWith("is revoked", PeerProof.ProblemOf(proof, own.Current, revoked.Current.Name.Name, TimeProvider.System.GetUtcNow()), StringComparison.Ordinal);
         sockets.ForEach(socket => socket.Dispose());
+    }
+
+    [Fact]
+    public void Removal_of_an_authority_closes_its_connections_within_3_seconds()
+    {
+        var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
+        CertificateAuthority.Create(_directory.Sub("new"), "prod", time).IssueNode("hub-0", "hub", [], CertificateAuthority.DefaultLife).Dispose();
+        using var old = CertificateAuthority.Create(_directory.Sub("old"), "prod", time).IssueApplication("shop", CertificateAuthority.DefaultLife);
+        var files = CertificateFiles.Of(_directory.Sub("new/hub-0.pem"));
+        var onlyNew = File.ReadAllText(files.Authorities);
+        File.AppendAllText(files.Authorities, File.ReadAllText(_directory.Sub("old/ca.pem")));
+        using var node = new PeerTransport(files, time, Assert.Fail);
+        var isClosed = false;
+        Assert.True(node.IsAdmitted(old, null, _ => null, null, new(() => isClosed = true, () => isClosed)));
+        node.Look();
+        Assert.False(isClosed);
+
+        File.WriteAllText(files.Authorities, onlyNew);
+        time.Advance(TimeSpan.FromSeconds(3));
+        Assert.True(isClosed);
     }
 
     [Theory]

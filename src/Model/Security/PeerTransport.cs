@@ -12,8 +12,8 @@ namespace Quicksilver.Model;
 /// </summary>
 internal sealed class PeerTransport : IDisposable
 {
-    /// <summary>How often files are read again.</summary>
-    public static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(10);
+    /// <summary>How often files are read again. Well below the 5 s within which the certificates of a removed authority are rejected.</summary>
+    public static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(2);
 
     /// <summary>From so long before its end on, a certificate that expires is told of, once a day.</summary>
     private static readonly TimeSpan TellBefore = TimeSpan.FromDays(30);

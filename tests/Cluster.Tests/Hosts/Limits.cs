@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quicksilver.Cluster.Tests.Hosts;
 
-/// <summary>How long a cluster of hosts may take. <c>QS_HOSTS_SLOW=2</c> doubles all limits, for a machine that has other work.</summary>
+/// <summary>How long a cluster of hosts may take. <c>QS_HOSTS_SLOW=2</c> doubles the limits, for a machine that has other work.</summary>
 internal static class Limits
 {
     public const string Variable = "QS_HOSTS_SLOW";
@@ -24,8 +24,8 @@ internal static class Limits
     /// <summary>For <c>qs status</c> and the dashboard to report a change.</summary>
     public static TimeSpan Status => Seconds(15);
 
-    /// <summary>For every connected node to reject what was revoked.</summary>
-    public static TimeSpan Revocation => Seconds(5);
+    /// <summary>For every connected node to reject what was revoked. The manual promises it, so a slow machine gets no more.</summary>
+    public static TimeSpan Revocation => TimeSpan.FromSeconds(5);
 
     /// <summary>For a process to start and serve.</summary>
     public static TimeSpan Start => Seconds(30);

@@ -3,14 +3,14 @@ using Quicksilver.Testing.Hosts;
 namespace Quicksilver.Cluster.Tests.Hosts;
 
 /// <summary>
-/// Goal: a key, certificates and the authority are replaced without a failed call, and every node rejects the old ones within seconds.
+/// Goal: a key, certificates and the authority are replaced without a failed call, and every node rejects the old ones within 5 s.
 /// Method: the steps of the manual on a cluster of hosts under load, while a thief calls each node with the old files over open connections.
 /// </summary>
 [Collection(Alone.Name)]
 public sealed class RotationScenarios() : HostTest(withStore: false)
 {
-    /// <summary>Nodes and clients read their files every 10 s.</summary>
-    private static readonly TimeSpan Reload = TimeSpan.FromSeconds(11);
+    /// <summary>Nodes and clients use replaced files within this time.</summary>
+    private static readonly TimeSpan Reload = TimeSpan.FromSeconds(5);
 
     private static long Now => TimeProvider.System.GetTimestamp();
 
@@ -40,7 +40,7 @@ public sealed class RotationScenarios() : HostTest(withStore: false)
         await File.WriteAllTextAsync(cluster.Credentials, await QsAsync(run, "access", "key", "application"), Stop);
         await run.HoldAsync(Reload);
         var thieves = cluster.Nodes.Select(node => new Thief($"{node} by SDK", SdkProtocol.Connect(new() { Credentials = old }, [node.Http]), "token is refused"));
-        await MeasureAsync(run, "the old key", [.. thieves], TimeSpan.Zero, () => CommitAsync(run, "access", "remove-key", "application", old));
+        await MeasureAsync(run, "the old key", [.. thieves], () => CommitAsync(run, "access", "remove-key", "application", old));
     }
 
     private static async Task ReplaceCertificatesAsync(HostRun run)
@@ -54,7 +54,7 @@ public sealed class RotationScenarios() : HostTest(withStore: false)
         string Replaced(string name) => Directory.GetFiles(cluster.PathOf("certificates/replaced"), $"{name}-*").Single();
         using var http = new HostHttp(stolen);
         await MeasureAsync(
-            run, "the old certificate", ThievesWith(cluster, stolen, http), TimeSpan.Zero, () => CommitAsync(run, "certificates", "revoke", Replaced("admin")));
+            run, "the old certificate", ThievesWith(cluster, stolen, http), () => CommitAsync(run, "certificates", "revoke", Replaced("admin")));
         foreach (var node in new[] { leader.Name, "eu-0" })
         {
             await CommitAsync(run, "certificates", "revoke", Replaced(node));
@@ -83,7 +83,7 @@ public sealed class RotationScenarios() : HostTest(withStore: false)
         cluster.Http.Reload();
         await run.HoldAsync(Reload);
         using var http = new HostHttp(stolen);
-        await MeasureAsync(run, "the old authority", ThievesWith(cluster, stolen, http), Reload, async () =>
+        await MeasureAsync(run, "the old authority", ThievesWith(cluster, stolen, http), async () =>
         {
             await File.WriteAllTextAsync(cluster.Authority, next, Stop);
             return Now;
@@ -117,9 +117,8 @@ public sealed class RotationScenarios() : HostTest(withStore: false)
         return committed;
     }
 
-    /// <param name="allowance">What is added to the limit.</param>
     /// <param name="revoke">Returns the timestamp of the revocation.</param>
-    private static async Task MeasureAsync(HostRun run, string what, List<Thief> thieves, TimeSpan allowance, Func<Task<long>> revoke)
+    private static async Task MeasureAsync(HostRun run, string what, List<Thief> thieves, Func<Task<long>> revoke)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(Stop);
         var loops = thieves.ConvertAll(thief => thief.RunAsync(end.Token));
@@ -139,7 +138,7 @@ public sealed class RotationScenarios() : HostTest(withStore: false)
         var times = thieves.ConvertAll(thief => (Thief: thief, Took: TimeProvider.System.GetElapsedTime(revoked, thief.LastServed)));
         var text = string.Join(", ", times.Select(time => $"{time.Thief.Name} {Journal.Text(time.Took)}"));
         run.Journal.Say($"{what} was last served this long after its revocation: {text}");
-        run.Expect(times.TrueForAll(time => time.Took <= Limits.Revocation + allowance), $"Every node rejects {what} within {Journal.Text(Limits.Revocation + allowance)}", text);
+        run.Expect(times.TrueForAll(time => time.Took <= Limits.Revocation), $"Every node rejects {what} within {Journal.Text(Limits.Revocation)}", text);
 
         Task UntilAsync(string state, Predicate<Thief> holds) => Poll.UntilAsync(
             () => Task.FromResult(thieves.TrueForAll(holds)), $"{what} to {state}", Limits.GiveUp,
