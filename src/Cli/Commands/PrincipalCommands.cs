@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Net;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
@@ -76,12 +75,13 @@ internal static class PrincipalCommands
     {
         using var credentials = Credentials.Parse(await File.ReadAllTextAsync(
             run.Credentials ?? throw new ArgumentException("This needs --credentials. A certificate of the cluster has all rights."), run.Cancellation));
-        bool IsNode(X509Certificate2? certificate, X509Chain? chain) => certificate is not null && PeerName.Of(certificate) is { IsNode: true }
-            && PeerCertificate.IsOf(certificate, chain?.ChainPolicy.ExtraStore ?? [], credentials.Authorities, TimeProvider.System.GetUtcNow());
-
         using var http = new HttpClient(new SocketsHttpHandler
         {
-            AllowAutoRedirect = false, SslOptions = new() { RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsNode(certificate as X509Certificate2, chain) },
+            AllowAutoRedirect = false,
+            SslOptions = new()
+            {
+                RemoteCertificateValidationCallback = (_, certificate, chain, _) => PeerCertificate.IsOfNode(certificate, chain, credentials.Authorities, TimeProvider.System.GetUtcNow()),
+            },
         });
         (http.Timeout, http.MaxResponseContentBufferSize) = (run.Deadline, MaxAnswerBytes);
         http.DefaultRequestHeaders.Authorization = new("Bearer", credentials.CreateToken(TimeProvider.System.GetUtcNow()));

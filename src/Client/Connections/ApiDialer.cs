@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Quicksilver.Client.Protocol;
@@ -36,7 +35,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         InnerHandler = new SocketsHttpHandler
         {
             EnableMultipleHttp2Connections = true, ConnectTimeout = _options.ProbeTimeout, KeepAlivePingDelay = PingAfter, KeepAlivePingTimeout = PingTimeout,
-            SslOptions = new() { RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsNode(certificate as X509Certificate2, chain) },
+            SslOptions = new() { RemoteCertificateValidationCallback = (_, certificate, chain, _) => PeerCertificate.IsOfNode(certificate, chain, _credentials.Authorities, _time.GetUtcNow()) },
         },
     });
 
@@ -48,10 +47,6 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             return base.SendAsync(request, cancellationToken);
         }
     }
-
-    /// <summary>Whoever has a certificate of the cluster's authority that names a node, at whatever address.</summary>
-    private bool IsNode(X509Certificate2? certificate, X509Chain? chain) => certificate is not null && PeerName.Of(certificate) is { IsNode: true }
-        && PeerCertificate.IsOf(certificate, chain?.ChainPolicy.ExtraStore ?? [], _credentials.Authorities, _time.GetUtcNow());
 
     private Node.NodeClient NodeAt(string gateway, HttpClient pool) =>
         new(GrpcChannel.ForAddress($"{(_credentials.Authorities.Count > 0 ? "https" : "http")}://{gateway}", new() { HttpClient = pool, MaxReceiveMessageSize = Limits.MaxMessageBytes }));

@@ -117,11 +117,11 @@ internal sealed class PeerCertificate
         }
     }
 
-    /// <summary>Whether a certificate is of one of some authorities, and not over.</summary>
-    public static bool IsOf(X509Certificate2 certificate, X509Certificate2Collection between, X509Certificate2Collection authorities, DateTimeOffset now)
+    /// <summary>Whether a server has shown a valid certificate of one of the authorities that names a node, at whatever address.</summary>
+    public static bool IsOfNode(X509Certificate? shown, X509Chain? sent, X509Certificate2Collection authorities, DateTimeOffset now)
     {
-        using var chain = ChainOf(between, authorities, now);
-        return chain.Build(certificate);
+        using var chain = ChainOf(sent?.ChainPolicy.ExtraStore ?? [], authorities, now);
+        return shown is X509Certificate2 certificate && PeerName.Of(certificate) is { IsNode: true } && chain.Build(certificate);
     }
 
     private static X509Chain ChainOf(X509Certificate2Collection between, X509Certificate2Collection authorities, DateTimeOffset now)
