@@ -23,12 +23,15 @@ internal static class RestoredAccessReport
 
         json.WriteEndArray();
         json.WriteStartArray("principals");
-        foreach (var (name, keys) in Principals(access))
+        foreach (var (name, keys, secrets) in Principals(access))
         {
             json.WriteStartObject();
             json.WriteString("name", name);
             json.WriteStartArray("keys");
             keys.ForEach(key => json.WriteStringValue(key));
+            json.WriteEndArray();
+            json.WriteStartArray("secrets");
+            secrets.ForEach(secret => json.WriteStringValue(secret));
             json.WriteEndArray();
             json.WriteEndObject();
         }
@@ -51,9 +54,10 @@ internal static class RestoredAccessReport
             run.WriteLine($"kept a later revocation: {key} {(value is null ? "is removed" : RevocationRows.KeyIdOf(key) is null ? "has fewer keys or rights" : $"({value}) is revoked")}");
         }
 
-        foreach (var (name, keys) in Principals(access))
+        foreach (var (name, keys, secrets) in Principals(access))
         {
-            run.WriteLine($"brings back principal {name}, {(keys.Count == 0 ? "without a key" : $"with keys {string.Join(", ", keys)}")}");
+            var withKeys = keys.Count == 0 ? "without a key" : $"with keys {string.Join(", ", keys)}";
+            run.WriteLine($"brings back principal {name}, {withKeys}{(secrets.Count == 0 ? "" : $"; with secrets {string.Join(", ", secrets)}")}");
         }
 
         var until = access.KnownUntil!;
@@ -61,7 +65,8 @@ internal static class RestoredAccessReport
             $"Revocations after revision {until.Position.Revision} ({DateTimeOffset.FromUnixTimeMilliseconds(until.LogTime.Value):u}) are not restored: repeat them, also those of certificates.");
     }
 
-    private static IEnumerable<(string Name, List<string> Keys)> Principals(RestoredAccess access) =>
+    private static IEnumerable<(string Name, List<string> Keys, List<string> Secrets)> Principals(RestoredAccess access) =>
         access.Rows.Keys.Where(key => key.StartsWith(AccessPolicy.PrincipalPrefix, StringComparison.Ordinal)).Order(StringComparer.Ordinal)
-            .Select(key => (key[AccessPolicy.PrincipalPrefix.Length..], (KeptRevocations.RuleOf(access.Rows, key)?.Keys ?? []).Select(KeyId.Of).ToList()));
+            .Select(key => (Name: key[AccessPolicy.PrincipalPrefix.Length..], Keys: KeptRevocations.RuleOf(access.Rows, key)?.Keys ?? []))
+            .Select(principal => (principal.Name, PrincipalKeys.KeyIds(principal.Keys), PrincipalKeys.SecretIds(principal.Keys)));
 }

@@ -1,7 +1,5 @@
 using System.CommandLine;
-using System.Text;
 using Quicksilver.Cli.CommandLine;
-using Quicksilver.Client;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
@@ -27,18 +25,19 @@ internal static class SecretCommands
             new Verb("add", "Gives an application another secret for the header 'Authorization: Bearer', and prints it", "qs access secret add prometheus > prometheus.secret") { principal },
             async (parsed, run) =>
             {
-                var secret = StaticSecret.Create();
+                var (name, secret) = (parsed.GetRequiredValue(principal), StaticSecret.Create());
                 var key = StaticSecret.KeyOf(secret)!;
-                CommitResult? result = null;
-                while (result is not { Status: not CommitStatus.ConditionFailed })
+                while (await PrincipalKeys.FindAsync(run, name) is { } found)
                 {
-                    var (row, rule, revision) = await ReadAsync(run, parsed.GetRequiredValue(principal));
-                    result = await WriteAsync(run, row, rule with { Keys = [.. rule.Keys, key] }, revision);
+                    if (await found.TryReplaceAsync(run, [.. found.Rule.Keys, key]) is not null)
+                    {
+                        run.WriteLine(secret);
+                        await run.Errors.WriteLineAsync($"qs: added secret {StaticSecret.IdOf(key)}. The cluster keeps only its hash.");
+                        return ExitCodes.Ok;
+                    }
                 }
 
-                run.WriteLine(secret);
-                await run.Errors.WriteLineAsync($"qs: added secret {StaticSecret.IdOf(key)}. The cluster keeps only its hash.");
-                return ExitCodes.Ok;
+                return PrincipalKeys.NotFound(run, name);
             });
     }
 
@@ -47,24 +46,7 @@ internal static class SecretCommands
         var principal = PrincipalArgument();
         return add(
             new Verb("list", "Prints the ids of the secrets of an application, the oldest first", "qs access secret list prometheus") { principal },
-            async (parsed, run) =>
-            {
-                run.EndWithReader();
-                var (_, rule, _) = await ReadAsync(run, parsed.GetRequiredValue(principal));
-                foreach (var id in rule.Keys.Select(StaticSecret.IdOf).OfType<string>())
-                {
-                    if (run.Json)
-                    {
-                        run.WriteJson(json => json.WriteString("id", id));
-                    }
-                    else
-                    {
-                        run.WriteLine(id);
-                    }
-                }
-
-                return ExitCodes.Ok;
-            });
+            (parsed, run) => PrincipalKeys.ListAsync(run, parsed.GetRequiredValue(principal), PrincipalKeys.SecretIds, "id"));
     }
 
     private static Command Remove(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
@@ -76,34 +58,22 @@ internal static class SecretCommands
             async (parsed, run) =>
             {
                 var (name, wanted) = (parsed.GetRequiredValue(principal), parsed.GetRequiredValue(id));
-                while (true)
+                while (await PrincipalKeys.FindAsync(run, name) is { } found)
                 {
-                    var (row, rule, revision) = await ReadAsync(run, name);
-                    string[] others = [.. rule.Keys.Where(key => StaticSecret.IdOf(key) != wanted)];
-                    if (others.Length == rule.Keys.Count)
+                    var others = found.Rule.Keys.Where(key => StaticSecret.IdOf(key) != wanted).ToList();
+                    if (others.Count == found.Rule.Keys.Count)
                     {
                         // Without what was given: it may be the whole secret.
-                        await run.Errors.WriteLineAsync($"qs: '{name}' has no secret with this id. Nothing was revoked: see qs access secret list {name}.");
-                        return ExitCodes.NotFound;
+                        return Removal.NotFound(run, $"'{name}' has no secret with this id. Nothing was revoked: see qs access secret list {name}.");
                     }
 
-                    if (await WriteAsync(run, row, rule with { Keys = others }, revision) is { Status: not CommitStatus.ConditionFailed } result)
+                    if (await found.TryReplaceAsync(run, others) is { } result)
                     {
                         return run.Report(result, $"removed secret {wanted} of {name}");
                     }
                 }
+
+                return PrincipalKeys.NotFound(run, name);
             });
     }
-
-    private static async Task<(string Row, AccessRule Rule, Revision Revision)> ReadAsync(Invocation run, string name)
-    {
-        var row = AccessPolicy.PrincipalPrefix + name;
-        return await run.Client.Keyspace(AccessPolicy.Keyspace.Value).GetAsync(row, ReadOptions.Linearizable, run.Cancellation) is { } entry
-            && AccessRule.TryParse(entry.Value.Span, out var rule, out _)
-                ? (row, rule, entry.Revision)
-                : throw new InvalidDataException($"'{name}' does not exist. Add it with qs access add.");
-    }
-
-    private static ValueTask<CommitResult> WriteAsync(Invocation run, string row, AccessRule rule, Revision read) =>
-        run.Client.Keyspace(AccessPolicy.Keyspace.Value).PutAsync(row, Encoding.ASCII.GetBytes(rule.ToString()), new() { IfRevision = read }, run.Cancellation);
 }

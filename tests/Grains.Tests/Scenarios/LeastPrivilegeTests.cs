@@ -140,6 +140,11 @@ public sealed class LeastPrivilegeTests(AuditedCluster secured) : IClassFixture<
         Assert.Equal(ExitCodes.Guarded, (await AsAsync("by-sdk", "put guarded k text --override-guard")).ExitCode);
         Assert.Equal(HttpStatusCode.UnprocessableEntity, await SendAsync(http, HttpMethod.Put, "/v1/guarded/k?overrideGuard=true", "text"));
         Assert.All(["by-sdk", "by-http"], name => Assert.Contains(secured.Refusals, line => line.Contains($"the keyspace 'guarded', which '{name}' does not have", StringComparison.Ordinal)));
+
+        // An operator's override and change of rights have a name, too.
+        await AdminAsync("put guarded k text --override-guard");
+        Assert.Matches("\tcert:admin\t.*\tk\\b", await AdminAsync("audit guarded"));
+        Assert.Contains("\tcert:admin\tput\tprincipal/keeper", await AdminAsync("audit quicksilver.access"), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -10,7 +10,7 @@ namespace Quicksilver.Grains.Tests.Scenarios;
 
 /// <summary>
 /// Goal: keys, certificates and the authority are replaced without a restart, and what is revoked stays revoked after a restore. Method: the steps of the
-/// manual in one secured cluster. The test makes nodes and clients read their files, instead of waiting 10 s.
+/// manual in one secured cluster. The test makes nodes and clients read their files, instead of waiting for it.
 /// </summary>
 public sealed class RevocationTests : IAsyncLifetime
 {
@@ -130,7 +130,7 @@ public sealed class RevocationTests : IAsyncLifetime
         string[][] mistyped =
         [
             ["access", "remove", "wbe"], ["access", "remove", "web", "--role"], ["access", "remove-key", "wbe", keys[1]], ["access", "remove-key", "web", keys[0]],
-            ["guard", "remove", "ohter"], ["certificates", "revoke", PathOf("ca/shop.pem"), "--undo"],
+            ["access", "secret", "remove", "wbe", "3f9a1c07"], ["guard", "remove", "ohter"], ["certificates", "revoke", PathOf("ca/shop.pem"), "--undo"],
         ];
         foreach (var command in mistyped)
         {
@@ -171,10 +171,12 @@ public sealed class RevocationTests : IAsyncLifetime
     {
         var left = Copy("shop", "left");
         var (web, old) = (Connect("eu", new() { Credentials = PathOf("web.key"), Authorities = PathOf("ca/ca.pem") }), Connect("hub", new() { Certificate = left }));
-        await Task.WhenAll(WorksAsync(web), WorksAsync(old));
+        File.Copy(PathOf("web.key"), PathOf("appended.key"));
+        var appended = Connect("eu", new() { Credentials = PathOf("appended.key") });
+        await Task.WhenAll(WorksAsync(web), WorksAsync(appended), WorksAsync(old));
         await QsAsync("certificates", "init", "prod", "--from", PathOf("ca"), "--directory", PathOf("new"));
         Assert.Contains("authority", (await QsAsync(1, "certificates", "revoke", PathOf("new/shop.pem"))).Errors, StringComparison.Ordinal);
-        foreach (var file in new[] { "ca/ca.pem", "left/ca.pem" })
+        foreach (var file in new[] { "ca/ca.pem", "left/ca.pem", "appended.key" })
         {
             await File.AppendAllTextAsync(PathOf(file), await File.ReadAllTextAsync(PathOf("new/ca.pem"), Stop), Stop);
         }
@@ -195,7 +197,7 @@ public sealed class RevocationTests : IAsyncLifetime
         // On a new connection the client sees the node's new certificate.
         await _cluster.StopAsync("eu");
         await _cluster.StartAsync("eu", Stop);
-        await WorksAsync(web);
+        await Task.WhenAll(WorksAsync(web), WorksAsync(appended));
     }
 
     [Fact]
@@ -215,17 +217,18 @@ public sealed class RevocationTests : IAsyncLifetime
         await SaveAsync("leaked.key", "access", "add", "leaked", "--read", "flags");
         await SaveAsync("old.key", "access", "add", "web", "--read", "flags", "--write", "flags");
         await SaveAsync("web.key", "access", "key", "web");
+        var secret = (await QsAsync("access", "secret", "add", "web"))[4..12];
         var beforeDamage = await BackUpAsync();
         await QsAsync("access", "add", "intruder", "--access");
         await QsAsync("access", "remove", "leaked");
-        await QsAsync("access", "remove-key", "web", PathOf("old.key"));
+        Assert.Contains("(1 left)", await QsAsync("access", "remove-key", "web", PathOf("old.key")), StringComparison.Ordinal);
         await QsAsync("certificates", "revoke", PathOf("ca/shop.pem"));
         await BackUpAsync();
         var key = (await QsAsync("access", "keys", "web")).Trim();
 
         var said = await RestoreAsync("restored", beforeDamage);
         Assert.Contains("kept a later revocation: principal/leaked is removed\n", said, StringComparison.Ordinal);
-        Assert.Equal([$"brings back principal web, with keys {key}"], said.Split('\n').Where(line => line.StartsWith("brings", StringComparison.Ordinal)));
+        Assert.Equal([$"brings back principal web, with keys {key}; with secrets {secret}"], said.Split('\n').Where(line => line.StartsWith("brings", StringComparison.Ordinal)));
         Assert.Contains("brings back principal leaked", await RestoreAsync("ignored", beforeDamage, "--ignore-revocations"), StringComparison.Ordinal);
 
         // A corrupted later file does not stop the restore, and a later state replaces a missing one.
