@@ -109,7 +109,7 @@ function Row({ made }: { made: Made }) {
     return (
         <tr>
             <td><time dateTime={made.committedAt}>{moment(made.committedAt)}</time></td>
-            <td>{made.principal === undefined ? <span class="soft" title="Made with a certificate of the cluster, or none">-</span> : <a href={to.audit('', made.principal)}>{made.principal}</a>}</td>
+            <td>{made.principal === undefined ? <span class="soft" title="No name was recorded: an expiry, a cluster without certificates, or a certificate with version 0.1 or before qs hub upgrade">-</span> : <a href={to.audit('', made.principal)}>{made.principal}</a>}</td>
             <td>
                 {made.changes.slice(0, maxChanges).map((change, i) => <div key={i}><What change={change} keyspace={made.keyspace} /></div>)}
                 {made.changeCount > maxChanges && <div class="soft">and {count(made.changeCount - maxChanges)} more</div>}
