@@ -3,8 +3,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: members of the last release and of today repair each other, and today's build continues a join or a catch-up that the release has begun. Method: processes
-/// of both builds; the released one is killed when its data directory shows the stage.
+/// Goal: members of the last release and of today repair each other, and today's build continues a join or a catch-up that the release has begun. A node can go
+/// back to the release. Method: processes of both builds; the released one is killed when its data directory shows the stage.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class MixedMemberTests
@@ -117,6 +117,37 @@ public sealed class MixedMemberTests
         await mixed.Cluster.Nodes.KillAsync(leader, Stop);
         await load.ProgressAsync(Stop);
         mixed.Cluster.Start(leader);
+        await mixed.EndAsync(load, Stop);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task Nodes_go_back_to_the_release_with_the_blob_files_that_they_wrote()
+    {
+        using var old = new ReleasedBuild(ReleasedBuild.Names[^1]);
+        await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop);
+        await using var load = await mixed.LoadAsync(Stop);
+        var leader = await mixed.Cluster.LeaderAsync(Stop);
+        string[] nodes = ["eu-0", mixed.Cluster.Nodes.Hubs.First(hub => hub != leader)];
+        foreach (var node in nodes)
+        {
+            await mixed.ReplaceAsync(node, null, load, Stop);
+        }
+
+        // Several memtables, so that the first blob file is complete.
+        await FillAsync(mixed, mebibytes: 40);
+        await mixed.Cluster.EqualAsync(Stop);
+        foreach (var node in nodes)
+        {
+            string[] BlobFiles() => Directory.GetFiles(mixed.Cluster.Nodes.DataOf(node), "*.blob", SearchOption.AllDirectories);
+            await Eventually.TrueAsync(() => BlobFiles().Length > 1, $"blob files of {node}", Stop);
+            var first = BlobFiles().Min()!;
+            await mixed.ReplaceAsync(node, old, load, Stop);
+
+            // A snapshot would have replaced it.
+            Assert.Contains(first, BlobFiles());
+        }
+
+        // The comparison of the nodes reads every value.
         await mixed.EndAsync(load, Stop);
     }
 
