@@ -72,6 +72,12 @@ public sealed record KeyVersion(Revision Revision, Entry? Entry)
     public Key? DeletedPrefix { get; init; }
 }
 
+/// <summary>What <see cref="ICatalog.UndeleteAsync"/> has done.</summary>
+/// <param name="DeletedAt">The revision at which the keyspace was deleted.</param>
+/// <param name="Keys">How many keys were put back. Those whose time to live is over are not.</param>
+/// <param name="ExistingKeys">How many keys existed already, and were left as they are.</param>
+public sealed record UndeleteResult(Revision DeletedAt, long Keys, long ExistingKeys);
+
 /// <summary>One page of the versions of a key, the newest first.</summary>
 /// <param name="Next">Pass it to get the next page; null after the last one.</param>
 /// <param name="RetainedFrom">On the last page: earlier changes than this revision are no longer retained. Null if there were none, or the credentials do not permit to see them.</param>

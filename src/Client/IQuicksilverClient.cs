@@ -115,6 +115,16 @@ public interface ICatalog
     /// <summary>Deletes a keyspace and all its keys. Fails with KeyspaceNotFound if it does not exist.</summary>
     ValueTask<CommitResult> DeleteAsync(string name, CancellationToken cancellation = default);
 
+    /// <summary>
+    /// Brings back the keys of the keyspace that was last deleted under a name, within the retention of the hub. It creates the keyspace if it does not exist, overwrites
+    /// no key, and uses many transactions: if it fails, call it again for the rest. Fails with TooOld if the hub no longer has the keyspace, and with AccessDenied for a
+    /// client with credentials.
+    /// </summary>
+    /// <param name="into">The keyspace that gets the keys; null for one of the same name.</param>
+    /// <param name="progress">Is told how many keys are done.</param>
+    ValueTask<UndeleteResult> UndeleteAsync(string name, string? into = null, IProgress<long>? progress = null, CancellationToken cancellation = default) =>
+        throw new NotSupportedException("This catalog was written for an earlier version.");
+
     /// <summary>Returns a keyspace with its settings, or null if it does not exist.</summary>
     ValueTask<KeyspaceInfo?> FindAsync(string name, ReadOptions? options = null, CancellationToken cancellation = default);
 

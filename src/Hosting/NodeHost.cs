@@ -55,6 +55,8 @@ public sealed partial class NodeHost : IAsyncDisposable
     /// <summary>The services of the node's silo.</summary>
     public IServiceProvider Services => _silo.Services;
 
+    internal Storage.NodeStore Store => _engines.Node.Store;
+
     public NodeStatus Status => _engines.Monitor.Status;
 
     /// <summary>Why this node should get no requests now; null while it is ready. As <c>/healthz/ready</c> says it.</summary>

@@ -126,6 +126,7 @@ public sealed class NodeStore : IDisposable
             try
             {
                 StoreChecks.CheckTail(store._view, CheckedAtOpen);
+                database.KeepsRows = KeptRows.Since(store._view) is not null;
                 store.Fence.Load();
                 return store;
             }
@@ -219,6 +220,15 @@ public sealed class NodeStore : IDisposable
         progress.Write(row, Options.HasRaftLog);
         batch.Put(_database.FamilyId(ColumnFamily.Meta), StorageKeys.Progress, row.WrittenSpan);
         FailPoint.Hit(FailPoint.CommitWrite);
+        WriteUnpublished(batch);
+        FailPoint.Hit(FailPoint.CommitWritten);
+        Publish(progress);
+        FailPoint.Hit(FailPoint.CommitPublished);
+    }
+
+    /// <summary>Writes rows that the next View will show, for who holds <see cref="Writing"/>.</summary>
+    internal void WriteUnpublished(WriteBatchBuilder batch)
+    {
         try
         {
             AwaitRoom(batch.Bytes.Length);
@@ -229,10 +239,6 @@ public sealed class NodeStore : IDisposable
             Fail(e);
             throw;
         }
-
-        FailPoint.Hit(FailPoint.CommitWritten);
-        Publish(progress);
-        FailPoint.Hit(FailPoint.CommitPublished);
     }
 
     private void AwaitRoom(int bytes)

@@ -37,7 +37,7 @@ public static class StateHash
         var prefixes = new PrefixTombstones();
         CollectLater(pinned, log, at, later, dropped, prefixes, cancellation);
 
-        var hash = new Hasher(only);
+        var hash = new Hasher(only, hasOtherRows: !only.IsAll || pinned.Database.KeepsRows);
         using var rows = new DbIterator(pinned, ColumnFamily.Data, from: default, StorageKeys.KeyspacesEnd);
         using var overlay = later.GetEnumerator();
         var hasRow = rows.Seek(default);
@@ -137,7 +137,8 @@ public static class StateHash
 
     private readonly record struct LaterRow(Revision Revision, bool Exists, LogTime ExpiresAt, byte[] Metadata, byte[] Value, bool IsReference);
 
-    private sealed class Hasher(Subscription only)
+    /// <param name="hasOtherRows">True if there can be rows of keyspaces that are deleted, or not in the subscription.</param>
+    private sealed class Hasher(Subscription only, bool hasOtherRows)
     {
         private readonly XxHash128 _hash = new();
         private readonly HashSet<uint> _ids = [];
@@ -146,7 +147,7 @@ public static class StateHash
 
         public void Add(ReadOnlySpan<byte> key, Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value, bool isReference)
         {
-            if (!only.IsAll && !IsIn(key, value))
+            if (hasOtherRows && !IsIn(key, value))
             {
                 return;
             }

@@ -18,7 +18,7 @@ public static class StoreMetrics
             {
                 long sum = 0;
                 using var view = store.AcquireView();
-                foreach (var family in new[] { ColumnFamily.Data, ColumnFamily.Log, ColumnFamily.KeyspaceLog })
+                foreach (var family in new[] { ColumnFamily.Data, ColumnFamily.Log, ColumnFamily.KeyspaceLog, KeptRows.Family })
                 {
                     sum += (long)(view.Database.Property(family, "rocksdb.estimate-live-data-size") + view.Database.Property(family, "rocksdb.cur-size-all-mem-tables"));
                 }

@@ -1,5 +1,7 @@
 using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Model;
+using Quicksilver.Replication;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 using Quicksilver.Storage.Native;
@@ -164,6 +166,18 @@ public sealed class HubStore : IDisposable
         }
 
         return records;
+    }
+
+    /// <summary>Fills a new data directory with a snapshot of this store, as a hub member that joins or a replica does.</summary>
+    public async Task CopyToAsync(string path, bool isForMember, CancellationToken cancellation)
+    {
+        var node = NodeId.Parse("hub-0");
+        using var directory = DataDirectory.Take(path);
+        using var store = NodeStore.Open(directory, _options);
+        using var source = new SnapshotSource(node, Store, null, new() { MaxBlockBytes = 100 }, TimeProvider.System);
+        var download = new SnapshotDownload(new(NodeId.Parse("hub-1"), RegionName.Parse("hub"), "hub:1"), store, NullLogger.Instance) { WithKeptRows = isForMember };
+        using var snapshot = await download.ReceiveAsync(source, node, isOfUse: null, cancellation);
+        store.Install(snapshot, joins: true);
     }
 
     /// <summary>Closes and opens the store, as a restart does.</summary>

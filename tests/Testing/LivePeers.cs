@@ -62,7 +62,7 @@ internal sealed class LivePeers(HubMembers hub, NodeId self) : IHubPeers
         CopyAsync(async (node, engine, source) =>
         {
             using var snapshots = new SnapshotSource(node, source, engine.Raft.TermOf, new(), TimeProvider.System);
-            var snapshot = await new SnapshotDownload(Identity, store, NullLogger.Instance).ReceiveAsync(
+            var snapshot = await new SnapshotDownload(Identity, store, NullLogger.Instance) { WithKeptRows = true }.ReceiveAsync(
                 snapshots, node, header => MemberDownload.IsUsable(header, atLeast), cancellation);
             await hub.WhileCopying();
             return (snapshot, AgreedAt(engine, snapshot.Header!.Progress.AppliedIndex));

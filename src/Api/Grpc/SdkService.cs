@@ -103,15 +103,21 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
                 request.Requirement.ToRequirement(caller.Principal), request.Key.ToPayload(), (HistoryFlags)(byte)request.Flags, request.HasUpTo ? new Revision(request.UpTo) : null,
                 new(request.After), request.Limit)
             {
-                Time = request.HasTime ? new LogTime(request.Time) : null,
+                Time = request.HasTime ? new LogTime(request.Time) : null, Start = request.Start.ToPayload(),
             },
             context.CancellationToken).ConfigureAwait(false);
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
-        return new()
+        var response = new HistoryResponse
         {
             Status = (uint)answer.Status, Context = answer.Context.ToWire(), Changes = answer.Changes.ToBytes(), Authors = answer.Authors.ToBytes(), From = answer.From.Value,
             Next = answer.Next.Value, End = (uint)answer.End, Oldest = answer.Oldest.Value, Problem = answer.Problem ?? "",
         };
+        if (answer.CompleteFrom is { } completeFrom)
+        {
+            response.CompleteFrom = completeFrom.Value;
+        }
+
+        return response;
     }
 
     public override async Task<CommitResponse> Commit(CommitRequest request, ServerCallContext context)

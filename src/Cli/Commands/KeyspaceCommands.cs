@@ -5,7 +5,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
-/// <summary><c>qs keyspace create|update|list|delete</c></summary>
+/// <summary><c>qs keyspace create|update|list|delete|undelete</c></summary>
 internal static class KeyspaceCommands
 {
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
@@ -35,8 +35,50 @@ internal static class KeyspaceCommands
             async (parsed, run) => run.Report(
                 await run.Client.Catalog.DeleteAsync(parsed.GetRequiredValue(name), run.Cancellation),
                 $"deleted keyspace {parsed.GetRequiredValue(name)}")));
+        var into = new Option<string?>("--into") { Description = "The keyspace that gets the keys; by default one of the same name" };
+        keyspace.Subcommands.Add(add(
+            new Verb("undelete", "Brings back a keyspace that was deleted within the retention; overwrites no key", "qs keyspace undelete flags") { name, into },
+            (parsed, run) => UndeleteAsync(run, parsed.GetRequiredValue(name), parsed.GetValue(into))));
         keyspace.Subcommands.Add(add(new Verb("list", "Lists all keyspaces in name order", "qs keyspace list"), (_, run) => ListAsync(run)));
         return keyspace;
+    }
+
+    private static async Task<int> UndeleteAsync(Invocation run, string name, string? into)
+    {
+        var result = await run.Client.Catalog.UndeleteAsync(name, into, new KeyProgress(run.Errors), run.Cancellation);
+        if (run.Json)
+        {
+            run.WriteJson(json =>
+            {
+                json.WriteNumber("deletedAt", result.DeletedAt.Value);
+                json.WriteNumber("keys", result.Keys);
+                json.WriteNumber("existingKeys", result.ExistingKeys);
+            });
+        }
+        else
+        {
+            var existing = result.ExistingKeys > 0 ? $"; {result.ExistingKeys} others exist and were not changed" : "";
+            run.WriteLine($"{result.Keys} keys are back in keyspace {into ?? name}, as before revision {result.DeletedAt}{existing}");
+        }
+
+        return ExitCodes.Ok;
+    }
+
+    /// <summary>A line for each 100,000 keys.</summary>
+    private sealed class KeyProgress(TextWriter errors) : IProgress<long>
+    {
+        private const int Step = 100_000;
+
+        private long _reported;
+
+        public void Report(long value)
+        {
+            if (value - _reported >= Step)
+            {
+                _reported = value;
+                errors.WriteLine($"qs: {value} keys so far");
+            }
+        }
     }
 
     private static async Task<KeyspaceSettings> ChangedAsync(ParseResult parsed, Invocation run, string name, Option<int?> shards, Option<bool> skip)

@@ -40,6 +40,10 @@ internal sealed class CatalogClient(QuicksilverClient client) : ICatalog
             $"Look whether keyspace '{name}' still exists, and whether it is the same, before you delete it again.", isCreation: false, cancellation);
     }
 
+    /// <inheritdoc/>
+    public ValueTask<UndeleteResult> UndeleteAsync(string name, string? into, IProgress<long>? progress, CancellationToken cancellation) =>
+        new KeyspaceUndelete(client, KeyspaceName.Parse(name), KeyspaceName.Parse(into ?? name)).RunAsync(progress, cancellation);
+
     private static void ThrowIfUnusable(KeyspaceSettings settings)
     {
         if (settings.Problem() is { } problem)

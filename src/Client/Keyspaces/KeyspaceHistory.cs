@@ -67,6 +67,8 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
                 case HistoryEnd.More:
                     upTo = answer.Next;
                     break;
+                case HistoryEnd.Log when at >= answer.CompleteFrom:
+                    return null;
                 case HistoryEnd.Rights or HistoryEnd.Log:
                     // Whoever has no right to the past need not hear which change was the first: that takes a search of the whole log.
                     var (isUnchanged, first) = await CompareWithTodayAsync(key, at, findFirst: answer.End == HistoryEnd.Log, cancellation).ConfigureAwait(false);
@@ -137,9 +139,10 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
 
     /// <summary>One answer. What it has not looked at comes with the next one.</summary>
     internal ValueTask<HistoryAnswer> AskAsync(
-        ReadOnlyMemory<byte> key, HistoryFlags flags, Revision? upTo, Revision after, int limit, CancellationToken cancellation, ReadOptions? options = null) => keyspace.ReadAsync(
+        ReadOnlyMemory<byte> key, HistoryFlags flags, Revision? upTo, Revision after, int limit, CancellationToken cancellation, ReadOptions? options = null,
+        ReadOnlyMemory<byte> start = default) => keyspace.ReadAsync(
         (found, node) => node.HistoryAsync(
-            found.Id, new(client.SessionState.RequirePast(options ?? ReadOptions.Session, upTo ?? after), new(key), flags, upTo, after, limit)),
+            found.Id, new(client.SessionState.RequirePast(options ?? ReadOptions.Session, upTo ?? after), new(key), flags, upTo, after, limit) { Start = new(start) }),
         static answer => (answer.Status, answer.Context, answer.Problem), ReadOptions.Session, client.Requests.Begin(), cancellation);
 
     /// <summary>The versions of one key.</summary>

@@ -5,11 +5,15 @@ namespace Quicksilver.Client;
 
 /// <summary>
 /// Finds out what keys with a prefix were at a revision, from their changes alone: first those after it, which say what was changed, then those before
-/// it, which say what it was. Each goes from the newest back, so the first change of a key that it meets is the one that counts.
+/// it, which say what it was, and last the rows that the hub has kept from before its log. Each goes from the newest back, so the first change of a key that it
+/// meets is the one that counts.
 /// </summary>
 internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> prefix, Revision to)
 {
     private const int PageSize = 1_000;
+
+    /// <summary>How often the answers may come from a hub member with a longer log than the one before.</summary>
+    private const int MaxMemberChanges = 5;
 
     /// <summary>Keys that changed after the revision.</summary>
     private readonly Dictionary<Key, Touched> _touched = [];
@@ -63,7 +67,7 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
         _open = [.. _deletedPrefixes];
         if (!IsDone())
         {
-            (_, end, oldest) = await ReadAsync(to, Revision.None, TakeOlder, IsDone, cancellation).ConfigureAwait(false);
+            (end, oldest) = await ReadOlderAsync(cancellation).ConfigureAwait(false);
         }
 
         // Where all of the log is there, what has no change in it was not there.
@@ -76,7 +80,55 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
             isWhole ? [] : [.. _open.Order()], oldest);
     }
 
-    private async ValueTask<(Revision From, HistoryEnd End, Revision Oldest)> ReadAsync(
+    /// <summary>Ends with <see cref="HistoryEnd.Log"/> only if kept rows do not complete the log.</summary>
+    private async ValueTask<(HistoryEnd End, Revision Oldest)> ReadOlderAsync(CancellationToken cancellation)
+    {
+        for (var (upTo, changes) = (to, 0); ; changes++)
+        {
+            var log = await ReadAsync(upTo, Revision.None, TakeOlder, IsDone, cancellation).ConfigureAwait(false);
+            if (log.End != HistoryEnd.Log || IsDone() || !(to >= log.CompleteFrom) || changes == MaxMemberChanges)
+            {
+                return (log.End, log.Oldest);
+            }
+
+            upTo = new(Math.Min(upTo.Value, log.Oldest.Value - 1));
+            if (await ReadKeptAsync(upTo, cancellation).ConfigureAwait(false) is { } end)
+            {
+                return (end, log.Oldest);
+            }
+        }
+    }
+
+    /// <summary>Null if the member that answers has records at or before <paramref name="unread"/>: they come before its kept rows.</summary>
+    private async ValueTask<HistoryEnd?> ReadKeptAsync(Revision unread, CancellationToken cancellation)
+    {
+        for (byte[] start = []; ;)
+        {
+            var answer = await history.AskAsync(
+                prefix, HistoryFlags.Prefix | HistoryFlags.KeysOnly | HistoryFlags.Kept, unread, Revision.None, PageSize, cancellation, start: start).ConfigureAwait(false);
+            if (answer.Oldest <= unread)
+            {
+                return null;
+            }
+
+            if (!(to >= answer.CompleteFrom))
+            {
+                return HistoryEnd.Log;
+            }
+
+            Unpack(answer.Changes, (revision, rows) =>
+            {
+                TakeOlder(revision, rows);
+                start = [.. rows[0].Key.Span, 0];
+            });
+            if (answer.End != HistoryEnd.More || IsDone())
+            {
+                return HistoryEnd.Keyspace;
+            }
+        }
+    }
+
+    private async ValueTask<(Revision From, HistoryEnd End, Revision Oldest, Revision? CompleteFrom)> ReadAsync(
         Revision? upTo, Revision after, Action<Revision, List<(Key Key, RowState State)>> take, Func<bool> isEnough, CancellationToken cancellation)
     {
         for (Revision? from = null; ;)
@@ -88,7 +140,7 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
             Unpack(answer.Changes, take);
             if (answer.End != HistoryEnd.More || isEnough())
             {
-                return (from.Value, answer.End, answer.Oldest);
+                return (from.Value, answer.End, answer.Oldest, answer.CompleteFrom);
             }
 
             upTo = answer.Next;

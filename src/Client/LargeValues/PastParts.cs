@@ -4,7 +4,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// The parts of a value that was replaced since, and whose parts are removed: the change log has them for as long as it has the revisions that wrote them.
+/// The parts of a value that was replaced since, and whose parts are removed: the change log has them, or the hub has kept them.
 /// </summary>
 /// <param name="key">The key that had the value.</param>
 /// <param name="revision">At which it had it.</param>
@@ -24,7 +24,7 @@ internal sealed class PastParts(KeyspaceHistory history, Key key, ValueReference
         {
             var partKey = ValueKeys.PartOf(reference.Id, part);
             _writtenAt ??= await FindAsync(cancellation).ConfigureAwait(false);
-            if (_writtenAt.TryGetValue(partKey, out var writtenAt) && await history.GetAsync(partKey, writtenAt, cancellation).ConfigureAwait(false) is { } old)
+            if (await history.GetAsync(partKey, _writtenAt.GetValueOrDefault(partKey, revision), cancellation).ConfigureAwait(false) is { } old)
             {
                 return old.Value;
             }

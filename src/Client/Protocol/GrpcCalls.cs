@@ -94,6 +94,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
         var message = new HistoryRequest
         {
             Requirement = request.Requirement.ToWire(), Keyspace = keyspace.Value, Key = request.Key.ToBytes(), Flags = (uint)request.Flags, After = request.After.Value, Limit = request.Limit,
+            Start = request.Start.ToBytes(),
         };
         if (request.UpTo is { } upTo)
         {
@@ -110,7 +111,10 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
             var answer = await CallAsync(node.HistoryAsync(message, Options(cancellation))).ConfigureAwait(false);
             return new(
                 (ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Changes.ToPayload(), answer.Authors.ToPayload(), new(answer.From), new(answer.Next),
-                (HistoryEnd)(byte)answer.End, new(answer.Oldest), answer.Problem.ToProblem());
+                (HistoryEnd)(byte)answer.End, new(answer.Oldest), answer.Problem.ToProblem())
+            {
+                CompleteFrom = answer.HasCompleteFrom ? new Revision(answer.CompleteFrom) : null,
+            };
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
         {

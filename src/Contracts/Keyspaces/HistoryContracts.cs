@@ -17,6 +17,18 @@ public enum HistoryFlags : byte
 
     /// <summary>Who made a change, and when, may be missing: a node need not ask another one for it.</summary>
     ValuesOnly = 4,
+
+    /// <summary>
+    /// With <see cref="Prefix"/>: instead of changes, the rows from before the change log that were replaced since, in key order. Only for nodes that have
+    /// answered with a <see cref="HistoryAnswer.CompleteFrom"/>.
+    /// </summary>
+    Kept = 8,
+
+    /// <summary>
+    /// To the catalog, with the name of a deleted keyspace as the key: its rows in key order, or with a limit of 0 its catalog row.
+    /// <see cref="HistoryRequest.UpTo"/> is the revision of the deletion; null for the last one.
+    /// </summary>
+    DeletedKeyspace = 16,
 }
 
 /// <summary>Why an answer has no earlier changes. On the wire: explicit numbers, append-only.</summary>
@@ -56,6 +68,9 @@ public sealed record HistoryRequest(
 {
     /// <summary>Instead of <see cref="UpTo"/>: up to the last revision that was committed at or before this time.</summary>
     [Id(6)] public LogTime? Time { get; init; }
+
+    /// <summary>For answers in key order: the first key that is wanted.</summary>
+    [Id(7)] public Payload Start { get; init; }
 }
 
 /// <param name="Changes">As in a <see cref="WatchAnswer"/>, but the newest first. Of one key there is one change for each revision.</param>
@@ -74,4 +89,11 @@ public sealed record HistoryAnswer(
     [property: Id(5)] Revision Next,
     [property: Id(6)] HistoryEnd End,
     [property: Id(7)] Revision Oldest,
-    [property: Id(8)] string? Problem);
+    [property: Id(8)] string? Problem)
+{
+    /// <summary>
+    /// With <see cref="HistoryEnd.Log"/>: as of this revision or a later one, a key that has neither an earlier change nor a kept row did not exist. Null if that is
+    /// not known of any revision.
+    /// </summary>
+    [Id(9)] public Revision? CompleteFrom { get; init; }
+}

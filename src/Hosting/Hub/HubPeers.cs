@@ -102,7 +102,7 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         store,
         async (session, stop) =>
         {
-            var snapshot = await new SnapshotDownload(Identity, store, _logger).ReceiveAsync(
+            var snapshot = await new SnapshotDownload(Identity, store, _logger) { WithKeptRows = true }.ReceiveAsync(
                 new GrainSnapshotSource(session), session.Hello.Node, header => MemberDownload.IsUsable(header, atLeast), stop);
             try
             {

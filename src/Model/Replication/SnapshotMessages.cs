@@ -25,6 +25,9 @@ public enum SnapshotSection : byte
 
     /// <summary>Behind the last part.</summary>
     End = 7,
+
+    /// <summary>What a hub member keeps for undo. It comes after <see cref="Expiries"/>, and only if the header says so.</summary>
+    KeptRows = 8,
 }
 
 /// <summary>Who wants a snapshot.</summary>
@@ -60,6 +63,9 @@ public sealed record OpenSnapshotRequest(
 
     /// <summary>As <see cref="OpenPullRequest.Newest"/>.</summary>
     [Id(8)] public HistoryId Newest { get; init; }
+
+    /// <summary>True for a hub member, which wants <see cref="SnapshotSection.KeptRows"/> too.</summary>
+    [Id(9)] public bool WithKeptRows { get; init; }
 }
 
 /// <summary>Answer to whoever asks for a snapshot or a block of it. On the wire: explicit numbers, append-only.</summary>

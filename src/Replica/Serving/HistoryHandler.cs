@@ -17,6 +17,8 @@ public sealed record HistoryHandlerOptions
 /// </summary>
 public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryHandlerOptions options)
 {
+    private const HistoryFlags InKeyOrder = HistoryFlags.Kept | HistoryFlags.DeletedKeyspace;
+
     private readonly AccessGate _access = new(node);
 
     /// <param name="hub">Asks the hub the same.</param>
@@ -50,8 +52,10 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
     private static string? ProblemOf(HistoryRequest request)
     {
         var isPrefix = (request.Flags & HistoryFlags.Prefix) != 0;
-        return (request.Flags & ~(HistoryFlags.Prefix | HistoryFlags.KeysOnly | HistoryFlags.ValuesOnly)) != 0 ? $"The request has flags {(byte)request.Flags}, which this node does not all support."
+        return (request.Flags & ~(HistoryFlags.Prefix | HistoryFlags.KeysOnly | HistoryFlags.ValuesOnly | InKeyOrder)) != 0 ? $"The request has flags {(byte)request.Flags}, which this node does not all support."
             : request.Key.Length > Limits.MaxKeyBytes || (request.Key.Length == 0 && !isPrefix) ? $"The key has {request.Key.Length} bytes; it must have 1 to {Limits.MaxKeyBytes}."
+            : (request.Flags & HistoryFlags.Kept) != 0 && (!isPrefix || request.Limit == 0) ? "Kept rows are listed by prefix, at least one at a time."
+            : request.Start.Length > Limits.MaxKeyBytes + 1 || request.UpTo is { Value: < 0 } ? "The start of the request is no key, or its revision is negative."
             : request.Limit is < 0 or > Limits.MaxScanRows ? $"The limit is {request.Limit}; it must be 0 to {Limits.MaxScanRows}."
             : null;
     }
@@ -75,17 +79,22 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             return Refuse(ReadStatus.NotYet, node.Answer(view.Progress), null);
         }
 
+        // What was before may be what he was not to read.
+        var since = request.Requirement.OnBehalf is { } principal ? _access.UnchangedSince(view, principal) : Revision.None;
+        if ((request.Flags & InKeyOrder) != 0)
+        {
+            return node.Role != NodeRole.Hub ? TooOld(view)
+                : (request.Flags & HistoryFlags.Kept) != 0 ? KeptRowReader.ReadKept(node, view, keyspace, request, since)
+                : keyspace == KeyspaceId.Catalog ? KeptRowReader.ReadDeleted(node, view, request)
+                : Refuse(ReadStatus.Invalid, node.Answer(view.Progress), "Deleted keyspaces are read from the catalog.");
+        }
+
         if ((request.Time is { } time ? FindLast(view, time) : request.UpTo ?? view.Position.Revision) is not { } from)
         {
             return node.Role == NodeRole.Hub ? Answer(view, new(view, request, default, 0) { Since = default, IsHub = true }, HistoryEnd.Log) : TooOld(view);
         }
 
-        var search = new Search(view, request, from, options.MaxRecords)
-        {
-            // What was before may be what he was not to read.
-            Since = request.Requirement.OnBehalf is { } principal ? _access.UnchangedSince(view, principal) : Revision.None,
-            IsHub = node.Role == NodeRole.Hub,
-        };
+        var search = new Search(view, request, from, options.MaxRecords) { Since = since, IsHub = node.Role == NodeRole.Hub };
         return request.Limit == 0 ? Answer(view, search, HistoryEnd.More) : search.Run(keyspace) is { } end ? Answer(view, search, end) : TooOld(view);
     }
 
@@ -106,7 +115,10 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
         Refuse(ReadStatus.TooOld, node.Answer(view.Progress), $"The change log of this node begins at revision {view.Progress.Oldest}.") with { Oldest = view.Progress.Oldest };
 
     private HistoryAnswer Answer(View view, Search search, HistoryEnd end) => new(
-        ReadStatus.Ok, node.Answer(view.Progress), new(search.Changes.WrittenMemory), new(search.Authors.WrittenMemory), search.From, search.Next, end, view.Progress.Oldest, null);
+        ReadStatus.Ok, node.Answer(view.Progress), new(search.Changes.WrittenMemory), new(search.Authors.WrittenMemory), search.From, search.Next, end, view.Progress.Oldest, null)
+    {
+        CompleteFrom = search.CompleteFrom,
+    };
 
     private static HistoryAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) =>
         new(status, context, default, default, default, default, HistoryEnd.Unspecified, default, problem);
@@ -128,6 +140,9 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
         /// <summary>Everything behind this was looked at.</summary>
         public Revision Next { get; private set; } = from;
+
+        /// <inheritdoc cref="HistoryAnswer.CompleteFrom"/>
+        public Revision? CompleteFrom { get; private set; }
 
         public ByteWriter Changes { get; } = new(1024);
 
@@ -198,12 +213,33 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
             if (request.After.Next >= view.Progress.Oldest || past.IsWhole || IsHub)
             {
-                return request.After.Next >= view.Progress.Oldest ? HistoryEnd.Asked : past.IsWhole ? HistoryEnd.Keyspace : HistoryEnd.Log;
+                return request.After.Next >= view.Progress.Oldest ? HistoryEnd.Asked : past.IsWhole ? HistoryEnd.Keyspace : TakeKept(keyspace);
             }
 
             // The hub goes on from here, or from the beginning.
             Next = new(view.Progress.Oldest.Value - 1);
             return From > Next ? HistoryEnd.More : null;
+        }
+
+        /// <summary>At the beginning of the hub's log: what the key was before it. A principal hears that if it had its present rights by then.</summary>
+        private HistoryEnd TakeKept(KeyspaceId keyspace)
+        {
+            if (Since >= view.Progress.Oldest || keyspace == KeyspaceId.Catalog)
+            {
+                return HistoryEnd.Log;
+            }
+
+            CompleteFrom = KeptRows.CompleteFrom(view);
+            if (!_isPrefix)
+            {
+                using var kept = KeptRows.Get(view, keyspace, request.Key.Span);
+                if (kept.Found && kept.Row.Revision <= From && kept.Row.Revision > request.After)
+                {
+                    TakeRow(kept.Row);
+                }
+            }
+
+            return HistoryEnd.Log;
         }
 
         private bool Take(in RecordView record)

@@ -41,8 +41,9 @@ internal static class StateReader
         node.Reads.Add(count);
 
         // A row that was found proves its keyspace; only a read that found nothing has to ask whether there is one.
-        // Nor does it where the node holds some keyspaces only: one that is being added may have rows already.
-        return (found == 0 || !view.Progress.Subscription.IsAll) && keyspace != KeyspaceId.Catalog && view.FindKeyspace(keyspace) is null
+        // Not so on the hub, which keeps the rows of deleted keyspaces, nor on a node with a subscription: one that is being added may have rows already.
+        return (found == 0 || !view.RowsProveKeyspaces) && keyspace != KeyspaceId.Catalog
+            && (view.Progress.Subscription.IsAll ? !view.HasKeyspace(keyspace) : view.FindKeyspace(keyspace) is null)
             ? new(Missing(view), node.Answer(view.Progress), default, MissingProblem(view, request.Requirement))
             : new(ReadStatus.Ok, node.Answer(view.Progress), new(rows.WrittenMemory), null);
     }

@@ -37,7 +37,7 @@ public sealed partial class MemberDownload(ReplicaIdentity self, NodeStore store
             if (isFresh)
             {
                 // As that of no Raft entry: what the hub says of its members may be newer. The log says the rest.
-                using var snapshot = await new SnapshotDownload(self, store, logger).ReceiveAsync(snapshots, node, isOfUse: null, cancellation).ConfigureAwait(false);
+                using var snapshot = await new SnapshotDownload(self, store, logger) { WithKeptRows = true }.ReceiveAsync(snapshots, node, isOfUse: null, cancellation).ConfigureAwait(false);
                 store.Install(snapshot, joins: true);
             }
 

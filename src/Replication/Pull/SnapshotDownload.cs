@@ -27,6 +27,9 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
 
     private SnapshotProgress? _progress;
 
+    /// <summary>True for a hub member, which also copies what the source keeps for undo.</summary>
+    internal bool WithKeptRows { get; init; }
+
     /// <summary>What is being received; null for nothing.</summary>
     public SnapshotProgress? Progress => Volatile.Read(ref _progress);
 
@@ -136,7 +139,7 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
         var opened = await source.OpenAsync(
             new(
                 self.Node, self.Region, store.Progress.Cluster, wanted.Patterns?.ToArray(), held?.Patterns?.ToArray(), held is not null,
-                store.Progress.Position.Revision) { Newest = store.Fence.Newest }, cancellation).ConfigureAwait(false);
+                store.Progress.Position.Revision) { Newest = store.Fence.Newest, WithKeptRows = WithKeptRows }, cancellation).ConfigureAwait(false);
         if (opened.Status != SnapshotStatus.Ok)
         {
             throw new InvalidOperationException($"The upstream does not send a snapshot: {opened.Status}.");

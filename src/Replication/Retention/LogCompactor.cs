@@ -103,8 +103,21 @@ public sealed partial class LogCompactor(
             _warnedOf = cut.Waiting;
         }
 
+        ReleaseKeptRows(cancellation);
         store.ReclaimLog();
         store.BoundIndexes();
+    }
+
+    private void ReleaseKeptRows(CancellationToken cancellation)
+    {
+        Revision first;
+        using (var view = store.AcquireView())
+        {
+            var now = view.Progress.LogTime;
+            first = KeptRows.Since(view) is not null && now.Value > options.MaxAge.TotalMilliseconds ? ChangeLog.FirstSince(view, now.Add(-options.MaxAge)) : Revision.None.Next;
+        }
+
+        KeptCut.Release(store, new(first.Value - 1), cancellation);
     }
 
     private RetentionCut? Decide(View view)

@@ -57,6 +57,8 @@ public sealed class SnapshotSource(
 
         public SnapshotSelection? Selection { get; } = selection;
 
+        public required bool HasKeptRows { get; init; }
+
         public long Begun { get; } = at;
 
         public long LastSeen { get; set; } = at;
@@ -154,7 +156,10 @@ public sealed class SnapshotSource(
             try
             {
                 selection = wanted.IsAll && !request.Adds ? null : new(view, wanted, request.Adds ? held : null);
-                content = Describe(view, selection, wanted, request.Adds ? held : null);
+                content = Describe(view, selection, wanted, request.Adds ? held : null) with
+                {
+                    HasKeptRows = request.WithKeptRows && selection is null && KeptRows.Since(view) is not null,
+                };
             }
             catch (StorageException)
             {
@@ -171,7 +176,7 @@ public sealed class SnapshotSource(
             // One that adds pulls up to the snapshot first, by the log.
             var end = view.Position.Revision;
             var needs = request.Adds && request.Applied >= Revision.None && request.Applied < end ? request.Applied.Next : end.Next;
-            var session = new Session(++_lastSession, view, selection, needs, time.GetTimestamp());
+            var session = new Session(++_lastSession, view, selection, needs, time.GetTimestamp()) { HasKeptRows = content.HasKeptRows };
             _sessions.Add(request.Child, session);
             _sweeper ??= time.CreateTimer(_ => Sweep(), null, SweepPeriod, SweepPeriod);
             var header = new ByteWriter();
@@ -211,7 +216,8 @@ public sealed class SnapshotSource(
 
         try
         {
-            if (request.Section is < SnapshotSection.Rows or >= SnapshotSection.End || request.After.Length > SnapshotBlock.MaxKeyBytes)
+            var isSection = request.Section is >= SnapshotSection.Rows and < SnapshotSection.End || (request.Section == SnapshotSection.KeptRows && session.HasKeptRows);
+            if (!isSection || request.After.Length > SnapshotBlock.MaxKeyBytes)
             {
                 throw new MalformedDataException($"A snapshot has no part {(int)request.Section}, or no key of {request.After.Length} bytes.");
             }
@@ -221,7 +227,8 @@ public sealed class SnapshotSource(
             {
                 // Off the caller's scheduler: it comes from disk.
                 var block = await Task.Run(
-                    () => SnapshotBlock.Read(session.View, request.Section, request.After.Span, Math.Clamp(request.MaxBytes, 1, options.MaxBlockBytes), session.Selection),
+                    () => SnapshotBlock.Read(
+                        session.View, request.Section, request.After.Span, Math.Clamp(request.MaxBytes, 1, options.MaxBlockBytes), session.Selection, session.HasKeptRows),
                     cancellation).ConfigureAwait(false);
                 return new(SnapshotStatus.Ok, new(block.WrittenMemory));
             }

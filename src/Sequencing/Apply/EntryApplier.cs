@@ -69,7 +69,7 @@ public sealed class EntryApplier
 
         _supportedLevel = supportedLevel;
         _store = store;
-        _batch = new(store) { IndexesExpiry = true };
+        _batch = new(store) { IndexesExpiry = true, KeepsRows = true };
         _conditions = new(_batch);
         _prefixes = new(_batch);
         _access = new(_batch);

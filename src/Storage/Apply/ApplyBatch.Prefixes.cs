@@ -99,27 +99,9 @@ public sealed partial class ApplyBatch
     /// </summary>
     private void StagePrefixDelete(in RecordHeader header, ReadOnlySpan<byte> prefix)
     {
-        Span<byte> start = stackalloc byte[StorageKeys.KeyspaceBytes + Limits.MaxKeyBytes];
-        Span<byte> end = stackalloc byte[StorageKeys.KeyspaceBytes + Limits.MaxKeyBytes];
-        start = start[..(StorageKeys.KeyspaceBytes + prefix.Length)];
-        StorageKeys.WriteData(start, header.Keyspace, prefix);
-        start.CopyTo(end);
-        end = StorageKeys.Behind(end[..start.Length]);
-        if (ValueKeys.IsAbove(prefix))
-        {
-            // The parts of large values stay: whose they are may have another prefix.
-            Span<byte> parts = stackalloc byte[StorageKeys.KeyspaceBytes + ValueKeys.Prefix.Length];
-            StorageKeys.WriteData(parts, header.Keyspace, ValueKeys.Prefix);
-            _batch.DeleteRange(Family(ColumnFamily.Data), start, parts);
-            StorageKeys.WriteData(parts, header.Keyspace, ValueKeys.End);
-            _batch.DeleteRange(Family(ColumnFamily.Data), parts, end);
-        }
-        else
-        {
-            _batch.DeleteRange(Family(ColumnFamily.Data), start, end);
-        }
-
-        _deletedPrefixes.Add(start.ToArray());
+        KeyspaceRows.DeletePrefix(_batch, Family(ColumnFamily.Data), header.Keyspace, prefix);
+        _keeper.OnPrefixDelete(header.Keyspace, prefix);
+        _deletedPrefixes.Add(KeptRows.KeyOf(header.Keyspace, prefix));
         _overlay.DeletePrefix(header.Keyspace, header.Revision, prefix);
     }
 }

@@ -19,6 +19,7 @@ public sealed partial class ApplyBatch
     private readonly Dictionary<KeyspaceId, KeyspaceState?> _touched = [];
     private readonly PendingRows _overlay = new();
     private readonly EmptyRanges _empty = new();
+    private readonly RowKeeper _keeper;
 
     // With their keyspace: rows below them leave the memory when the batch is committed.
     private readonly List<byte[]> _deletedPrefixes = [];
@@ -31,6 +32,7 @@ public sealed partial class ApplyBatch
     public ApplyBatch(NodeStore store)
     {
         _store = store;
+        _keeper = new(store);
         _progress = store.Progress;
     }
 
@@ -50,6 +52,9 @@ public sealed partial class ApplyBatch
 
     /// <summary>Note what expires when. For a hub member, and for a node that becomes one; a replica hears of it by the log.</summary>
     public bool IndexesExpiry { get; init; }
+
+    /// <summary>Hub: begin with <see cref="KeptRows"/> when the feature level allows it. Once a store has them, every batch maintains them.</summary>
+    internal bool KeepsRows { get; init; }
 
     /// <summary>Bytes staged so far.</summary>
     public int StagedBytes => _batch.Length;
@@ -80,6 +85,7 @@ public sealed partial class ApplyBatch
         _revision = _progress.Position.Revision;
         _chain = _progress.Chain;
         _logTime = _progress.LogTime;
+        _keeper.Begin(_base, KeepsRows);
     }
 
     /// <summary>Gives up what is staged.</summary>
@@ -89,6 +95,7 @@ public sealed partial class ApplyBatch
         _touched.Clear();
         _overlay.Clear();
         _deletedPrefixes.Clear();
+        _keeper.Clear();
         _base?.Dispose();
         _base = null;
     }
@@ -310,7 +317,7 @@ public sealed partial class ApplyBatch
                 StagePrefixDelete(header, mutation.Key);
                 return;
             case MutationKind.DropKeyspace when header.Keyspace == KeyspaceId.Catalog && mutation.DroppedKeyspace != KeyspaceId.Catalog:
-                StageDrop(mutation.DroppedKeyspace);
+                StageDrop(mutation.DroppedKeyspace, header.Revision);
                 return;
             default:
                 throw new MalformedDataException($"Revision {header.Revision} has a mutation of kind {mutation.Kind} in keyspace {header.Keyspace}.");
@@ -329,6 +336,7 @@ public sealed partial class ApplyBatch
     {
         StorageKeys.WriteData(dataKey, header.Keyspace, key);
         Base.Database.Hot.Touch(dataKey, header.Revision);
+        _keeper.OnChange(dataKey);
     }
 
     private void StageCatalogRow(in MutationView mutation)
@@ -360,9 +368,9 @@ public sealed partial class ApplyBatch
         _progress = _progress with { NextKeyspace = new(id.Value + 1) };
     }
 
-    private void StageDrop(KeyspaceId dropped)
+    private void StageDrop(KeyspaceId dropped, Revision revision)
     {
-        if (FindKeyspace(dropped) is null)
+        if (FindKeyspace(dropped) is not { } state)
         {
             if (!_progress.Subscription.IsAll)
             {
@@ -372,7 +380,12 @@ public sealed partial class ApplyBatch
             throw new MalformedDataException($"The catalog drops keyspace {dropped}, which does not exist.");
         }
 
-        KeyspaceRows.Delete(_batch, _store.Database, dropped);
+        KeyspaceRows.Delete(_batch, _store.Database, dropped, withRows: !_keeper.IsOn);
+        if (_keeper.IsOn)
+        {
+            _keeper.OnDrop(new(state, revision));
+        }
+
         var prefix = new byte[StorageKeys.KeyspaceBytes];
         StorageKeys.WriteData(prefix, dropped, default);
         _deletedPrefixes.Add(prefix);
@@ -399,7 +412,16 @@ public sealed partial class ApplyBatch
         Base.Database.Hot.TouchPrefixes(_deletedPrefixes, _revision);
         try
         {
-            progress = _store.Commit(_batch, progress);
+            lock (_store.Writing)
+            {
+                _store.ThrowIfFailed();
+                if (_keeper.IsOn)
+                {
+                    _keeper.Stage(_batch, Base, _revision);
+                }
+
+                progress = _store.Commit(_batch, progress);
+            }
         }
         catch
         {

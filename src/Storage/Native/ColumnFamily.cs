@@ -3,7 +3,7 @@ namespace Quicksilver.Storage.Native;
 /// <summary>The column families of a node, in the order of their handles. The names are on disk and never change.</summary>
 internal enum ColumnFamily
 {
-    /// <summary>RocksDB insists on it; nothing is stored there.</summary>
+    /// <summary>Hub: keyspace id, key -> the row that was replaced (<see cref="KeptRows"/>).</summary>
     Default = 0,
 
     /// <summary>Identity, progress, and the state of each keyspace.</summary>

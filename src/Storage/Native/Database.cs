@@ -90,6 +90,9 @@ internal sealed class Database
 
     public static string NameOf(ColumnFamily family) => Names[(int)family];
 
+    /// <summary>True if it has <see cref="KeptRows"/>. Then a row of <c>data</c> does not prove that its keyspace exists.</summary>
+    public bool KeepsRows { get; set; }
+
     public IntPtr Family(ColumnFamily family) => _families[(int)family];
 
     public uint FamilyId(ColumnFamily family) => _familyIds[(int)family];
@@ -193,7 +196,7 @@ internal sealed class Database
         api.rocksdb_options_set_level0_stop_writes_trigger(options, NoLimit);
         api.rocksdb_options_set_soft_pending_compaction_bytes_limit(options, s_noByteLimit);
         api.rocksdb_options_set_hard_pending_compaction_bytes_limit(options, s_noByteLimit);
-        if (family is ColumnFamily.Data or ColumnFamily.KeyspaceLog)
+        if (family is ColumnFamily.Data or ColumnFamily.KeyspaceLog or ColumnFamily.Default)
         {
             // Every read looks through the ranges of the memtable, and each new one has them sorted again. In tables they are cheap.
             api.rocksdb_options_set_memtable_max_range_deletions(options, MaxMemtableRanges);

@@ -50,15 +50,18 @@ public static class LogTruncator
         Revision first;
         Revision next;
         ChainHash chain;
+        KeptCut? kept;
+        Revision compared;
         using (var view = store.AcquireView())
         {
+            (kept, compared) = (KeptRows.Since(view) is null ? null : new(), view.Position.Revision);
             first = next = view.Progress.Oldest;
             chain = view.Progress.OldestChain;
             var chains = view.Progress.Subscription.IsAll ? null : new KeyspaceChains();
             var looked = 0;
             using var cursor = view.OpenLog();
             long bytes = 0;
-            for (var more = cursor.Seek(next); more && next < oldest && looked < CutStep && bytes < CutStepBytes; more = cursor.Next())
+            for (var more = cursor.Seek(next); more && next < oldest && looked < CutStep && bytes < CutStepBytes && kept?.IsFull != true; more = cursor.Next())
             {
                 cancellation.ThrowIfCancellationRequested();
                 bytes += cursor.Record.Length;
@@ -78,8 +81,11 @@ public static class LogTruncator
                 var record = RecordView.Parse(cursor.Record);
                 var (keyspace, sequence) = (record.Header.Keyspace, record.Header.Sequence);
                 cuts[keyspace] = (cuts.TryGetValue(keyspace, out var known) ? known.First : sequence, new(sequence, record.KeyspaceChain));
+                kept?.Add(record);
                 next = next.Next;
             }
+
+            kept?.Compare(view);
         }
 
         if (next == first)
@@ -95,9 +101,9 @@ public static class LogTruncator
         lock (store.Writing)
         {
             store.ThrowIfFailed();
-            if (database != store.Database || store.Progress.Oldest != first)
+            if (database != store.Database || store.Progress.Oldest != first || database.KeepsRows != (kept is not null))
             {
-                // A snapshot came in between, or keyspaces were added, and the log began anew. What was made here is of before.
+                // A snapshot came in between, keyspaces were added and the log began anew, or the store began to keep rows. What was made here is of before.
                 return true;
             }
 
@@ -116,6 +122,7 @@ public static class LogTruncator
                 }
             }
 
+            kept?.Stage(batch, view, compared, cut: new(next.Value - 1));
             store.WriteAndPublish(batch, store.Progress with { Oldest = next, OldestChain = chain });
             return true;
         }

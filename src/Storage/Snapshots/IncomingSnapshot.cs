@@ -121,7 +121,7 @@ public sealed class IncomingSnapshot : IDisposable
         }
 
         var (last, isLast) = SnapshotBlock.Parse(block, Section, After.Span, onRow: null);
-        return isLast ? (Section + 1, default) : (Section, last!);
+        return isLast ? (Header.SectionAfter(Section), default) : (Section, last!);
     }
 
     /// <summary>
@@ -146,7 +146,7 @@ public sealed class IncomingSnapshot : IDisposable
         After = isLast ? default : last!;
         if (isLast)
         {
-            Section++;
+            Section = Header.SectionAfter(Section);
         }
 
         if (isLast || _current?.Bytes >= _fileBytes)

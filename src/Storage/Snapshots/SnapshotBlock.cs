@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -23,7 +24,11 @@ public static class SnapshotBlock
     /// there is any. Records are checked against the chain before they leave. Throws <see cref="StorageException"/> (Corrupt).
     /// </summary>
     /// <param name="selection">Null for a snapshot of everything.</param>
-    public static ByteWriter Read(View view, SnapshotSection section, ReadOnlySpan<byte> after, int maxBytes, SnapshotSelection? selection = null)
+    public static ByteWriter Read(View view, SnapshotSection section, ReadOnlySpan<byte> after, int maxBytes, SnapshotSelection? selection = null) =>
+        Read(view, section, after, maxBytes, selection, withKeptRows: false);
+
+    /// <param name="withKeptRows">As <see cref="SnapshotHeader.HasKeptRows"/>.</param>
+    internal static ByteWriter Read(View view, SnapshotSection section, ReadOnlySpan<byte> after, int maxBytes, SnapshotSelection? selection, bool withKeptRows)
     {
         var rows = new ByteWriter(Math.Min(maxBytes, 256 * 1024));
         var count = 0;
@@ -40,7 +45,7 @@ public static class SnapshotBlock
             return true;
         }
 
-        var isLast = selection?.Read(view, section, after, Take) ?? ReadAll(view, section, after, Take);
+        var isLast = selection?.Read(view, section, after, Take) ?? ReadAll(view, section, after, Take, withKeptRows);
         return Write(section, after, isLast, count, rows.WrittenSpan);
     }
 
@@ -58,9 +63,11 @@ public static class SnapshotBlock
         return block;
     }
 
-    private static bool ReadAll(View view, SnapshotSection section, ReadOnlySpan<byte> after, RowTaker take)
+    private static bool ReadAll(View view, SnapshotSection section, ReadOnlySpan<byte> after, RowTaker take, bool withKeptRows)
     {
         ChainHash? chain = null;
+        var existing = KeyspaceId.Catalog;
+        var skipsDeleted = section == SnapshotSection.Rows && view.Database.KeepsRows && !withKeptRows;
         var (start, end) = SnapshotSections.RangeOf(view, section);
         if (!after.IsEmpty)
         {
@@ -71,12 +78,36 @@ public static class SnapshotBlock
         using var iterator = new DbIterator(view, SnapshotSections.FamilyOf(section), start, end);
         for (var more = iterator.Seek(start); more; more = iterator.Next())
         {
+            if (skipsDeleted && !SkipDeleted(view, iterator, ref existing))
+            {
+                break;
+            }
+
             if (section == SnapshotSection.Records)
             {
                 chain = CheckRecord(view, iterator.Key, iterator.Value, chain);
             }
 
             if (!take(iterator.Key, iterator.Value))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Moves past the rows of deleted keyspaces; false if no others follow.</summary>
+    /// <param name="existing">The last keyspace that was found to exist.</param>
+    private static bool SkipDeleted(View view, in DbIterator rows, ref KeyspaceId existing)
+    {
+        while (new KeyspaceId(BinaryPrimitives.ReadUInt32BigEndian(rows.Key)) is var keyspace && keyspace != existing)
+        {
+            if (view.HasKeyspace(keyspace))
+            {
+                existing = keyspace;
+            }
+            else if (!rows.Seek(KeptRows.KeyOf(new(keyspace.Value + 1), default)))
             {
                 return false;
             }
@@ -126,6 +157,7 @@ internal static class SnapshotSections
         SnapshotSection.KeyspaceLog => ColumnFamily.KeyspaceLog,
         SnapshotSection.KeyspaceCuts => ColumnFamily.Meta,
         SnapshotSection.Expiries => ColumnFamily.Expiry,
+        SnapshotSection.KeptRows => KeptRows.Family,
         _ => throw new MalformedDataException($"A snapshot has no part {(int)section}."),
     };
 
@@ -147,6 +179,7 @@ internal static class SnapshotSections
         {
             SnapshotSection.Rows => key.Length is > StorageKeys.KeyspaceBytes and <= StorageKeys.KeyspaceBytes + Limits.MaxKeyBytes,
             SnapshotSection.KeyspaceStates or SnapshotSection.KeyspaceCuts => key.Length == StorageKeys.KeyspaceCutBytes,
+            SnapshotSection.KeptRows => key.Length is >= StorageKeys.KeyspaceBytes and <= StorageKeys.KeyspaceBytes + Limits.MaxKeyBytes,
             SnapshotSection.Records => key.Length == StorageKeys.RevisionBytes,
             SnapshotSection.KeyspaceLog => key.Length == StorageKeys.KeyspaceLogBytes && value.Length == StorageKeys.RevisionBytes,
             _ => key.Length > StorageKeys.ExpiryHeadBytes && value.IsEmpty,
@@ -168,6 +201,9 @@ internal static class SnapshotSections
                     break;
                 case SnapshotSection.KeyspaceCuts:
                     KeyspaceCut.Read(value);
+                    break;
+                case SnapshotSection.KeptRows:
+                    KeptRows.Check(key, value);
                     break;
             }
         }

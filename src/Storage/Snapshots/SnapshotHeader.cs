@@ -15,12 +15,26 @@ namespace Quicksilver.Storage;
 public sealed record SnapshotHeader(NodeId Source, StoreProgress Progress, Term AppliedTerm, long EstimatedBytes, Subscription? Except = null)
 {
     private const byte Version = 3;
+
+    /// <summary>The same fields, of a snapshot with kept rows.</summary>
+    private const byte KeptRowsVersion = 4;
+
     private const int MaxNameBytes = 64;
     private const int MaxProgressBytes = 1024 + Subscription.MaxBytes;
 
+    /// <summary>True if it has <see cref="SnapshotSection.KeptRows"/>, and the rows of deleted keyspaces.</summary>
+    internal bool HasKeptRows { get; init; }
+
+    internal SnapshotSection SectionAfter(SnapshotSection section) => section switch
+    {
+        SnapshotSection.Expiries when HasKeptRows => SnapshotSection.KeptRows,
+        SnapshotSection.KeptRows => SnapshotSection.End,
+        _ => section + 1,
+    };
+
     public void Write(ByteWriter writer)
     {
-        writer.WriteByte(Version);
+        writer.WriteByte(HasKeptRows ? KeptRowsVersion : Version);
         writer.WriteBytes(Encoding.ASCII.GetBytes(Source.Value));
         var progress = new ByteWriter();
         Progress.Write(progress);
@@ -35,9 +49,10 @@ public sealed record SnapshotHeader(NodeId Source, StoreProgress Progress, Term 
     public static SnapshotHeader Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        if (reader.ReadByte() is var version and not Version)
+        var version = reader.ReadByte();
+        if (version is not (Version or KeptRowsVersion))
         {
-            throw reader.Malformed($"a snapshot has version {version}; this build reads {Version}");
+            throw reader.Malformed($"a snapshot has version {version}; this build reads {Version} and {KeptRowsVersion}");
         }
 
         var name = Encoding.ASCII.GetString(reader.ReadBytes(MaxNameBytes, "the length of the source's name"));
@@ -56,7 +71,7 @@ public sealed record SnapshotHeader(NodeId Source, StoreProgress Progress, Term 
             throw new MalformedDataException($"The snapshot comes from another format version: {e.Message}");
         }
 
-        var header = new SnapshotHeader(source, progress, new(reader.ReadPosition()), reader.ReadPosition(), ReadExcept(ref reader));
+        var header = new SnapshotHeader(source, progress, new(reader.ReadPosition()), reader.ReadPosition(), ReadExcept(ref reader)) { HasKeptRows = version == KeptRowsVersion };
         reader.ExpectEnd();
         if (progress.Oldest < Revision.None.Next || progress.Oldest > progress.Position.Revision.Next)
         {

@@ -85,6 +85,7 @@ public static class SnapshotInstaller
             using (var view = new View(next, progress))
             {
                 Check(view);
+                next.KeepsRows = KeptRows.Since(view) is not null;
             }
 
             FailPoint.Hit(FailPoint.InstallChecked);

@@ -31,6 +31,9 @@ public sealed class View : IDisposable
 
     internal Database Database => _database;
 
+    /// <summary>False if there can be rows of keyspaces that are deleted, or not held yet.</summary>
+    internal bool RowsProveKeyspaces => Progress.Subscription.IsAll && !_database.KeepsRows;
+
     /// <summary>Of RocksDB, for iterators.</summary>
     internal IntPtr Snapshot => _snapshot;
 

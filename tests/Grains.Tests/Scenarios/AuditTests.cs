@@ -9,14 +9,17 @@ using V1 = Quicksilver.Api.V1;
 namespace Quicksilver.Grains.Tests.Scenarios;
 
 /// <summary>
-/// Goal: whoever asks who changed what hears all of it, the newest first, and lists of keyspaces come in pages. Method: the SDK, HTTP and gRPC at a running
-/// cluster, of which others use other keyspaces. Who may ask is in access-cells.txt.
+/// Goal: whoever asks who changed what hears all of it, the newest first, and lists of keyspaces come in pages. Method: the SDK, HTTP and gRPC at a cluster
+/// that has aged, of which others use other keyspaces. Who may ask is in access-cells.txt.
 /// </summary>
-public sealed class AuditTests(SharedCluster shared)
+[Collection(Aged.Name)]
+public sealed class AuditTests(AgedCluster aged)
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private LiveCluster Cluster => shared.Cluster;
+    private LiveCluster Cluster => aged.Cluster;
+
+    private string Hub => Cluster.Leader ?? Cluster.Hubs[0];
 
     [Fact]
     public async Task Changes_of_all_keyspaces_come_the_newest_first_over_every_protocol()
@@ -67,7 +70,7 @@ public sealed class AuditTests(SharedCluster shared)
     [Fact]
     public async Task A_page_with_long_keys_ends_before_it_is_too_large_for_a_message()
     {
-        await using var client = Cluster.Connect("hub");
+        await using var client = Cluster.Connect(Hub);
         await client.Catalog.CreateAsync("audit-long", cancellation: Stop);
         var keys = client.Keyspace("audit-long");
         await Task.WhenAll(Enumerable.Range(0, 60).Select(i => keys.CommitAsync([], [.. Enumerable.Range(0, 20).Select(k => Mutation.Put($"{i:00}/{k:00}/{new string('k', 1_000)}", "v"u8.ToArray()))], cancellation: Stop).AsTask()));
@@ -81,7 +84,7 @@ public sealed class AuditTests(SharedCluster shared)
     [Fact]
     public async Task A_watch_says_who_made_a_change_and_when_if_it_is_asked()
     {
-        await using var client = Cluster.Connect("hub");
+        await using var client = Cluster.Connect(Hub);
         await client.Catalog.CreateAsync("audit-watch", cancellation: Stop);
         await Cluster.LevelAsync("eu", Stop);
         using var http = new HttpClient();
@@ -102,7 +105,7 @@ public sealed class AuditTests(SharedCluster shared)
     [Fact]
     public async Task Keyspaces_are_listed_by_pages_and_by_the_beginning_of_their_names()
     {
-        await using var client = Cluster.Connect("hub");
+        await using var client = Cluster.Connect(Hub);
         string[] names = ["audit-list", "audit-list-1", "audit-list-2", "audit-list-3", "audit-lisu"];
         await Task.WhenAll(names.Select(name => client.Catalog.CreateAsync(name, cancellation: Stop).AsTask()));
         foreach (var (prefix, limit, expected) in new[] { ("audit-list", 1, names[..4]), ("audit-list", 2, names[..4]), ("audit-list", 4, names[..4]), ("audit-list-", 10_000, names[1..4]), ("audit-lisz", 5, []), ("-", 5, []) })
@@ -122,7 +125,7 @@ public sealed class AuditTests(SharedCluster shared)
         }
 
         using var http = new HttpClient();
-        var json = JsonDocument.Parse(await http.GetStringAsync(new Uri($"http://127.0.0.1:{Cluster.HttpPort("hub")}/v1?prefix=audit-list&limit=2&cursor=audit-list-1"), Stop)).RootElement;
+        var json = JsonDocument.Parse(await http.GetStringAsync(new Uri($"http://127.0.0.1:{Cluster.HttpPort(Hub)}/v1?prefix=audit-list&limit=2&cursor=audit-list-1"), Stop)).RootElement;
         Assert.Equal(names[2..4], json.GetProperty("keyspaces").EnumerateArray().Select(keyspace => keyspace.GetProperty("name").GetString()));
         Assert.False(json.TryGetProperty("cursor", out _));
     }

@@ -172,9 +172,9 @@ public sealed class BackupTests : IDisposable
         Assert.Contains(options.Length > 0 ? "state-" : name, run.Output, StringComparison.Ordinal);
     }
 
-    internal static async Task<(Revision At, ChainHash State)> HashAsync(GatewayLink link)
+    internal static async Task<(Revision At, ChainHash State)> HashAsync(GatewayLink link, string hub = "hub")
     {
-        var node = (await link.ConnectAsync(TimeSpan.FromSeconds(60), Stop)).Grains.GetGrain<INodeGrain>("hub");
+        var node = (await link.ConnectAsync(TimeSpan.FromSeconds(60), Stop)).Grains.GetGrain<INodeGrain>(hub);
         var pin = await node.Pin();
         var hashes = await node.StateHash(pin.Pin, pin.Position.Revision, keyspaces: null, keepPin: false, Stop);
         Assert.Null(hashes.Problem);

@@ -8,14 +8,17 @@ using V1 = Quicksilver.Api.V1;
 namespace Quicksilver.Grains.Tests.Scenarios;
 
 /// <summary>
-/// Goal: people and applications read what was and bring it back, at any region and over every protocol. Method: the SDK, qs, HTTP and gRPC at a running
-/// cluster. What they must say of random histories is in <see cref="PastTests"/>.
+/// Goal: people and applications read what was and bring it back, at any region and over every protocol. Method: the SDK, qs, HTTP and gRPC at a cluster
+/// that has aged. What they must say of random histories is in <see cref="PastTests"/>.
 /// </summary>
-public sealed class UndoTests(SharedCluster shared)
+[Collection(Aged.Name)]
+public sealed class UndoTests(AgedCluster aged)
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private LiveCluster Cluster => shared.Cluster;
+    private LiveCluster Cluster => aged.Cluster;
+
+    private string Hub => Cluster.Leader ?? Cluster.Hubs[0];
 
     [Fact]
     public async Task An_application_reads_what_was_and_brings_it_back()
@@ -64,11 +67,11 @@ public sealed class UndoTests(SharedCluster shared)
     [Fact]
     public async Task Tools_list_what_was_show_what_an_undo_would_change_and_do_it_when_told()
     {
-        await Cluster.QsAsync("hub", "keyspace", "create", "qs-past");
-        var first = RevisionOf(await Cluster.QsAsync("hub", "put", "qs-past", "a/1", "old", "--metadata", "m", "--json"));
-        var second = RevisionOf(await Cluster.QsAsync("hub", "put", "qs-past", "a/1", "new", "--json"));
-        await Cluster.QsAsync("hub", "put", "qs-past", "a/2", "more");
-        var last = RevisionOf(await Cluster.QsAsync("hub", "delete", "qs-past", "--prefix", "a/1", "--yes", "--json"));
+        await Cluster.QsAsync(Hub, "keyspace", "create", "qs-past");
+        var first = RevisionOf(await Cluster.QsAsync(Hub, "put", "qs-past", "a/1", "old", "--metadata", "m", "--json"));
+        var second = RevisionOf(await Cluster.QsAsync(Hub, "put", "qs-past", "a/1", "new", "--json"));
+        await Cluster.QsAsync(Hub, "put", "qs-past", "a/2", "more");
+        var last = RevisionOf(await Cluster.QsAsync(Hub, "delete", "qs-past", "--prefix", "a/1", "--yes", "--json"));
 
         // Each question is a session of its own, and hears what has come to its region.
         await Cluster.LevelAsync("us", Stop);
@@ -107,8 +110,8 @@ public sealed class UndoTests(SharedCluster shared)
         Assert.Equal(4, (await Cluster.QsAsync("us", "undo", "qs-past", "a/", "--to", $"{first}", "--yes", "--if-unchanged-since", $"{last - 1}")).ExitCode);
         var undone = await Cluster.QsAsync("us", "undo", "qs-past", "a/", "--to", $"{first}", "--yes", "--if-unchanged-since", $"{last}");
         Assert.True(undone.ExitCode == 0, undone.Errors);
-        Assert.Equal("a/1\told\tm\n", (await Cluster.QsAsync("hub", "scan", "qs-past", "--metadata")).Output);
-        Assert.Equal(0, (await Cluster.QsAsync("hub", "undo", "qs-past", "", "--to", "0s")).ExitCode);
+        Assert.Equal("a/1\told\tm\n", (await Cluster.QsAsync(Hub, "scan", "qs-past", "--metadata")).Output);
+        Assert.Equal(0, (await Cluster.QsAsync(Hub, "undo", "qs-past", "", "--to", "0s")).ExitCode);
 
         Uri At(string node, string query) => new($"http://127.0.0.1:{Cluster.HttpPort(node)}/v1/qs-past/a/1?{query}");
     }
@@ -117,11 +120,11 @@ public sealed class UndoTests(SharedCluster shared)
     public async Task A_scan_of_the_past_is_what_was_while_others_write_and_delete()
     {
         const int Keys = 200;
-        await using var client = Cluster.Connect("hub");
+        await using var client = Cluster.Connect(Hub);
         await client.Catalog.CreateAsync("past-scan", cancellation: Stop);
         var keyspace = client.Keyspace("past-scan");
         var then = await keyspace.CommitAsync([], [.. Enumerable.Range(0, Keys).Select(i => Mutation.Put($"{i % 10}/{i}", "then"u8.ToArray()))], cancellation: Stop);
-        var had = (await Cluster.QsAsync("hub", "scan", "past-scan")).Output;
+        var had = (await Cluster.QsAsync(Hub, "scan", "past-scan")).Output;
         Assert.Equal(Keys, had.Count(c => c == '\n'));
         using var enough = new CancellationTokenSource();
         var writing = Task.Run(
@@ -142,7 +145,7 @@ public sealed class UndoTests(SharedCluster shared)
             Stop);
         for (var round = 0; round < 2; round++)
         {
-            var run = await Cluster.QsAsync(round == 0 ? "hub" : "eu", "scan", "past-scan", "--at", $"{then.Revision}", "--page-size", "20");
+            var run = await Cluster.QsAsync(round == 0 ? Hub : "eu", "scan", "past-scan", "--at", $"{then.Revision}", "--page-size", "20");
             Assert.Equal((0, "", had), (run.ExitCode, run.Errors, run.Output));
         }
 
