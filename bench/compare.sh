@@ -13,7 +13,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 this="$PWD"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 for project in "$this"/{bench/Load,src/Silo,src/Cli,infra/local/LocalCluster} "$other"/{src/Silo,src/Cli,infra/local/LocalCluster}; do
-    dotnet build "$project" -c Release -v quiet "-clp:ErrorsOnly;NoSummary"
+    dotnet build "$project" -c Release -v quiet -clp:ErrorsOnly >&2
 done
 
 directory="$(mktemp -d /tmp/quicksilver-bench-XXXXXX)"
@@ -39,8 +39,8 @@ for _ in $(seq "${ROUNDS:-3}"); do
             fi
 
             cluster up --regions eu
-            load --scenario put --keyspace warm --seconds 1 --warmup 8 >/dev/null
-            echo "$state $([[ $build == "$this" ]] && echo this || echo other) $(load --scenario put --keys 1000000 --seconds 10 --warmup 1)"
+            load --scenario put --keyspace warm --seconds 1 --warmup 25 >/dev/null
+            echo "$state $([[ $build == "$this" ]] && echo this || echo other) $(load --scenario put --keys 1000000 --seconds 10 --warmup 3 | grep -o '"perSecond":[0-9]*')"
             cluster down
         done
     done

@@ -15,7 +15,7 @@ internal sealed class RowKeeper(NodeStore store)
     /// <summary>Slots of <see cref="_recent"/>: 4 MiB.</summary>
     private const int RecentSlots = 1 << 18;
 
-    /// <summary>A prefix delete or a large value can have hundreds of megabytes, which are written in parts of this size.</summary>
+    /// <summary>A prefix delete or a large value can have hundreds of megabytes, which are written ahead of the batch, in parts of this size.</summary>
     private const int PartBytes = 4 << 20;
 
     private readonly long _seed = BinaryPrimitives.ReadInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(long)));
@@ -85,10 +85,10 @@ internal sealed class RowKeeper(NodeStore store)
 
         if (oldest > Revision.None.Next)
         {
-            KeepKeys(before, oldest, last);
+            KeepKeys(batch, before, oldest, last);
             foreach (var (keyspace, prefix) in _prefixes)
             {
-                KeptRows.Scan(before, ColumnFamily.Data, keyspace, prefix, default, (key, row) => Keep(database, keyspace, key, row, oldest));
+                KeptRows.Scan(before, ColumnFamily.Data, keyspace, prefix, default, (key, row) => Keep(batch, database, keyspace, key, row, oldest));
             }
 
             WriteRows();
@@ -116,7 +116,7 @@ internal sealed class RowKeeper(NodeStore store)
         KeptRows.WriteSince(batch, database, last);
     }
 
-    private void KeepKeys(View before, Revision oldest, Revision last)
+    private void KeepKeys(WriteBatchBuilder batch, View before, Revision oldest, Revision last)
     {
         if (_recent is null || _recentOf != before.Database)
         {
@@ -133,7 +133,7 @@ internal sealed class RowKeeper(NodeStore store)
             if (keyspace != KeyspaceId.Catalog && (recent.Hash != hash || recent.Revision < oldest.Value))
             {
                 using var row = before.Get(keyspace, dataKey[StorageKeys.KeyspaceBytes..]);
-                _ = row.Found && Keep(before.Database, keyspace, dataKey[StorageKeys.KeyspaceBytes..], row.Row, oldest);
+                _ = row.Found && Keep(batch, before.Database, keyspace, dataKey[StorageKeys.KeyspaceBytes..], row.Row, oldest);
             }
 
             // The first revision of the batch: the change is not before it.
@@ -142,12 +142,12 @@ internal sealed class RowKeeper(NodeStore store)
     }
 
     /// <summary>Always true, so that a scan continues.</summary>
-    private bool Keep(Database database, KeyspaceId keyspace, ReadOnlySpan<byte> key, DataRow row, Revision oldest)
+    private bool Keep(WriteBatchBuilder batch, Database database, KeyspaceId keyspace, ReadOnlySpan<byte> key, DataRow row, Revision oldest)
     {
         if (row.Revision < oldest)
         {
-            KeptRows.Put(_rows ??= new(), database, keyspace, key, row);
-            if (_rows.Length >= PartBytes)
+            KeptRows.Put(batch.Length < PartBytes ? batch : _rows ??= new(), database, keyspace, key, row);
+            if (_rows?.Length >= PartBytes)
             {
                 WriteRows();
             }

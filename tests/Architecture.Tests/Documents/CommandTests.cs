@@ -123,7 +123,7 @@ public sealed class CommandTests
         ["bench/peers.sh --reads"] = "Measures for minutes, beside an etcd that tests do without.",
         ["bench/peers.sh --api"] = "Measures for minutes, beside an etcd that tests do without.",
         ["protoc -I src/Api/Protos --python_out=. --grpc_python_out=. --plugin=protoc-gen-grpc_python=$(which grpc_python_plugin) quicksilver/v1/quicksilver.proto"] = "A_client_in_another_language_is_generated_and_works_as_the_manual_shows",
-        ["bench/compare.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
+        ["bench/compare.sh CHECKOUT"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/failover.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/hosts.sh"] = "Measures for minutes, as root.",
         ["bench/wan.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
