@@ -23,6 +23,9 @@ public static class CarriedTrace
             ? context
             : default;
 
+    /// <summary>Whether an entry of a request context belongs to the trace.</summary>
+    internal static bool IsTrace(KeyValuePair<string, object> entry) => entry is { Key: Parent or State, Value: string };
+
     /// <summary>Lets the grain calls that this flow makes from now on belong to a trace, or to none. It ends with the asynchronous method that says it.</summary>
     public static void Set(ActivityContext trace)
     {

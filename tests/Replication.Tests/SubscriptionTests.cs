@@ -111,6 +111,28 @@ public sealed class SubscriptionTests : IDisposable
         Assert.Equal(_hub.Store.Progress.Chain, again.Progress.Chain);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_replica_joins_a_hub_that_has_no_revision_yet(bool isSealed)
+    {
+        using var hub = new ReplicaStore(_directory.Sub("empty"), "hub-0");
+        var formed = _hub.Store.Progress;
+        var batch = new ApplyBatch(hub.Store);
+        batch.Begin();
+        batch.Adopt(formed.Cluster, formed.Position.History);
+        batch.Commit();
+        using var source = Source(hub.Store, "hub-0", 1_000);
+        using var replica = new ReplicaStore(_directory.Sub("replica"));
+        replica.Store.Subscribe(Of("route-*"));
+        var opened = await source.OpenAsync(Request(replica.Store.Progress, "eu-0"), Stop);
+        var page = await source.NextAsync(new(opened.Session, 0, default, 1_000_000, TimeSpan.Zero), Stop);
+        Assert.True(page.IsWhole);
+
+        new PageApplier(replica.Store).Apply(isSealed ? page : page with { Checksum = 0 });
+        Assert.Equal(formed.Cluster, replica.Store.Progress.Cluster);
+    }
+
     /// <summary>No record and no row of a keyspace that is not in it.</summary>
     private static void AssertHasOnly(NodeStore store, Subscription subscription)
     {

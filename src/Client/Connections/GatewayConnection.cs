@@ -7,6 +7,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Runtime;
+using Orleans.Serialization.Configuration;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -87,6 +88,7 @@ internal sealed partial class GatewayConnection(
             }))
             .AddClusterConnectionLostHandler((_, _) => Drop()));
         MappedConnectionFactory.Wrap(builder.Services, endpoint);
+        builder.Services.Configure<TypeManifestOptions>(o => o.Copiers.Add(typeof(TraceOnlyContext<,>)));
         return builder.Build();
     }
 

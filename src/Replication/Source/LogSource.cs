@@ -310,7 +310,8 @@ public sealed class LogSource(
 
         if (view.Position.Revision < from)
         {
-            return Header(PageStatus.Ok, view.Progress, from);
+            var empty = Header(PageStatus.Ok, view.Progress, from);
+            return session.Selection is null ? empty : empty.Sealed();
         }
 
         if (view.Progress.Oldest > from)

@@ -35,6 +35,24 @@ public sealed class MisuseTests(SharedCluster shared)
         return client;
     }
 
+    [Fact]
+    public async Task What_an_application_has_in_the_request_context_of_Orleans_stays_with_it()
+    {
+        // No serializer knows this type, so a call that tried to send it would fail.
+        var own = new Tenant("shop");
+        Orleans.Runtime.RequestContext.Set("tenant", own);
+        await using var client = await ConnectAsync();
+        foreach (var read in Reads.Values)
+        {
+            await read(client);
+        }
+
+        Assert.NotEmpty(await client.Keyspace("misuse").History.ListAsync("k", Stop).ToListAsync(Stop));
+        Assert.Same(own, Orleans.Runtime.RequestContext.Get("tenant"));
+    }
+
+    private sealed record Tenant(string Name);
+
     [Theory]
     [MemberData(nameof(NamesOfReads))]
     public async Task A_session_of_another_cluster_history_or_log_is_refused_by_every_read(string read)

@@ -24,6 +24,8 @@ public sealed class PartialRegionTests
         await using var cluster = await LiveCluster.StartAsync(Stop);
         await cluster.StopAsync("eu");
         cluster.Change("eu", settings => settings with { Keyspaces = Of("route-*"), DataDirectory = settings.DataDirectory + "-partial" });
+        await cluster.StartAsync("eu", Stop);
+        await Eventually.TrueAsync(() => cluster["eu"].NotReady is null, "a region that is ready while the hub is empty", Stop);
         await using var hub = cluster.Connect("hub");
         foreach (var name in new[] { "flags", "route-a", "route-b" })
         {
@@ -32,7 +34,6 @@ public sealed class PartialRegionTests
 
         await hub.Keyspace("flags").PutAsync("k", Secret, cancellation: Stop);
         await hub.Keyspace("route-a").PutAsync("k", "a", cancellation: Stop);
-        await cluster.StartAsync("eu", Stop);
         await cluster.LevelAsync("eu", Stop);
         await using var eu = cluster.Connect("eu");
         Assert.Equal("a", (await eu.Keyspace("route-a").GetAsync("k", cancellation: Stop))!.Text);
