@@ -2,6 +2,7 @@ using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Contracts;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Sequencing;
 using Quicksilver.Testing;
 

@@ -1,4 +1,5 @@
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Storage;
 using Quicksilver.Testing;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Replication;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Quicksilver.Client.Protocol;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using GetManyRequest = Quicksilver.Client.Protocol.GetManyRequest;
 using HistoryRequest = Quicksilver.Client.Protocol.HistoryRequest;
 using ScanRequest = Quicksilver.Client.Protocol.ScanRequest;

@@ -5,6 +5,7 @@ using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Commands;
 

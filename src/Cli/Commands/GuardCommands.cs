@@ -5,6 +5,7 @@ using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Commands;
 

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Import;
 

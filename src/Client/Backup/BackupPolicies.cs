@@ -5,14 +5,14 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// The rows of <see cref="AccessPolicy.Keyspace"/> at one revision of a backup. Read without a store, by docs/snapshot-format.md and docs/log-format.md.
+/// The rows of <see cref="AccessRows.Keyspace"/> at one revision of a backup. Read without a store, by docs/snapshot-format.md and docs/log-format.md.
 /// Throws <see cref="MalformedDataException"/> for a corrupted file, and has the last revision before the corruption then.
 /// </summary>
 internal sealed class BackupPolicies
 {
     private const int KeyspaceBytes = 4;
 
-    private static readonly byte[] s_name = Encoding.ASCII.GetBytes(AccessPolicy.Keyspace.Value);
+    private static readonly byte[] s_name = Encoding.ASCII.GetBytes(AccessRows.Keyspace.Value);
 
     private KeyspaceId? _keyspace;
 

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 

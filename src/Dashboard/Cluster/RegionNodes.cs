@@ -3,6 +3,7 @@ using System.Text.Json;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Api;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 

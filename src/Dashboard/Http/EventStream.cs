@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Api;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 

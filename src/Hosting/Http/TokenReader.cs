@@ -4,6 +4,7 @@ using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 using Quicksilver.Grains;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Hosting;
 

@@ -104,7 +104,7 @@ internal sealed record AccessRule
     /// <summary>Most lines of a row.</summary>
     public const int MaxLines = 200;
 
-    /// <summary>Public keys that prove who somebody is: P-256, SubjectPublicKeyInfo in base64. Also the hashes of <see cref="StaticSecret"/>.</summary>
+    /// <summary>Public keys that prove who somebody is: P-256, SubjectPublicKeyInfo in base64. Also the hashes of static secrets.</summary>
     public IReadOnlyList<string> Keys { get; init; } = [];
 
     public IReadOnlyList<AccessGrant> Grants { get; init; } = [];

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Quicksilver.Model;
 
-/// <summary>A change of a row of <see cref="AccessPolicy.Keyspace"/>. Key and value are bytes as Latin-1.</summary>
+/// <summary>A change of a row of <see cref="AccessRows.Keyspace"/>. Key and value are bytes as Latin-1.</summary>
 /// <param name="Value">Null deletes the row.</param>
 internal sealed record PolicyChange(string Key, string? Value);
 
@@ -56,7 +56,7 @@ internal static class KeptRevocations
     }
 
     private static IEnumerable<AccessGrant> GrantsOf(IEnumerable<string> roles, IReadOnlyDictionary<string, string> rows) =>
-        roles.SelectMany(role => RuleOf(rows, AccessPolicy.RolePrefix + role)?.Grants ?? []);
+        roles.SelectMany(role => RuleOf(rows, AccessRows.RolePrefix + role)?.Grants ?? []);
 
     private static bool Covers(AccessGrant wide, AccessGrant narrow) =>
         wide.Right == narrow.Right && Subscription.Matches(wide.Pattern, narrow.Pattern) && narrow.Prefix.Span.StartsWith(wide.Prefix.Span);

@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;

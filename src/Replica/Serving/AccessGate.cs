@@ -1,5 +1,6 @@
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;

@@ -2,6 +2,7 @@ using System.Text;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Grains;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;

@@ -1,4 +1,5 @@
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Storage;
 

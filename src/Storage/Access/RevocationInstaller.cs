@@ -1,5 +1,6 @@
 using System.Text;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Storage;
 

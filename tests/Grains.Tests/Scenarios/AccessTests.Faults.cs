@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Grains.Tests.Scenarios;

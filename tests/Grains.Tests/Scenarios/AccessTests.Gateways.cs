@@ -7,6 +7,7 @@ using Quicksilver.Client;
 using Quicksilver.Client.Protocol;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Grains.Tests.Scenarios;
 

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Grains.Tests.Scenarios;

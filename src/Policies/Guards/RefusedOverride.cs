@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>
 /// The refusal of a principal that overrides a guard without the right to. Only its text tells it from other refusals of a guard: released clients know no

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>
 /// What the rows of one system keyspace say together. A function of these rows alone, so that every node that has the same state judges alike. Immutable.

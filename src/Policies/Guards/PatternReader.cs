@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>
 /// Reads a regular expression of ECMA-262 (with the flag <c>u</c>, as schemas have them) without what looks around or back. Throws

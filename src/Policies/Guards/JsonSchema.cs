@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>
 /// A JSON schema (draft 2020-12) of the keywords that need no library: what it permits must be the same for every build, for as long as the log is

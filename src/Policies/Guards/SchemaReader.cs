@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>Reads a schema, once. Throws <see cref="FormatException"/> where it is none, or has a keyword that is not known here.</summary>
 internal sealed class SchemaReader

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>What one step of a pattern does.</summary>
 internal enum PatternOp

@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>Whether a principal may make a change. Apply decides by it, and whoever can tell before that apply would refuse.</summary>
 internal static class WriteRights

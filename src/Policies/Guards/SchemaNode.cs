@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 [Flags]
 internal enum JsonTypes

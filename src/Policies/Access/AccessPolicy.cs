@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>
 /// Who may do what: the rows of the keyspace <see cref="Keyspace"/>. A function of these rows alone, so that every node that has the same state judges
@@ -11,13 +11,13 @@ namespace Quicksilver.Model;
 internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
 {
     /// <inheritdoc/>
-    public static KeyspaceName Keyspace { get; } = KeyspaceName.Parse("quicksilver.access");
+    public static KeyspaceName Keyspace => AccessRows.Keyspace;
 
     /// <summary>Most principals and roles together.</summary>
     public const int MaxRows = 10_000;
 
-    public const string PrincipalPrefix = "principal/";
-    public const string RolePrefix = "role/";
+    public const string PrincipalPrefix = AccessRows.PrincipalPrefix;
+    public const string RolePrefix = AccessRows.RolePrefix;
 
     /// <summary>Most grants of a principal, those of its roles included: each write of many keys is compared with them at apply.</summary>
     public const int MaxGrants = 200;

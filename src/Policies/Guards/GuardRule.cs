@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>What a guard is about. Its word stands in the rows of the guards, in messages and in records.</summary>
 [Flags]

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>Which writes are refused unless somebody insists: the rows of the keyspace <see cref="Keyspace"/>, one for each guarded keyspace, by its name.</summary>
 internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>

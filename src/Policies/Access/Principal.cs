@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>What one principal may do.</summary>
 /// <param name="isGuardsByName">Whether only a right that names the keyspace of the guards changes it, and none with <c>*</c>.</param>
