@@ -22,6 +22,12 @@ public sealed partial class NodeHost : IAsyncDisposable
 {
     internal const string ServiceId = "quicksilver";
 
+    /// <summary>
+    /// A listener gets these from every Orleans client and silo of the process, and takes megabytes for each. The switch is for tests, which run dozens of nodes in one.
+    /// </summary>
+    private static readonly string[] s_libraryMeters =
+        AppContext.TryGetSwitch("Quicksilver.WithoutLibraryMetrics", out var isOff) && isOff ? [] : ["Microsoft.Orleans", "System.Runtime"];
+
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(20);
 
     private readonly NodeEngines _engines;
@@ -177,8 +183,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         {
             metrics
                 .AddMeter(NodeInstruments.MeterName)
-                .AddMeter("Microsoft.Orleans")
-                .AddMeter("System.Runtime")
+                .AddMeter(s_libraryMeters)
                 .AddView(instrument => instrument.Meter.Name != NodeInstruments.MeterName || NodeInstruments.BelongsTo(instrument, settings.NodeId.Value)
                     ? null
                     : MetricStreamConfiguration.Drop)

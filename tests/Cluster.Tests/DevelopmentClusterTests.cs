@@ -26,6 +26,7 @@ public sealed class DevelopmentClusterTests(DevelopmentProcess cluster) : IClass
             Assert.Equal("live\n", await http.GetStringAsync(new Uri(cluster.Http(region), "/healthz/live"), Stop));
             var metrics = await http.GetStringAsync(new Uri(cluster.Http(region), "/metrics"), Stop);
             Assert.Contains($"quicksilver_revision{{", metrics, StringComparison.Ordinal);
+            Assert.Contains("\norleans_", metrics, StringComparison.Ordinal);
             Assert.Contains($"node=\"{region}-0\"", metrics, StringComparison.Ordinal);
             foreach (var other in new[] { "hub", "eu", "us" }.Where(other => other != region))
             {

@@ -114,6 +114,9 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
         NodeSecurity.SecureSilo(silo, settings, _time);
         silo.AddIncomingGrainCallFilter<ExternalCallerFilter>();
         silo.AddGrainDirectory(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY, static (_, _) => new EmptyGrainDirectory());
+
+        // By default it has room for a million grains of other silos, which every garbage collection would look through.
+        silo.Configure<GrainDirectoryOptions>(o => o.CacheSize = 1_000);
         silo.Services.AddSingleton(provider => new NodeDirectory(provider.GetRequiredService<IClusterMembershipService>()) { Links = _engines.Peers.Links });
         silo.Services.AddPlacementDirector<NodePlacement, NodePlacementDirector>();
         silo.Services.AddSingleton<IPlacementStrategyResolver, LocalOverviewPlacement>();
