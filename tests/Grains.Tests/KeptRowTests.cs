@@ -139,19 +139,41 @@ public sealed class KeptRowTests
         hub.Truncate();
         var before = hub.Revision;
         hub.Put("a", "new");
-        hub.IsDiskLow = true;
+        hub.IsDiskLow = () => true;
         hub.Advance(TimeSpan.FromSeconds(1));
         hub.Hub.ApplyOne(hub.Commands.Delete(HubStore.Flags, "b"));
         Assert.Equal(0, hub.CountRows(KeptRows.Family));
         Assert.Equal([(Key)"a", "b"], (await hub.Flags.History.PlanUndoAsync(default, before, Stop)).Lost);
 
-        hub.IsDiskLow = false;
+        hub.IsDiskLow = () => false;
         hub.Advance(TimeSpan.FromSeconds(1));
         hub.Truncate();
         var recovered = hub.Revision;
         hub.Put("a", "mistake");
         await UndoAsync(hub, recovered);
         Assert.Equal("new", hub.Hub.Get("a"));
+    }
+
+    [Fact]
+    public async Task A_prefix_delete_does_not_fill_the_disk_with_what_it_deletes()
+    {
+        const int Values = 16;
+        await using var hub = new UndoHub();
+        for (var i = 0; i < Values; i++)
+        {
+            hub.Put($"big/{i}", new('v', Limits.MaxValueBytes));
+        }
+
+        hub.Truncate();
+        var (before, written) = (hub.Revision, hub.Hub.Store.Database.WrittenBytes);
+        hub.Time.AutoAdvanceAmount = TimeSpan.FromSeconds(1);
+        hub.IsDiskLow = () => hub.Hub.Store.Database.WrittenBytes > written + Limits.MaxValueBytes;
+        hub.Hub.ApplyOne(hub.Commands.DeletePrefix(HubStore.Flags, "big/"));
+        hub.Time.AutoAdvanceAmount = TimeSpan.Zero;
+
+        Assert.InRange(hub.Hub.Store.Database.WrittenBytes - written, 1, Values * Limits.MaxValueBytes * 3 / 4);
+        Assert.Equal((0, 0), (hub.CountRows(ColumnFamily.Data), hub.CountRows(KeptRows.Family)));
+        Assert.Equal("big/", Assert.Single((await hub.Flags.History.PlanUndoAsync(default, before, Stop)).LostPrefixes));
     }
 
     [Theory]

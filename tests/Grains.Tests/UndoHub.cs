@@ -20,7 +20,7 @@ internal sealed class UndoHub : IAsyncDisposable
 
     public UndoHub(int featureLevel = EntryApplier.SupportedFeatureLevel)
     {
-        _options = StoreOptions.For(NodeId.Parse("hub-0")) with { Time = Time, MinFreeDiskBytes = MinFreeBytes, FreeBytes = () => IsDiskLow ? MinFreeBytes - 1 : long.MaxValue };
+        _options = StoreOptions.For(NodeId.Parse("hub-0")) with { Time = Time, MinFreeDiskBytes = MinFreeBytes, FreeBytes = () => IsDiskLow() ? MinFreeBytes - 1 : long.MaxValue };
         Hub = new(_directory.Sub("hub"), options: _options);
         Hub.RaiseTo(featureLevel);
         Commands = Hub.Commands;
@@ -40,7 +40,7 @@ internal sealed class UndoHub : IAsyncDisposable
 
     public Revision Revision => Hub.Store.Progress.Position.Revision;
 
-    public bool IsDiskLow { get; set; }
+    public Func<bool> IsDiskLow { get; set; } = () => false;
 
     /// <param name="principal">Null for a client with a certificate.</param>
     public QuicksilverClient Connect(string? principal = null) => new PastNode(Hub.Store, Time, apply: Apply).Connect(TimeProvider.System, principal);

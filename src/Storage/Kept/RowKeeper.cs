@@ -79,19 +79,14 @@ internal sealed class RowKeeper(NodeStore store)
 
         if (last > before.Position.Revision && store.Disk.Room != DiskRoom.Enough)
         {
-            GiveUp(batch, last);
+            GiveUp(batch, last, hasRows: KeptRows.Since(before) != before.Position.Revision);
             return;
         }
 
-        if (oldest > Revision.None.Next)
+        if (oldest > Revision.None.Next && !TryKeepRows(batch, before, oldest, last))
         {
-            KeepKeys(batch, before, oldest, last);
-            foreach (var (keyspace, prefix) in _prefixes)
-            {
-                KeptRows.Scan(before, ColumnFamily.Data, keyspace, prefix, default, (key, row) => Keep(batch, database, keyspace, key, row, oldest));
-            }
-
-            WriteRows();
+            GiveUp(batch, last, hasRows: true);
+            return;
         }
 
         foreach (var keyspace in _deleted)
@@ -102,11 +97,12 @@ internal sealed class RowKeeper(NodeStore store)
     }
 
     /// <summary>On a disk that is nearly full, deletes must free space. Nothing up to here can be undone by this member.</summary>
-    private void GiveUp(WriteBatchBuilder batch, Revision last)
+    /// <param name="hasRows">False if the last batch gave up too: a range delete in every batch would slow reads down.</param>
+    private void GiveUp(WriteBatchBuilder batch, Revision last, bool hasRows)
     {
         using var view = store.AcquireView();
         var database = view.Database;
-        if (KeptRows.Since(view) != view.Position.Revision)
+        if (hasRows)
         {
             DeletedKeyspaces.Purge(batch, view, last);
             batch.DeleteRange(database.FamilyId(KeptRows.Family), KeptRows.KeyOf(new(1), default), StorageKeys.KeyspacesEnd);
@@ -116,7 +112,20 @@ internal sealed class RowKeeper(NodeStore store)
         KeptRows.WriteSince(batch, database, last);
     }
 
-    private void KeepKeys(WriteBatchBuilder batch, View before, Revision oldest, Revision last)
+    /// <summary>False if the disk became nearly full meanwhile.</summary>
+    private bool TryKeepRows(WriteBatchBuilder batch, View before, Revision oldest, Revision last)
+    {
+        var hasRoom = KeepKeys(batch, before, oldest, last);
+        foreach (var (keyspace, prefix) in _prefixes)
+        {
+            hasRoom = hasRoom && KeptRows.Scan(before, ColumnFamily.Data, keyspace, prefix, default, (key, row) => Keep(batch, before.Database, keyspace, key, row, oldest));
+        }
+
+        WriteRows();
+        return hasRoom;
+    }
+
+    private bool KeepKeys(WriteBatchBuilder batch, View before, Revision oldest, Revision last)
     {
         if (_recent is null || _recentOf != before.Database)
         {
@@ -133,15 +142,20 @@ internal sealed class RowKeeper(NodeStore store)
             if (keyspace != KeyspaceId.Catalog && (recent.Hash != hash || recent.Revision < oldest.Value))
             {
                 using var row = before.Get(keyspace, dataKey[StorageKeys.KeyspaceBytes..]);
-                _ = row.Found && Keep(batch, before.Database, keyspace, dataKey[StorageKeys.KeyspaceBytes..], row.Row, oldest);
+                if (row.Found && !Keep(batch, before.Database, keyspace, dataKey[StorageKeys.KeyspaceBytes..], row.Row, oldest))
+                {
+                    return false;
+                }
             }
 
             // The first revision of the batch: the change is not before it.
             recent = (hash, Math.Min(before.Position.Revision.Value + 1, last.Value));
         }
+
+        return true;
     }
 
-    /// <summary>Always true, so that a scan continues.</summary>
+    /// <summary>False if the disk has no room for more.</summary>
     private bool Keep(WriteBatchBuilder batch, Database database, KeyspaceId keyspace, ReadOnlySpan<byte> key, DataRow row, Revision oldest)
     {
         if (row.Revision < oldest)
@@ -150,6 +164,7 @@ internal sealed class RowKeeper(NodeStore store)
             if (_rows?.Length >= PartBytes)
             {
                 WriteRows();
+                return store.Disk.Room == DiskRoom.Enough;
             }
         }
 
