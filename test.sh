@@ -12,7 +12,7 @@ usage() {
 
 explicit=off
 # What the tests run against, as Debian packages.
-packages=(publicsuffix strace curl chromium-headless-shell protobuf-compiler protobuf-compiler-grpc python3-grpcio)
+packages=(publicsuffix strace curl nginx chromium-headless-shell protobuf-compiler protobuf-compiler-grpc python3-grpcio)
 if [ "${1:-}" = --soak ]; then
     explicit=only
     packages+=(nftables iproute2 libfaketime redis-server postgresql buildah podman runc)

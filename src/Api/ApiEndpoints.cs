@@ -1,3 +1,5 @@
+using System.IO.Compression;
+using Grpc.Net.Compression;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -15,6 +17,11 @@ public static class ApiEndpoints
     private const string Description = "/openapi.yaml";
     private const string Page = "docs";
 
+    private static readonly string[] Reads = [HttpMethods.Get, HttpMethods.Head];
+
+    /// <summary>The routes of a node that are only read, beside the files of <see cref="Page"/>.</summary>
+    private static readonly HashSet<string> ReadOnly = new(["/status", "/access", Description, "/metrics", "/healthz/live", "/healthz/ready"], StringComparer.OrdinalIgnoreCase);
+
     /// <summary>Services of the API of a node.</summary>
     public static IServiceCollection AddQuicksilverApi(this IServiceCollection services, Func<IServiceProvider, IApiNode> node)
     {
@@ -24,6 +31,8 @@ public static class ApiEndpoints
         services.AddGrpc(options =>
         {
             options.MaxReceiveMessageSize = Limits.MaxMessageBytes;
+            options.CompressionProviders =
+                [new BoundedCompression(new GzipCompressionProvider(CompressionLevel.Fastest)), new BoundedCompression(new DeflateCompressionProvider(CompressionLevel.Fastest))];
             options.Interceptors.Add<GrpcErrors>();
         });
         services.AddGrpcReflection();
@@ -51,15 +60,15 @@ public static class ApiEndpoints
             options.RoutePrefix = Page;
             options.DocumentTitle = "Quicksilver API";
         });
-        app.MapGet(Description, context =>
+        app.MapMethods(Description, Reads, async context =>
         {
             context.Response.ContentType = "application/yaml";
             using var text = typeof(ApiEndpoints).Assembly.GetManifestResourceStream("openapi.yaml")!;
-            return text.CopyToAsync(context.Response.Body, context.RequestAborted);
+            await text.CopyToAsync(context.Response.Body, context.RequestAborted).ConfigureAwait(false);
         });
         var answers = app.Services.GetRequiredService<NodeAnswers>();
-        app.MapGet("/status", answers.StatusAsync);
-        app.MapGet("/access", answers.AccessAsync);
+        app.MapMethods("/status", Reads, answers.StatusAsync);
+        app.MapMethods("/access", Reads, answers.AccessAsync);
         app.MapGrpcService<GrpcService>();
         app.MapGrpcService<SdkService>();
         app.MapGrpcReflectionService();
@@ -68,20 +77,50 @@ public static class ApiEndpoints
     private static async Task AnswerAsync(HttpContext context, RequestDelegate next, IApiNode node, HttpApi http)
     {
         var raw = context.Features.Get<IHttpRequestFeature>()!.RawTarget;
-        if (BrowserGuard.ProblemOf(context.Request, node.IsLocal) is { } problem && !IsForMonitoring(context.Request.Path))
+        var request = context.Request;
+
+        // The path has lost its dot segments, which are part of a key.
+        var isOfApi = RequestTarget.IsOfApi(raw);
+        var isForMonitoring = !isOfApi && HttpRules.IsForMonitoring(request.Path);
+        if (!isForMonitoring && BrowserGuard.ProblemOf(request, node.IsLocal) is { } problem)
         {
             await http.RefuseAsync(context, problem).ConfigureAwait(false);
         }
-        else if (RequestTarget.IsOfApi(raw))
+        else if (isOfApi)
         {
             await http.HandleAsync(context, raw).ConfigureAwait(false);
         }
-        else if (context.Request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) != true
-            || await GrpcErrors.IsAdmittedAsync(context, node).ConfigureAwait(false))
+        else if (raw == "*")
+        {
+            // OPTIONS, of the server as a whole.
+            context.Response.StatusCode = StatusCodes.Status204NoContent;
+        }
+        else if (ReadOnly.Contains(request.Path.Value?.TrimEnd('/') ?? "") || request.Path.StartsWithSegments($"/{Page}"))
+        {
+            if (await HttpRules.IsAdmittedToReadAsync(context).ConfigureAwait(false))
+            {
+                await NextAsync(context, next).ConfigureAwait(false);
+            }
+        }
+        else if (!HttpRules.IsGrpc(request))
+        {
+            await NextAsync(context, next).ConfigureAwait(false);
+        }
+        else if (isForMonitoring || await GrpcErrors.IsAdmittedAsync(context, node).ConfigureAwait(false))
         {
             await next(context).ConfigureAwait(false);
         }
     }
 
-    private static bool IsForMonitoring(PathString path) => path.StartsWithSegments("/healthz") || path == "/metrics";
+    /// <summary>Says in words where no route has answered.</summary>
+    private static async Task NextAsync(HttpContext context, RequestDelegate next)
+    {
+        await next(context).ConfigureAwait(false);
+        if (context.GetEndpoint() is null && context.Response is { StatusCode: StatusCodes.Status404NotFound, HasStarted: false })
+        {
+            var nothing = new BadRequestException(
+                $"There is nothing at this path. Keys are at /v1/KEYSPACE/KEY, and /{Page} shows all operations. A proxy must pass the path on unchanged.", StatusCodes.Status404NotFound);
+            await HttpApi.WriteAsync(context, ApiError.Of(nothing)!).ConfigureAwait(false);
+        }
+    }
 }

@@ -15,11 +15,17 @@ internal static class BrowserGuard
         // A page can give its own name the address of this machine, and is the same site then.
         if (isLocal && request.Host.HasValue && !IsOwnName(request.Host.Host))
         {
-            return $"This port answers only to the names of this machine, not to '{request.Host.Host}'. Use 127.0.0.1 or localhost.";
+            return $"This port answers only to the names of this machine, not to '{request.Host.Host}'. Use 127.0.0.1 or localhost. "
+                + "A proxy must send the header 'Host: 127.0.0.1' (nginx: proxy_set_header Host 127.0.0.1).";
         }
 
-        return !HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method) && IsForeign(request) ? "Pages of other sites cannot write here." : null;
+        return !HttpRules.IsRead(request) && IsForeign(request) ? $"Pages of other sites cannot write here.{AdviceForProxies(request)}" : null;
     }
+
+    /// <summary>Empty, or a sentence with a space in front. Without HTTPS, browsers only name their origin, which is that of the proxy.</summary>
+    public static string AdviceForProxies(HttpRequest request) => request.Headers.ContainsKey("Sec-Fetch-Site")
+        ? ""
+        : " If the page comes through the same proxy, let the proxy serve HTTPS and pass on the header Sec-Fetch-Site.";
 
     /// <summary>Whether a page of another origin sent a request.</summary>
     public static bool IsForeign(HttpRequest request) => request.Headers.TryGetValue("Sec-Fetch-Site", out var site)

@@ -7,6 +7,8 @@ info:
 
     **Bytes in JSON.** Keys, values and metadata are text. If the bytes are not UTF-8, the field has `Base64` at the end of its name instead, for example `valueBase64`. Requests may use both.
 
+    **Bodies** may have `Content-Encoding: gzip`. Other compressions and form uploads get status 415, and a body where none is taken gets 400.
+
     **Sessions.** Send the header `Quicksilver-Session` of the last response with a read, at any node: it includes what you have written and read.
 servers:
   - url: /
@@ -95,12 +97,12 @@ paths:
           schema: { type: number, minimum: 0.001 }
         - name: If-Match
           in: header
-          description: The `ETag` of a response. The key is set only if it has not changed since.
+          description: The `ETag` of a response. The key is set only if it has not changed since. Without `Quicksilver-Operation` also a list of tags, or `*` for any.
           schema: { type: string }
         - name: If-None-Match
           in: header
-          description: "`*`: only if the key does not exist."
-          schema: { type: string, enum: ["*"] }
+          description: "`*`: only if the key does not exist. Without `Quicksilver-Operation` also a list of tags: only if it has none of them."
+          schema: { type: string }
         - name: Quicksilver-Metadata
           in: header
           description: Up to 1 KiB in base64, stored beside the value
@@ -124,7 +126,7 @@ paths:
         - $ref: "#/components/parameters/operation"
         - name: If-Match
           in: header
-          description: The `ETag` of a response. The key is deleted only if it has not changed since.
+          description: The `ETag` of a response. The key is deleted only if it has not changed since. Without `Quicksilver-Operation` also a list of tags, or `*` for any.
           schema: { type: string }
       responses:
         "200": { $ref: "#/components/responses/Commit" }
@@ -170,7 +172,7 @@ paths:
           schema: { type: string }
         - name: key
           in: query
-          description: Reads this key; repeat it for more. Not with the parameters of a page.
+          description: Reads this key; repeat it for more, up to 8 KiB of URL. Not with the parameters of a page.
           schema: { type: array, items: { type: string } }
         - name: watch
           in: query
@@ -245,6 +247,43 @@ paths:
           schema: { type: string }
       responses:
         "200": { $ref: "#/components/responses/Commit" }
+        default: { $ref: "#/components/responses/Problem" }
+  /v1/{keyspace}:get:
+    parameters:
+      - $ref: "#/components/parameters/keyspace"
+    post:
+      tags: [keys]
+      operationId: getMany
+      summary: Reads the keys that the body names
+      description: Reads 1 to 10,000 keys from one revision, with up to 16 MiB of values. It changes nothing, and needs the right to read each key.
+      parameters:
+        - $ref: "#/components/parameters/consistency"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/session"
+      requestBody:
+        required: true
+        description: Up to 8 MiB
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                keys: { type: array, maxItems: 10000, items: { type: string } }
+                keysBase64: { type: array, maxItems: 10000, items: { type: string, format: byte } }
+              additionalProperties: false
+            example:
+              keys: [checkout, theme]
+      responses:
+        "200":
+          description: The keys that exist, in the order of `keys` and then of `keysBase64`
+          headers:
+            Quicksilver-Session: { $ref: "#/components/headers/Session" }
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  entries: { type: array, items: { $ref: "#/components/schemas/Entry" } }
         default: { $ref: "#/components/responses/Problem" }
   /v1:
     get:
@@ -413,7 +452,7 @@ components:
               operation: { type: string }
     Problem:
       description: |
-        The request failed. Status 412: a condition did not hold; with the header `Quicksilver-Operation` an earlier request may still take effect. 422: a guard of the keyspace refuses the write. 504: the write may have happened; for a keyspace, look whether it exists. 429, 503: try again, after `Retry-After` if it is there.
+        The request failed. Status 412: a condition did not hold; with the header `Quicksilver-Operation` an earlier request may still take effect. 422: a guard of the keyspace refuses the write. 504: the write may have happened; for a keyspace, look whether it exists. 429, 503: try again, after `Retry-After`.
       content:
         application/problem+json:
           schema:

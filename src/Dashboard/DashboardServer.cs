@@ -94,6 +94,7 @@ public sealed class DashboardServer : IAsyncDisposable
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
+            kestrel.Limits.MaxRequestLineSize = Api.HttpRules.MaxRequestLineBytes;
             kestrel.Listen(endpoint, listener => Secure(listener, transport));
         });
         change(builder);

@@ -178,6 +178,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         http.Serve(builder, isNode: true);
         builder.Services.AddRoutingCore();
         builder.Services.AddSingleton(time);
+        GrpcHealth.AddTo(builder.Services, () => engines.Monitor.NotReady is null, time);
         builder.Services.AddQuicksilverApi(services => new ApiNode(settings, engines, silo.Answers.Calls, time, services.GetRequiredService<ILoggerFactory>()));
         builder.Services.AddOpenTelemetry().WithMetrics(metrics =>
         {
@@ -193,8 +194,9 @@ public sealed partial class NodeHost : IAsyncDisposable
 
         var app = builder.Build();
         app.MapQuicksilverApi();
-        app.MapGet(Health.LivePath, Health.LiveAsync);
-        app.MapGet(Health.ReadyPath, context => Health.ReadyAsync(context, settings, engines.Monitor.NotReady));
+        app.MapGrpcService<GrpcHealth>();
+        app.MapMethods(Health.LivePath, Health.Methods, Health.LiveAsync);
+        app.MapMethods(Health.ReadyPath, Health.Methods, context => Health.ReadyAsync(context, settings, engines.Monitor.NotReady));
         app.MapPrometheusScrapingEndpoint("/metrics").AddEndpointFilter(async (call, next) =>
             NodeSecurity.IsTrusted(call.HttpContext, settings) || await ((ApiNode)app.Services.GetRequiredService<IApiNode>()).IsOperatorAsync(call.HttpContext)
                 ? await next(call)

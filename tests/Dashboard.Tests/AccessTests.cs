@@ -90,6 +90,29 @@ public sealed class AccessTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task Methods_tags_and_bodies_mean_what_they_mean_at_a_node()
+    {
+        await using var site = await Site.EnterAsync(Gateways);
+        using var page = await site.SendAsync(HttpMethod.Get, "/", null, ("Accept-Encoding", "gzip;q=0"));
+        Assert.Empty(page.Content.Headers.ContentEncoding);
+        using var known = await site.SendAsync(HttpMethod.Get, "/", null, ("If-None-Match", $"\"other\", W/{page.Headers.ETag!.Tag}"));
+        Assert.Equal(HttpStatusCode.NotModified, known.StatusCode);
+        foreach (var (method, target, body, status, words) in new (string, string, string?, int, string)[]
+        {
+            ("OPTIONS", "/", null, 204, ""), ("OPTIONS", "/signin", null, 204, ""), ("OPTIONS", "/v1/any/key", null, 204, ""), ("HEAD", "/api/overview?stream", null, 200, ""),
+            ("GET", "/api/me", "lost", 400, "takes no body"), ("GET", $"/v1/any?key={new string('k', 9_000)}", null, 414, ":get"),
+
+            // It is a read, which this dashboard may make.
+            ("POST", "/v1/board-none:get", """{"keys":["k"]}""", 404, "KeyspaceNotFound"), ("POST", "/v1/any/key:get", "{}", 403, "--write"),
+        })
+        {
+            using var answer = await site.SendAsync(new(method), target, body);
+            Assert.Equal((method, target, status), (method, target, (int)answer.StatusCode));
+            Assert.Contains(words, await answer.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task Other_names_and_pages_of_others_are_refused()
     {
         await using var site = await Site.EnterAsync(Gateways, mayWrite: true);

@@ -1,5 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using Grpc.Core;
+using Grpc.Health.V1;
+using Grpc.Net.Client;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
@@ -59,6 +62,7 @@ public sealed class StartingTests : IDisposable
         Assert.Equal((HttpStatusCode.ServiceUnavailable, "not ready: starting: waiting for the other members of a new hub\n"), await AskAsync(settings, "/healthz/ready"));
         Assert.Equal((HttpStatusCode.OK, "live\n"), await AskAsync(settings, "/healthz/live"));
         Assert.Equal((HttpStatusCode.ServiceUnavailable, "This node is starting.\n"), await AskAsync(settings, "/metrics"));
+        await EachCallerHearsItInHisOwnTermsAsync(settings);
 
         // Its gateway says the same. A client of version 0.1 gets no answer: it would take any other than the hello for a wrong port.
         var probe = await GatewayProbe.AskAsync("127.0.0.1", settings.Ports.Gateway, Eventually.Deadline, TimeProvider.System, Stop);
@@ -77,6 +81,32 @@ public sealed class StartingTests : IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting);
         Assert.True(IsRefused(await Assert.ThrowsAsync<HttpRequestException>(() => AskAsync(settings, "/healthz/live"))));
         Assert.Equal(ProbeResult.Refused, (await GatewayProbe.AskAsync("127.0.0.1", settings.Ports.Gateway, Eventually.Deadline, TimeProvider.System, Stop)).Result);
+    }
+
+    private async Task EachCallerHearsItInHisOwnTermsAsync(NodeSettings node)
+    {
+        var address = $"http://127.0.0.1:{node.Ports.Http}";
+        foreach (var (method, path, status, type, words) in new[]
+        {
+            ("GET", "/v1/flags?watch", 200, "text/event-stream", "\nretry: 1000\n"), ("GET", "/v1/flags/a", 503, "application/problem+json", "\"title\":\"Unavailable\""),
+            ("PUT", "/v1/flags/a?watch", 503, "application/problem+json", "\"outcome\":\"NotCommitted\""), ("GET", "/status", 503, "application/problem+json", "is starting"),
+            ("HEAD", "/healthz/live", 200, "text/plain", ""), ("OPTIONS", "/healthz/ready", 503, "text/plain", "not ready"), ("POST", "/healthz/live", 405, "application/problem+json", "Use GET"),
+        })
+        {
+            using var request = new HttpRequestMessage(new(method), address + path) { Headers = { { "Accept", "text/event-stream" } } };
+            using var answer = await _http.SendAsync(request, Stop);
+            Assert.Equal((path, status, type, true), (path, (int)answer.StatusCode, answer.Content.Headers.ContentType?.MediaType, answer.Headers.CacheControl?.NoStore));
+            Assert.Contains(words, await answer.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+        }
+
+        using var channel = GrpcChannel.ForAddress(address);
+        var health = new Grpc.Health.V1.Health.HealthClient(channel);
+        Assert.Equal(HealthCheckResponse.Types.ServingStatus.NotServing, (await health.CheckAsync(new(), cancellationToken: Stop)).Status);
+        Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, (await health.CheckAsync(new() { Service = "liveness" }, cancellationToken: Stop)).Status);
+        var bytes = Marshallers.Create<byte[]>(message => message, message => message);
+        using var call = channel.CreateCallInvoker().AsyncUnaryCall(new Method<byte[], byte[]>(MethodType.Unary, "quicksilver.v1.Quicksilver", "Status", bytes, bytes), null, new(cancellationToken: Stop), []);
+        var e = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync);
+        Assert.Equal((StatusCode.Unavailable, "This node is starting. Try again, or use another one."), (e.StatusCode, e.Status.Detail));
     }
 
     [Fact]

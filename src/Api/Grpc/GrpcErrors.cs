@@ -66,11 +66,22 @@ internal sealed class GrpcErrors(IApiNode node) : Interceptor
                 node.OnRefused(context, refusal);
             }
 
-            context.Response.ContentType = "application/grpc";
-            context.Response.Headers["grpc-status"] = ((int)error.Grpc).ToString(CultureInfo.InvariantCulture);
-            context.Response.Headers["grpc-message"] = Uri.EscapeDataString(error.Message);
-            context.Response.Headers["quicksilver-error"] = error.Code;
+            Write(context, error);
             return false;
+        }
+    }
+
+    /// <summary>Answers a call that does not reach its service.</summary>
+    public static void Write(HttpContext context, ApiError error)
+    {
+        var headers = context.Response.Headers;
+        headers.ContentType = "application/grpc";
+        headers["grpc-status"] = ((int)error.Grpc).ToString(CultureInfo.InvariantCulture);
+        headers["grpc-message"] = Uri.EscapeDataString(error.Message);
+        headers["quicksilver-error"] = error.Code;
+        if (error.RetryAfter is { } pause)
+        {
+            headers["quicksilver-retry-after-ms"] = pause.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture);
         }
     }
 

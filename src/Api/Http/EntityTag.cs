@@ -13,6 +13,9 @@ internal readonly record struct EntityTag(Revision Revision, HistoryId History)
 {
     private const int HalfDigits = HistoryId.SizeBytes;
 
+    /// <summary>What Apache and Caddy add to the tag of a response that they compress.</summary>
+    private static readonly string[] Codings = ["-gzip", "-br", "-zstd", "-deflate"];
+
     public static EntityTag Of(Revision revision, HistoryId history) => new(revision, history.IsRestored ? history : HistoryId.Original);
 
     public static EntityTag Of(Entry entry) => Of(entry.Revision, entry.History);
@@ -24,6 +27,11 @@ internal readonly record struct EntityTag(Revision Revision, HistoryId History)
         if ((text.StartsWith("W/") ? text[2..] : text) is not ['"', .. var content, '"'])
         {
             return null;
+        }
+
+        foreach (var coding in Codings)
+        {
+            content = content.EndsWith(coding) ? content[..^coding.Length] : content;
         }
 
         var dash = content.IndexOf('-');
@@ -39,6 +47,13 @@ internal readonly record struct EntityTag(Revision Revision, HistoryId History)
         && new HistoryId(high, low) is { IsRestored: true } history
             ? history
             : null;
+
+    /// <summary>Whether the list of <c>If-Match</c> or <c>If-None-Match</c> has this tag, or is <c>*</c>.</summary>
+    public bool IsIn(string tags)
+    {
+        var own = this;
+        return tags.Split(',').Any(tag => tag.Trim() == "*" || Parse(tag) == own);
+    }
 
     public override string ToString() => History.IsRestored ? $"\"{Revision.Value}-{History}\"" : $"\"{Revision.Value}\"";
 }

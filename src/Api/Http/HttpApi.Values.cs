@@ -53,31 +53,25 @@ internal sealed partial class HttpApi
     }
 
     /// <summary>Sets a key to the body of a request. One that fits a row is read before anything is done, as it costs little.</summary>
-    private static async Task<CommitResult> PutBodyAsync(HttpContext context, IKeyspace keyspace, Key key, WriteOptions options)
+    /// <param name="condition">Null where the options have all of it.</param>
+    private static async Task<CommitResult> PutBodyAsync(HttpContext context, IQuicksilverClient client, IKeyspace keyspace, Key key, WriteOptions options, TagCondition? condition)
     {
-        if (context.Request.ContentLength <= Limits.MaxValueBytes)
+        if (condition is null && context.Request.ContentLength <= Limits.MaxValueBytes && !RequestBody.IsGzip(context))
         {
-            return await keyspace.PutAsync(key, await ReadBodyAsync(context, Limits.MaxValueBytes).ConfigureAwait(false), options, context.RequestAborted).ConfigureAwait(false);
+            return await keyspace.PutAsync(key, await RequestBody.ReadAsync(context, Limits.MaxValueBytes).ConfigureAwait(false), options, context.RequestAborted).ConfigureAwait(false);
         }
 
-        LimitBody(context, Limits.MaxLargeValueBytes);
         try
         {
-            var body = new Body(context.Request);
+            var body = RequestBody.Open(context, Limits.MaxLargeValueBytes);
             await using var closing = body.ConfigureAwait(false);
-            return await keyspace.PutAsync(key, body, options, context.RequestAborted).ConfigureAwait(false);
+            return condition is null
+                ? await keyspace.PutAsync(key, body, options, context.RequestAborted).ConfigureAwait(false)
+                : await condition.PutAsync(client, keyspace, key, body, options, context.RequestAborted).ConfigureAwait(false);
         }
         catch (ValueTooLongException)
         {
-            throw TooLarge($"more than {Limits.MaxLargeValueBytes} bytes", Limits.MaxLargeValueBytes);
+            throw RequestBody.TooLarge($"more than {Limits.MaxLargeValueBytes} bytes", Limits.MaxLargeValueBytes);
         }
-    }
-
-    /// <summary>The body of a request, with what its header says of its length: so a node can refuse at once what the hub does not take.</summary>
-    private sealed class Body(HttpRequest request) : ForwardStream
-    {
-        public override long? KnownLength => request.ContentLength;
-
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => request.Body.ReadAsync(buffer, cancellationToken);
     }
 }

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -19,6 +18,9 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
     /// <summary>Keyspaces that are read at a time where all are wanted.</summary>
     public const int PageOfAll = 1_000;
 
+    /// <summary>Behind the name of a keyspace, which cannot have a colon: reads the keys that the body names.</summary>
+    private const string GetMany = ":get";
+
     /// <summary>A transaction in JSON: escapes and base64 take room beside what they stand for.</summary>
     private const int MaxJsonBytes = 2 * Limits.MaxTransactionBytes;
 
@@ -29,22 +31,32 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
     /// <param name="raw">Path and query as the client sent them.</param>
     public Task HandleAsync(HttpContext context, string raw) => AnswerAsync(context, () =>
     {
+        HttpRules.ThrowIfTooLong(raw);
         var target = RequestTarget.Parse(raw);
         var parameters = new Parameters(context, target.Query);
         return target switch
         {
             { Keyspace: null } => KeyspacesAsync(context, parameters),
+            { Key: null } when IsGetMany(target) => HttpMethods.IsPost(context.Request.Method)
+                ? GetManyAsync(context, parameters, target.Keyspace[..^GetMany.Length], keys: null)
+                : HttpRules.AnswerOtherMethodAsync(context, "POST"),
             { Key: null } => KeyspaceAsync(context, parameters, target.Keyspace),
             { Key.Length: 0 } => throw new BadRequestException("The key is empty: a key has 1 to 1,024 bytes."),
             _ => KeyAsync(context, parameters, target.Keyspace, Key.From(target.Key)),
         };
     });
 
+    /// <summary>Whether this is the address that only reads, although its method is POST.</summary>
+    public static bool IsGetMany(RequestTarget target) => target is { Keyspace: { } name, Key: null } && name.EndsWith(GetMany, StringComparison.Ordinal);
+
     /// <summary>Runs what answers a request, and answers with its error where it fails.</summary>
     public async Task AnswerAsync(HttpContext context, Func<Task> answer)
     {
         // Users' bytes must not become a page.
         context.Response.Headers.XContentTypeOptions = "nosniff";
+
+        // A cache may keep a response that says nothing for as long as it likes, and give it to others.
+        context.Response.Headers.CacheControl = "no-store";
         try
         {
             await answer().ConfigureAwait(false);
@@ -74,7 +86,9 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
 
             // They are those of the value that there is none of now.
             (context.Response.Headers.ETag, context.Response.Headers.ContentRange) = (default, default);
-            await WriteAsync(context, error).ConfigureAwait(false);
+
+            // The page of the dashboard reads its events without an EventSource, and shows errors.
+            await (node is IApiNode ? HttpRules.WriteErrorAsync(context, error) : WriteAsync(context, error)).ConfigureAwait(false);
         }
     }
 
@@ -82,44 +96,48 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
     public Task RefuseAsync(HttpContext context, string problem)
     {
         node.OnRefused(context, problem);
-        return WriteAsync(context, new(403, Grpc.Core.StatusCode.PermissionDenied, "Refused", problem));
+        return HttpRules.WriteErrorAsync(context, new(403, Grpc.Core.StatusCode.PermissionDenied, "Refused", problem));
     }
 
-    private ValueTask<IQuicksilverClient> OpenAsync(HttpContext context, Parameters parameters) =>
-        node.OpenAsync(context, parameters.Session(), writes: HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method) ? 0 : 1);
+    /// <summary>For a request that takes no body.</summary>
+    private async ValueTask<IQuicksilverClient> OpenAsync(HttpContext context, Parameters parameters)
+    {
+        var client = await node.OpenAsync(context, parameters.Session(), writes: HttpRules.IsRead(context.Request) ? 0 : 1).ConfigureAwait(false);
+        await RequestBody.ThrowIfAnyAsync(context, context.Request.Method switch
+        {
+            "PUT" => "It would create a keyspace. To set a key, use PUT /v1/KEYSPACE/KEY; for a transaction, POST.",
+            "DELETE" => "Send a condition in If-Match, or use a transaction.",
+            _ => "Send parameters in the URL. To read the keys that a body names, use POST /v1/KEYSPACE:get.",
+        }).ConfigureAwait(false);
+        return client;
+    }
 
     private Task KeyAsync(HttpContext context, Parameters parameters, string keyspace, Key key) => context.Request.Method switch
     {
-        "GET" when parameters.Flag("history") => HistoryAsync(context, parameters, keyspace, key),
+        "GET" or "HEAD" when parameters.Flag("history") => HistoryAsync(context, parameters, keyspace, key),
         "GET" or "HEAD" => GetAsync(context, parameters, keyspace, key),
         "PUT" => PutAsync(context, parameters, keyspace, key),
         "DELETE" => DeleteAsync(context, parameters, keyspace, key),
-        _ => Refuse(context, "GET, HEAD, PUT, DELETE"),
+        _ => HttpRules.AnswerOtherMethodAsync(context, "GET, HEAD, PUT, DELETE"),
     };
 
     private Task KeyspaceAsync(HttpContext context, Parameters parameters, string keyspace) => context.Request.Method switch
     {
-        "GET" when parameters.Flag("watch") => WatchAsync(context, parameters, keyspace),
-        "GET" when parameters.Keys("key") is { Count: > 0 } keys => GetManyAsync(context, parameters, keyspace, keys),
-        "GET" => ScanAsync(context, parameters, keyspace),
+        "GET" or "HEAD" when parameters.Flag("watch") => WatchAsync(context, parameters, keyspace),
+        "GET" or "HEAD" when parameters.Keys("key") is { Count: > 0 } keys => GetManyAsync(context, parameters, keyspace, keys),
+        "GET" or "HEAD" => ScanAsync(context, parameters, keyspace),
         "POST" => CommitAsync(context, parameters, keyspace),
         "PUT" => CreateAsync(context, parameters, keyspace),
         "DELETE" => DeleteKeyspaceAsync(context, parameters, keyspace),
-        _ => Refuse(context, "GET, POST, PUT, DELETE"),
+        _ => HttpRules.AnswerOtherMethodAsync(context, "GET, HEAD, POST, PUT, DELETE"),
     };
 
     private Task KeyspacesAsync(HttpContext context, Parameters parameters) => context.Request.Method switch
     {
-        "GET" when parameters.Flag("history") => AuditAsync(context, parameters),
-        "GET" => ListAsync(context, parameters),
-        _ => Refuse(context, "GET"),
+        "GET" or "HEAD" when parameters.Flag("history") => AuditAsync(context, parameters),
+        "GET" or "HEAD" => ListAsync(context, parameters),
+        _ => HttpRules.AnswerOtherMethodAsync(context, "GET, HEAD"),
     };
-
-    private static Task Refuse(HttpContext context, string allowed)
-    {
-        context.Response.Headers.Allow = allowed;
-        throw new BadRequestException($"{context.Request.Method} is not possible here. Use {allowed}.", StatusCodes.Status405MethodNotAllowed);
-    }
 
     private async Task WatchAsync(HttpContext context, Parameters parameters, string keyspace) =>
         await watches.RunAsync(context, parameters, keyspace, await OpenAsync(context, parameters).ConfigureAwait(false)).ConfigureAwait(false);
@@ -175,15 +193,16 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
 
     private async Task PutAsync(HttpContext context, Parameters parameters, string keyspace, Key key)
     {
-        var options = Conditional(parameters) with { TimeToLive = parameters.Seconds("ttl"), Metadata = ReadMetadata(parameters) };
+        var (options, condition) = Conditional(parameters);
+        options = options with { TimeToLive = parameters.Seconds("ttl"), Metadata = ReadMetadata(parameters) };
         parameters.ThrowIfUnknown();
-        var client = await OpenAsync(context, parameters).ConfigureAwait(false);
-        var result = await PutBodyAsync(context, client.Keyspace(keyspace), key, options).ConfigureAwait(false);
+        var client = await node.OpenAsync(context, parameters.Session(), writes: 1).ConfigureAwait(false);
+        var result = await PutBodyAsync(context, client, client.Keyspace(keyspace), key, options, condition).ConfigureAwait(false);
         await WriteAsync(context, client, result, options.IfHistory).ConfigureAwait(false);
     }
 
     /// <summary>The page of the dashboard, which is served without a node, makes its conditions of the revisions in JSON answers.</summary>
-    private WriteOptions Conditional(Parameters parameters) => parameters.Conditional(parameters.Write(), takesRevisions: node is not IApiNode);
+    private (WriteOptions Options, TagCondition? Condition) Conditional(Parameters parameters) => parameters.Conditional(parameters.Write(), takesRevisions: node is not IApiNode);
 
     private static byte[] ReadMetadata(Parameters parameters)
     {
@@ -199,10 +218,12 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
 
     private async Task DeleteAsync(HttpContext context, Parameters parameters, string keyspace, Key key)
     {
-        var options = Conditional(parameters);
+        var (options, condition) = Conditional(parameters);
         parameters.ThrowIfUnknown();
         var client = await OpenAsync(context, parameters).ConfigureAwait(false);
-        var result = await client.Keyspace(keyspace).DeleteAsync(key, options, context.RequestAborted).ConfigureAwait(false);
+        var result = condition is null
+            ? await client.Keyspace(keyspace).DeleteAsync(key, options, context.RequestAborted).ConfigureAwait(false)
+            : await condition.DeleteAsync(client, client.Keyspace(keyspace), key, options, context.RequestAborted).ConfigureAwait(false);
         await WriteAsync(context, client, result, options.IfHistory).ConfigureAwait(false);
     }
 
@@ -210,8 +231,8 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
     {
         var options = parameters.Write();
         parameters.ThrowIfUnknown();
-        var client = await OpenAsync(context, parameters).ConfigureAwait(false);
-        var (conditions, mutations) = JsonTransaction.Read(await ReadBodyAsync(context, MaxJsonBytes).ConfigureAwait(false));
+        var client = await node.OpenAsync(context, parameters.Session(), writes: 1).ConfigureAwait(false);
+        var (conditions, mutations) = JsonTransaction.Read(await RequestBody.ReadJsonAsync(context, MaxJsonBytes).ConfigureAwait(false));
         var result = await client.Keyspace(keyspace).CommitAsync(conditions, mutations, options, context.RequestAborted).ConfigureAwait(false);
         await WriteAsync(context, client, result).ConfigureAwait(false);
     }
@@ -239,11 +260,15 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
         }
     }
 
-    private async Task GetManyAsync(HttpContext context, Parameters parameters, string keyspace, List<Key> keys)
+    /// <param name="keys">Null where they are in the body.</param>
+    private async Task GetManyAsync(HttpContext context, Parameters parameters, string keyspace, List<Key>? keys)
     {
         var options = parameters.Read();
         parameters.ThrowIfUnknown();
-        var client = await OpenAsync(context, parameters).ConfigureAwait(false);
+        var client = keys is null
+            ? await node.OpenAsync(context, parameters.Session(), writes: 0).ConfigureAwait(false)
+            : await OpenAsync(context, parameters).ConfigureAwait(false);
+        keys ??= JsonKeys.Read(await RequestBody.ReadJsonAsync(context, MaxJsonBytes).ConfigureAwait(false));
         var found = await client.Keyspace(keyspace).GetManyAsync(keys, options, context.RequestAborted).ConfigureAwait(false);
         memory.Take(context, found);
         await WriteRowsAsync(
@@ -268,6 +293,11 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
     {
         Tell(context.Response, client);
         context.Response.ContentType = Json;
+        if (HttpMethods.IsHead(context.Request.Method))
+        {
+            return;
+        }
+
         var bytes = new ArrayBufferWriter<byte>();
         await using var json = new Utf8JsonWriter(bytes, JsonBytes.Options);
         json.WriteStartObject();
@@ -293,48 +323,6 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
         json.Flush();
         await EndAsync(context, bytes).ConfigureAwait(false);
     }
-
-    /// <summary>The body of a request. One that is too large ends in 413, before memory is taken for it.</summary>
-    public static async Task<byte[]> ReadBodyAsync(HttpContext context, int max)
-    {
-        LimitBody(context, max);
-        var reader = context.Request.BodyReader;
-        while (true)
-        {
-            var read = await reader.ReadAsync(context.RequestAborted).ConfigureAwait(false);
-            if (read.Buffer.Length > max)
-            {
-                // The server reads the rest then, and keeps the connection, on which the next request may be already.
-                reader.AdvanceTo(read.Buffer.End);
-                throw TooLarge($"more than {max} bytes", max);
-            }
-
-            if (read.IsCompleted)
-            {
-                var body = read.Buffer.ToArray();
-                reader.AdvanceTo(read.Buffer.End);
-                return body;
-            }
-
-            reader.AdvanceTo(read.Buffer.Start, read.Buffer.End);
-        }
-    }
-
-    private static void LimitBody(HttpContext context, int max)
-    {
-        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
-        {
-            // It counts the frames of chunks too.
-            limit.MaxRequestBodySize = 2L * max;
-        }
-
-        if (context.Request.ContentLength > max)
-        {
-            throw TooLarge($"{context.Request.ContentLength} bytes", max);
-        }
-    }
-
-    private static BadRequestException TooLarge(string size, int max) => new($"The body has {size}; the limit is {max}.", StatusCodes.Status413PayloadTooLarge);
 
     private static void Tell(HttpResponse response, IQuicksilverClient client)
     {
@@ -393,7 +381,8 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
             context.Response.Headers.WWWAuthenticate = "Bearer";
         }
 
-        if (error.RetryAfter is { } pause)
+        context.Response.Headers.CacheControl = "no-store";
+        if ((error.RetryAfter ?? (error.Http is 429 or 503 ? HttpRules.DefaultPause : null)) is { } pause)
         {
             context.Response.Headers.RetryAfter = Math.Ceiling(pause.TotalSeconds).ToString(CultureInfo.InvariantCulture);
         }

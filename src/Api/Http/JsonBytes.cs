@@ -129,6 +129,29 @@ internal sealed class JsonFields
         return value.ValueKind == JsonValueKind.Array ? [.. value.EnumerateArray().Select((element, i) => new JsonFields(element, $"{item} {i}"))] : throw Wrong(name, "a list");
     }
 
+    /// <param name="max">How many there may be.</param>
+    public IReadOnlyList<string> Texts(string name, int max)
+    {
+        if (Take(name) is not { } value)
+        {
+            return [];
+        }
+
+        if (value.ValueKind != JsonValueKind.Array || value.GetArrayLength() > max)
+        {
+            throw Wrong(name, $"a list of at most {max} strings");
+        }
+
+        try
+        {
+            return [.. value.EnumerateArray().Select(element => element.GetString() ?? throw Wrong(name, "a list of strings"))];
+        }
+        catch (InvalidOperationException)
+        {
+            throw Wrong(name, "a list of strings");
+        }
+    }
+
     private BadRequestException Wrong(string name, string kind) => new($"{name} of {Place} must be {kind}.");
 
     public void ThrowIfUnknown()

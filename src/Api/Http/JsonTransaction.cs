@@ -8,15 +8,12 @@ internal static class JsonTransaction
 {
     private static readonly JsonDocumentOptions Options = new() { MaxDepth = 8 };
 
-    /// <summary>Some editors begin a file with it.</summary>
-    private static ReadOnlySpan<byte> ByteOrderMark => "\uFEFF"u8;
-
     /// <summary>Throws <see cref="BadRequestException"/>, and <see cref="ArgumentException"/> for what is over a limit.</summary>
     public static (List<Condition> Conditions, List<Mutation> Mutations) Read(ReadOnlyMemory<byte> body)
     {
         try
         {
-            using var json = JsonDocument.Parse(body.Span.StartsWith(ByteOrderMark) ? body[ByteOrderMark.Length..] : body, Options);
+            using var json = JsonDocument.Parse(body, Options);
             var fields = new JsonFields(json.RootElement, "the transaction");
             var (conditions, mutations) = (fields.List("conditions", "condition"), fields.List("mutations", "mutation"));
             fields.ThrowIfUnknown();

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Net.Http.Headers;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -16,7 +17,10 @@ internal sealed class Parameters(HttpContext context, IReadOnlyList<(string Name
     public const string ExpiresHeader = "Quicksilver-Expires";
 
     /// <summary>Headers that decide whether a write happens, and what it writes: with a range, the body is only a part of the value.</summary>
-    private static readonly string[] Conditions = ["If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", "Content-Range", OperationHeader];
+    private static readonly string[] Conditions = ["If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", "Content-Range", OperationHeader, ExpiresHeader];
+
+    /// <summary>With these, libraries send one method in the name of another.</summary>
+    private static readonly string[] Overrides = ["X-HTTP-Method-Override", "X-HTTP-Method", "X-Method-Override"];
 
     private readonly HashSet<string> _known = [];
     private readonly HashSet<string> _heeded = [];
@@ -109,34 +113,46 @@ internal sealed class Parameters(HttpContext context, IReadOnlyList<(string Name
 
     public WriteOptions Write() => new() { SkipUnchanged = Flag("skipUnchanged"), OverrideGuard = Flag("overrideGuard"), Deadline = Seconds("timeout"), OperationId = ReadOperation(Header(OperationHeader)) };
 
-    /// <summary>The conditions of a write that HTTP has headers for.</summary>
-    /// <param name="takesRevisions">True if a tag without a history is a revision of whichever history the hub has.</param>
-    public WriteOptions Conditional(WriteOptions options, bool takesRevisions)
+    /// <summary>The conditions of a write that HTTP has headers for: in the options where they mean one revision, else beside them.</summary>
+    /// <param name="takesRevisions">True if a tag without a history is a revision of whichever history the hub has. Such a caller must name one revision.</param>
+    public (WriteOptions Options, TagCondition? Condition) Conditional(WriteOptions options, bool takesRevisions)
     {
-        if (Header("If-None-Match") is { } absent)
+        var (match, noneMatch) = (Tags("If-Match"), Tags("If-None-Match"));
+        var tag = match is null ? null : EntityTag.Parse(match);
+        var isAbsent = noneMatch == "*" && HttpMethods.IsPut(context.Request.Method) && tag is not { Revision.Value: not 0 };
+        if ((match is not null && tag is null) || (noneMatch is not null && !isAbsent))
         {
-            options = absent.Trim() == "*" ? options with { IfAbsent = true } : throw new BadRequestException("If-None-Match of a write must be '*': only if the key does not exist.");
+            if (takesRevisions || options.OperationId is not null)
+            {
+                // Another try could compare with another revision, and would be another write for the hub.
+                var where = takesRevisions ? "Here" : $"With {OperationHeader},";
+                throw new BadRequestException($"{where} the condition must be one ETag in If-Match, or 'If-None-Match: *' of a PUT. Read the key, and send its ETag.");
+            }
+
+            return (options, new(match, noneMatch));
         }
 
-        if (Header("If-Match") is not { } match)
+        if (tag is not { } one)
         {
-            return options;
+            return (isAbsent ? options with { IfAbsent = true } : options, null);
         }
-
-        var tag = EntityTag.Parse(match) ?? throw new BadRequestException("If-Match must be the ETag of one response, for example '\"17\"'.");
 
         // Revision 0 is not the tag of a value: it asks that the key does not exist, which means the same in every history.
-        var isOfAnyHistory = !tag.History.IsRestored && (takesRevisions || tag.Revision.Value == 0);
-        return options with { IfRevision = tag.Revision, IfHistory = isOfAnyHistory ? default : tag.History };
+        var isOfAnyHistory = !one.History.IsRestored && (takesRevisions || one.Revision.Value == 0);
+        return (options with { IfAbsent = isAbsent, IfRevision = one.Revision, IfHistory = isOfAnyHistory ? default : one.History }, null);
     }
 
+    private string? Tags(string name) => Header(name)?.Trim() is not { } tags
+        ? null
+        : EntityTagHeaderValue.TryParseStrictList([tags], out var parsed) && parsed.Count > 0
+            ? tags
+            : throw new BadRequestException($"{name} must be '*' or the ETags of responses with their quotes, for example '\"17\"'.");
+
     /// <summary>Whether the client has this value already.</summary>
-    public bool Has(EntityTag tag) => Header("If-None-Match") is { } tags && HasTag(tags, tag);
+    public bool Has(EntityTag tag) => Header("If-None-Match") is { } tags && tag.IsIn(tags);
 
     /// <summary>Whether the client wants another value than this one.</summary>
-    public bool WantsOther(EntityTag tag) => Header("If-Match") is { } tags && !HasTag(tags, tag);
-
-    private static bool HasTag(string tags, EntityTag own) => tags.Split(',').Any(tag => tag.Trim() == "*" || EntityTag.Parse(tag) == own);
+    public bool WantsOther(EntityTag tag) => Header("If-Match") is { } tags && !tag.IsIn(tags);
 
     public void ThrowIfUnknown()
     {
@@ -146,6 +162,19 @@ internal sealed class Parameters(HttpContext context, IReadOnlyList<(string Name
             {
                 throw new BadRequestException($"There is no parameter '{name}' here. Known: {string.Join(", ", _known.Order())}.");
             }
+        }
+
+        foreach (var name in Overrides)
+        {
+            if (context.Request.Headers.TryGetValue(name, out var method) && !HttpMethods.Equals(method.ToString(), context.Request.Method))
+            {
+                throw new BadRequestException($"The header {name} is not possible here. Send the request with the method that it means.");
+            }
+        }
+
+        if (HttpMethods.IsPost(context.Request.Method) && context.Request.Headers[MetadataHeader].ToString().Length > 0)
+        {
+            throw new BadRequestException($"The header {MetadataHeader} is not possible here. In a transaction, each mutation has its metadata.");
         }
 
         if (context.Request.Method is not ("GET" or "HEAD") && Array.Find(Conditions, name => !_heeded.Contains(name) && context.Request.Headers.ContainsKey(name)) is { } ignored)

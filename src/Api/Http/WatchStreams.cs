@@ -3,14 +3,13 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Api;
 
 /// <summary>Watches over HTTP: a line of JSON for each event, or server-sent events for a browser that asks for them.</summary>
 internal sealed class WatchStreams(IApiClients node, IHostApplicationLifetime host, TimeProvider time)
 {
-    private const string Events = "text/event-stream";
-
     /// <summary>Events that follow at once go out together, up to this much: a client that reads slowly must not fill the memory.</summary>
     private const int MaxUnsentBytes = 64 * 1024;
 
@@ -21,19 +20,24 @@ internal sealed class WatchStreams(IApiClients node, IHostApplicationLifetime ho
         var cursor = parameters.Header("Last-Event-ID") is { Length: > 0 } last ? last : first;
         var options = new WatchOptions { Prefix = parameters.Bytes("prefix"), From = Parameters.ReadCursor(cursor), WithAuthors = parameters.Flag("authors"), WithLargeValues = false };
         parameters.ThrowIfUnknown();
-        var isForBrowsers = context.Request.Headers.Accept.ToString().Contains(Events, StringComparison.OrdinalIgnoreCase);
+        var isForBrowsers = HttpRules.WantsEvents(context.Request);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.ApplicationStopping);
         var events = client.Keyspace(keyspace).WatchAsync(options, stop.Token).GetAsyncEnumerator(stop.Token);
         var next = events.MoveNextAsync().AsTask();
         try
         {
-            for (long unsent = 0; ;)
+            for (var (unsent, hasEvent) = (0L, false); ; hasEvent = true)
             {
                 while (await Pulse.IsSilentAsync(next, time, stop.Token).ConfigureAwait(false))
                 {
                     await node.CheckAsync(context).ConfigureAwait(false);
-                    Start(context, isForBrowsers);
-                    context.Response.BodyWriter.Write(isForBrowsers ? ":\n\n"u8 : "\n"u8);
+                    if (!await StartAsync(context, isForBrowsers).ConfigureAwait(false))
+                    {
+                        return;
+                    }
+
+                    // An empty line before the first ID makes some clients forget the one that they came with.
+                    context.Response.BodyWriter.Write(!isForBrowsers ? "\n"u8 : hasEvent ? ":\n\n"u8 : ":\n"u8);
                     await context.Response.BodyWriter.FlushAsync(stop.Token).ConfigureAwait(false);
                 }
 
@@ -45,7 +49,11 @@ internal sealed class WatchStreams(IApiClients node, IHostApplicationLifetime ho
                 await node.CheckAsync(context).ConfigureAwait(false);
 
                 // Not before: whoever cannot watch hears it as an error, not as the end of a stream.
-                Start(context, isForBrowsers);
+                if (!await StartAsync(context, isForBrowsers).ConfigureAwait(false))
+                {
+                    return;
+                }
+
                 unsent += Write(context.Response.BodyWriter, events.Current, isForBrowsers);
                 next = events.MoveNextAsync().AsTask();
                 if (!next.IsCompleted || unsent >= MaxUnsentBytes)
@@ -58,6 +66,10 @@ internal sealed class WatchStreams(IApiClients node, IHostApplicationLifetime ho
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
             // The client left, or the node stops: another one continues after the last cursor.
+            if (!context.Response.HasStarted)
+            {
+                throw new QuicksilverException(QuicksilverErrorCode.Unavailable, "The node is shutting down. Continue the watch at another one.");
+            }
         }
         finally
         {
@@ -68,16 +80,22 @@ internal sealed class WatchStreams(IApiClients node, IHostApplicationLifetime ho
         }
     }
 
-    private static void Start(HttpContext context, bool isForBrowsers)
+    /// <summary>False where the headers are all that is wanted.</summary>
+    private static async ValueTask<bool> StartAsync(HttpContext context, bool isForBrowsers)
     {
         if (!context.Response.HasStarted)
         {
-            context.Response.ContentType = isForBrowsers ? Events : "application/x-ndjson";
+            context.Response.ContentType = isForBrowsers ? HttpRules.Events : "application/x-ndjson";
             context.Response.Headers.CacheControl = "no-store";
 
             // A proxy that gathers responses, as nginx does, would hold the events back.
             context.Response.Headers["X-Accel-Buffering"] = "no";
+
+            // From here on an error breaks the stream, and is not written behind events that wait to be sent.
+            await context.Response.StartAsync(context.RequestAborted).ConfigureAwait(false);
         }
+
+        return !HttpMethods.IsHead(context.Request.Method);
     }
 
     /// <summary>Returns about how many bytes it wrote.</summary>

@@ -29,7 +29,8 @@ internal static class Guard
     public static bool IsForUs(HttpRequest request, IEnumerable<string> hosts) =>
         request.Host.HasValue && (BrowserGuard.IsOwnName(request.Host.Host) || hosts.Contains(request.Host.Host, StringComparer.OrdinalIgnoreCase));
 
-    public static bool IsRead(HttpRequest request) => HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
+    /// <summary>Whether a request changes nothing by its method.</summary>
+    public static bool IsRead(HttpRequest request) => HttpRules.IsRead(request) || HttpMethods.IsOptions(request.Method);
 
     /// <summary>Why a dashboard that writes does not change a keyspace; null if it does.</summary>
     public static string? ProblemOfKeyspace(string? keyspace, DashboardOptions options) =>

@@ -38,26 +38,35 @@ internal sealed class DashboardSite(
         if (!Guard.IsForUs(request, options.Hosts))
         {
             throw new BadRequestException(
-                $"This dashboard does not answer to the name '{request.Host.Host}'. Use the address that it has printed, or add the name to its hosts.", StatusCodes.Status421MisdirectedRequest);
+                $"This dashboard does not answer to the name '{request.Host.Host}'. Use the address that it has printed, or add the name to its hosts. "
+                + "A proxy can send the header 'Host: localhost' instead.",
+                StatusCodes.Status421MisdirectedRequest);
         }
 
+        HttpRules.ThrowIfTooLong(raw);
         var path = raw.Split('?')[0];
         if (path != "/signin" && !RequestTarget.IsBelow(raw, Data) && !RequestTarget.IsBelow(raw, Api))
         {
-            Require(context, "GET");
-            await page.AnswerAsync(context, path[1..]).ConfigureAwait(false);
+            if (await HasMethodAsync(context, "GET").ConfigureAwait(false))
+            {
+                await page.AnswerAsync(context, path[1..]).ConfigureAwait(false);
+            }
+
             return;
         }
 
-        context.Response.Headers.CacheControl = "no-store";
         if (BrowserGuard.IsForeign(request))
         {
-            throw new BadRequestException("Pages of other sites cannot use the dashboard.", StatusCodes.Status403Forbidden);
+            throw new BadRequestException($"Pages of other sites cannot use the dashboard.{BrowserGuard.AdviceForProxies(request)}", StatusCodes.Status403Forbidden);
         }
 
         if (path == "/signin")
         {
-            Require(context, "POST");
+            if (!await HasMethodAsync(context, "POST").ConfigureAwait(false))
+            {
+                return;
+            }
+
             var ticket = await JsonBody.ReadAsync(context, fields => fields.Text("ticket")).ConfigureAwait(false);
             if (ticket is null || !signIn.TryEnter(context, ticket))
             {
@@ -80,7 +89,8 @@ internal sealed class DashboardSite(
             throw Refuse("You are not signed in");
         }
 
-        if (!Guard.IsRead(request)
+        var isRead = Guard.IsRead(request) || (RequestTarget.IsBelow(raw, Data) && HttpApi.IsGetMany(RequestTarget.Parse(raw)));
+        if (!isRead
             && Guard.ProblemOfChange(request, options.MayWrite, RequestTarget.IsBelow(raw, Data) && RequestTarget.Parse(raw).Key is not null) is { } problem)
         {
             if (problem.Status == StatusCodes.Status403Forbidden)
@@ -91,7 +101,7 @@ internal sealed class DashboardSite(
             throw new BadRequestException(problem.Why, problem.Status);
         }
 
-        if (!Guard.IsRead(request) && RequestTarget.IsBelow(raw, Data) && Guard.ProblemOfKeyspace(RequestTarget.Parse(raw).Keyspace, options) is { } reserved)
+        if (!isRead && RequestTarget.IsBelow(raw, Data) && Guard.ProblemOfKeyspace(RequestTarget.Parse(raw).Keyspace, options) is { } reserved)
         {
             Log(context, $"'{by}': {reserved}");
             throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, reserved, WriteOutcome.NotCommitted);
@@ -104,19 +114,40 @@ internal sealed class DashboardSite(
 
     private static QuicksilverException Refuse(string why) => new(QuicksilverErrorCode.CredentialsNeeded, $"{why}. Open the dashboard with the address that it has printed.");
 
-    private static void Require(HttpContext context, string method)
+    /// <summary>False where the response is written. Throws for another method, and for a body that a read would drop.</summary>
+    private static async ValueTask<bool> HasMethodAsync(HttpContext context, string method)
     {
-        if (context.Request.Method != method && !(method == "GET" && HttpMethods.IsHead(context.Request.Method)))
+        if (method == "GET" && HttpRules.IsRead(context.Request))
         {
-            context.Response.Headers.Allow = method;
-            throw new BadRequestException($"{context.Request.Method} is not possible here. Use {method}.", StatusCodes.Status405MethodNotAllowed);
+            await RequestBody.ThrowIfAnyAsync(context).ConfigureAwait(false);
+            return true;
         }
+
+        if (context.Request.Method == method)
+        {
+            return true;
+        }
+
+        await HttpRules.AnswerOtherMethodAsync(context, method == "GET" ? "GET, HEAD" : method).ConfigureAwait(false);
+        return false;
     }
 
     /// <summary>What the page asks for beside the public API.</summary>
     private async Task AnswerPageAsync(HttpContext context, string raw, string path, string by)
     {
-        Require(context, RequestTarget.IsBelow(raw, Hub) ? "POST" : "GET");
+        if (!await HasMethodAsync(context, RequestTarget.IsBelow(raw, Hub) ? "POST" : "GET").ConfigureAwait(false))
+        {
+            return;
+        }
+
+        var isOverviewStream = path == "/api/overview" && new Parameters(context, RequestTarget.Parse(raw, path).Query).Flag("stream");
+        if (HttpMethods.IsHead(context.Request.Method) && (isOverviewStream || path == "/api/compare" || RequestTarget.IsBelow(raw, Keys)))
+        {
+            // A stream would keep the connection, on which the client sends its next request.
+            context.Response.ContentType = HttpRules.Events;
+            return;
+        }
+
         var cancellation = context.RequestAborted;
         switch (path)
         {
@@ -130,7 +161,7 @@ internal sealed class DashboardSite(
                     json.WriteString("cluster", cluster is { IsNone: false } known ? known.ToString() : null);
                 })).ConfigureAwait(false);
                 break;
-            case "/api/overview" when new Parameters(context, RequestTarget.Parse(raw, path).Query).Flag("stream"):
+            case "/api/overview" when isOverviewStream:
                 await StreamAsync(context).ConfigureAwait(false);
                 break;
             case "/api/overview":

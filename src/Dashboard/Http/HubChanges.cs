@@ -62,7 +62,7 @@ internal static class JsonBody
     /// <summary>Throws <see cref="BadRequestException"/> for anything but an object with the fields that are read.</summary>
     public static async Task<T> ReadAsync<T>(HttpContext context, Func<JsonFields, T> read)
     {
-        var body = await HttpApi.ReadBodyAsync(context, MaxBytes).ConfigureAwait(false);
+        var body = await RequestBody.ReadJsonAsync(context, MaxBytes).ConfigureAwait(false);
         try
         {
             using var json = JsonDocument.Parse(body);

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Net.Http.Headers;
 
 namespace Quicksilver.Dashboard;
 
@@ -51,16 +52,19 @@ internal sealed class Page
             return;
         }
 
-        response.Headers.ETag = file.Tag;
+        // Weak: it is the same with and without gzip.
+        var tag = new EntityTagHeaderValue(file.Tag, isWeak: true);
+        var asked = context.Request.GetTypedHeaders();
+        response.Headers.ETag = tag.ToString();
         response.Headers.CacheControl = "no-cache";
         response.Headers.Vary = "Accept-Encoding";
-        if (context.Request.Headers.IfNoneMatch == file.Tag)
+        if (asked.IfNoneMatch.Any(known => known.Equals(EntityTagHeaderValue.Any) || known.Compare(tag, useStrongComparison: false)))
         {
             response.StatusCode = StatusCodes.Status304NotModified;
             return;
         }
 
-        var isPacked = file.Packed.Length < file.Bytes.Length && context.Request.Headers.AcceptEncoding.ToString().Contains("gzip", StringComparison.OrdinalIgnoreCase);
+        var isPacked = file.Packed.Length < file.Bytes.Length && asked.AcceptEncoding.Any(coding => coding.Value.Equals("gzip", StringComparison.OrdinalIgnoreCase) && coding.Quality != 0);
         response.ContentType = file.Type;
         response.Headers.ContentEncoding = isPacked ? "gzip" : default;
         var body = isPacked ? file.Packed : file.Bytes;

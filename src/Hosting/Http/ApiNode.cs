@@ -147,7 +147,9 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
         {
             return header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
                 ? await _tokens.FindPrincipalAsync(header[Scheme.Length..].Trim(), _engines.Node.Store.Progress.Cluster, request.Request.IsHttps).ConfigureAwait(false)
-                : throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "The header Authorization must be 'Bearer TOKEN'.");
+                : throw new QuicksilverException(
+                    QuicksilverErrorCode.CredentialsNeeded,
+                    "The header Authorization must be 'Bearer TOKEN'. A proxy that checks passwords itself must remove the header (nginx: proxy_set_header Authorization '').");
         }
 
         if (NodeSecurity.NameOf(request) is { IsNode: true } node && _settings.Transport is { AllowsPlain: false })

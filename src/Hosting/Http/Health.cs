@@ -8,6 +8,9 @@ internal static class Health
     public const string LivePath = "/healthz/live";
     public const string ReadyPath = "/healthz/ready";
 
+    /// <summary>Balancers probe with each of them.</summary>
+    public static readonly string[] Methods = [HttpMethods.Get, HttpMethods.Head, HttpMethods.Options];
+
     public static Task LiveAsync(HttpContext context) => Results.Text("live\n").ExecuteAsync(context);
 
     /// <param name="reason">Why the node should get no requests now; null while it is ready.</param>

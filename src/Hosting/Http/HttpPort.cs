@@ -26,6 +26,7 @@ internal sealed class HttpPort(NodeSettings settings, TimeProvider time)
         server.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
+            kestrel.Limits.MaxRequestLineSize = Api.HttpRules.MaxRequestLineBytes;
             kestrel.Listen(settings.Listening, settings.Ports.Http, listener =>
             {
                 NodeSecurity.SecureHttp(listener, settings, time);

@@ -1,10 +1,13 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
@@ -68,8 +71,11 @@ internal sealed class StartingServer : IAsyncDisposable
         builder.Services.Replace(ServiceDescriptor.Singleton<IHostLifetime, OwnedHostLifetime>());
         builder.Services.Replace(ServiceDescriptor.Singleton(loggers));
         port.Serve(builder, isNode: false);
+        builder.Services.AddRoutingCore();
+        GrpcHealth.AddTo(builder.Services, static () => false, _time);
         var app = builder.Build();
-        app.Run(context => AnswerAsync(context, settings));
+        app.Use((context, next) => AnswerAsync(context, next, settings));
+        app.MapGrpcService<GrpcHealth>();
         try
         {
             await app.StartAsync(_end.Token);
@@ -83,19 +89,39 @@ internal sealed class StartingServer : IAsyncDisposable
         }
     }
 
-    private Task AnswerAsync(HttpContext context, NodeSettings settings)
+    private async Task AnswerAsync(HttpContext context, RequestDelegate next, NodeSettings settings)
     {
-        switch (context.Request.Path.Value)
+        const string Starting = "This node is starting.";
+        var request = context.Request;
+        var raw = context.Features.Get<IHttpRequestFeature>()!.RawTarget;
+        var isOfApi = RequestTarget.IsOfApi(raw);
+        if (!isOfApi && request.Path.Value is Health.LivePath or Health.ReadyPath)
         {
-            case Health.LivePath:
-                return Health.LiveAsync(context);
-            case Health.ReadyPath:
-                return Health.ReadyAsync(context, settings, $"starting: {_step}");
-            default:
-                context.Response.Headers.RetryAfter = "1";
-                return Results.Text("This node is starting.\n", statusCode: StatusCodes.Status503ServiceUnavailable).ExecuteAsync(context);
+            if (await HttpRules.IsAdmittedToReadAsync(context))
+            {
+                await (request.Path.Value == Health.LivePath ? Health.LiveAsync(context) : Health.ReadyAsync(context, settings, $"starting: {_step}"));
+            }
+        }
+        else if (HttpRules.IsGrpc(request) && HttpRules.IsForMonitoring(request.Path))
+        {
+            await next(context);
+        }
+        else if (request.Path == "/metrics")
+        {
+            (context.Response.Headers.RetryAfter, context.Response.Headers.CacheControl) = ("1", "no-store");
+            await Results.Text($"{Starting}\n", statusCode: StatusCodes.Status503ServiceUnavailable).ExecuteAsync(context);
+        }
+        else
+        {
+            var outcome = isOfApi && request.Method is "PUT" or "POST" or "DELETE" ? OutcomeOf(request) : WriteOutcome.NotAWrite;
+            var error = ApiError.Of(new QuicksilverException(QuicksilverErrorCode.Unavailable, $"{Starting} Try again, or use another one.", outcome) { RetryAfter = HttpRules.DefaultPause });
+            await HttpRules.WriteErrorAsync(context, error!);
         }
     }
+
+    /// <summary>An earlier request may have sent a write that the caller names.</summary>
+    private static WriteOutcome OutcomeOf(HttpRequest write) =>
+        write.Headers.ContainsKey(Parameters.OperationHeader) ? WriteOutcome.Unknown : WriteOutcome.NotCommitted;
 
     public async ValueTask DisposeAsync()
     {

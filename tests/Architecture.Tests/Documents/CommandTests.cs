@@ -155,7 +155,7 @@ public sealed class CommandTests
     [Fact]
     public void Every_block_says_what_it_is()
     {
-        var known = new HashSet<string> { "csharp", "sh", "text", "json", "xml", "yaml", "ini", "sql", "promql", "dockerfile", "python", "mermaid" };
+        var known = new HashSet<string> { "csharp", "sh", "text", "json", "xml", "yaml", "ini", "sql", "promql", "dockerfile", "python", "nginx", "mermaid" };
         var unknown = Document.All.SelectMany(document => document.Blocks()).Where(block => !known.Contains(block.Language))
             .Select(block => $"{block.Place} says '{block.Language}'; it must say one of {string.Join(", ", known)}").ToList();
         Assert.True(unknown.Count == 0, string.Join('\n', unknown));

@@ -56,6 +56,8 @@ public sealed partial class AccessTests
         {
             ["get", var keyspace, var keys, ..] when keys.Contains(',', StringComparison.Ordinal) => ("GET", $"/v1/{keyspace}?{string.Join('&', keys.Split(',').Select(key => $"key={key}"))}", null),
             ["get", var keyspace, var key, .. var rest] => ("GET", $"/v1/{keyspace}/{key}{(rest.Length > 0 ? "?consistency=linearizable" : "")}", null),
+            ["get-body", var keyspace, var keys] => ("POST", $"/v1/{keyspace}:get", System.Text.Json.JsonSerializer.Serialize(new { keys = keys.Split(',') })),
+            ["replace", var keyspace, var key] => ("PUT", $"/v1/{keyspace}/{key}", $"value of {key}"),
             ["history", var keyspace, var key] => ("GET", $"/v1/{keyspace}/{key}?history", null),
             ["scan", var keyspace, .. var bounds] => ("GET", $"/v1/{keyspace}?{string.Join('&', bounds.Select(bound => bound == "keys" ? "keysOnly" : bound))}", null),
             ["watch", var keyspace, .. var prefix] => ("GET", $"/v1/{keyspace}?watch&prefix={prefix.FirstOrDefault()}", null),
@@ -75,6 +77,11 @@ public sealed partial class AccessTests
         };
         using var request = new HttpRequestMessage(new(method), at + target);
         request.Content = body is null ? null : new StringContent(body);
+        if (words[0] == "replace")
+        {
+            request.Headers.Add("If-Match", "*");
+        }
+
         using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Stop);
         using var content = new StreamReader(await response.Content.ReadAsStreamAsync(Stop));
         var text = words[0] == "watch" ? await content.ReadLineAsync(Stop) : await content.ReadToEndAsync(Stop);
@@ -83,7 +90,7 @@ public sealed partial class AccessTests
             return Shown(text);
         }
 
-        var isDone = response.IsSuccessStatusCode || response.StatusCode == HttpStatusCode.PreconditionFailed || text!.Contains("KeyNotFound", StringComparison.Ordinal);
+        var isDone = response.IsSuccessStatusCode || (response.StatusCode == HttpStatusCode.PreconditionFailed && words[0] != "replace") || text!.Contains("KeyNotFound", StringComparison.Ordinal);
         Assert.True(isDone || response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden || text!.Contains("KeyspaceNotFound", StringComparison.Ordinal) || words[0] == "put-at-eu", $"{operation}: {text}");
         return (isDone ? "" : "!") + text;
     }
@@ -210,7 +217,7 @@ public sealed partial class AccessTests
         public async Task<string> RunAsync(string name, string operation)
         {
             var words = operation.Split(' ');
-            if (!credentials.ContainsKey(name) || words[0] is "status" or "metrics" or "live" or "access" or "readiness" or "catalog" or "ping" or "health" || words.Contains("quicksilver.access"))
+            if (!credentials.ContainsKey(name) || words[0] is "get-body" or "replace" or "status" or "metrics" or "live" or "access" or "readiness" or "catalog" or "ping" or "health" || words.Contains("quicksilver.access"))
             {
                 return NotAsked;
             }

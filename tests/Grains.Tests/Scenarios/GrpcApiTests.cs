@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Grpc.Health.V1;
 using Grpc.Net.Client;
 using Quicksilver.Api.V1;
 using Quicksilver.Model;
@@ -69,6 +70,38 @@ public sealed class GrpcApiTests(SharedCluster shared) : IDisposable
             CommitResponse.Types.Status.Committed,
             (await eu.DeleteAsync(new() { Keyspace = "grpc", Key = Bytes("new"), IfRevision = committed.Revision }, cancellationToken: Stop)).Status);
         Assert.Equal(CommitResponse.Types.Status.Committed, (await eu.DeleteKeyspaceAsync(new() { Name = "grpc" }, cancellationToken: Stop)).Status);
+    }
+
+    [Fact]
+    public async Task A_compressed_message_is_understood_and_has_the_limit_of_others()
+    {
+        var hub = At("hub");
+        await hub.CreateKeyspaceAsync(new() { Name = "grpc-packed" }, cancellationToken: Stop);
+        foreach (var coding in new[] { "gzip", "deflate" })
+        {
+            var packed = new Metadata { { "grpc-internal-encoding-request", coding } };
+            await hub.PutAsync(new() { Keyspace = "grpc-packed", Key = Bytes("k"), Value = Bytes(coding) }, packed, cancellationToken: Stop);
+            var e = await Assert.ThrowsAsync<RpcException>(async () => await hub.PutAsync(
+                new() { Keyspace = "grpc-packed", Key = Bytes("k"), Value = ByteString.CopyFrom(new byte[Limits.MaxMessageBytes]) }, packed, cancellationToken: Stop));
+            Assert.Equal((StatusCode.ResourceExhausted, true), (e.StatusCode, e.Status.Detail.Contains("after decoding", StringComparison.Ordinal)));
+            Assert.Equal(coding, (await hub.GetAsync(new() { Keyspace = "grpc-packed", Keys = { Bytes("k") } }, cancellationToken: Stop)).Entries[0].Value.ToStringUtf8());
+        }
+    }
+
+    [Fact]
+    public async Task Health_is_told_to_whoever_asks_and_other_calls_hear_what_a_proxy_must_set()
+    {
+        using var http = new HttpClient { DefaultRequestHeaders = { Host = "backend", Authorization = new("Basic", "YTpi") } };
+        using var channel = GrpcChannel.ForAddress($"http://127.0.0.1:{shared.Cluster.HttpPort("hub")}", new() { HttpClient = http });
+        var health = new Health.HealthClient(channel);
+        Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, (await health.CheckAsync(new(), cancellationToken: Stop)).Status);
+        Assert.Equal(StatusCode.NotFound, (await Assert.ThrowsAsync<RpcException>(async () => await health.CheckAsync(new() { Service = "other" }, cancellationToken: Stop))).StatusCode);
+        using var watch = health.Watch(new() { Service = "quicksilver.v1.Quicksilver" }, cancellationToken: Stop);
+        Assert.True(await watch.ResponseStream.MoveNext(Stop));
+        Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, watch.ResponseStream.Current.Status);
+
+        var e = await Assert.ThrowsAsync<RpcException>(async () => await new Quicksilver.Api.V1.Quicksilver.QuicksilverClient(channel).StatusAsync(new(), cancellationToken: Stop));
+        Assert.Equal((StatusCode.PermissionDenied, true), (e.StatusCode, e.Status.Detail.Contains("A proxy must", StringComparison.Ordinal)));
     }
 
     /// <summary>Takes 30 s, in a cluster where nobody else writes.</summary>

@@ -1,0 +1,133 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Google.Protobuf;
+using Grpc.Health.V1;
+using Grpc.Net.Client;
+using Quicksilver.Model;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Grains.Tests.Scenarios;
+
+/// <summary>
+/// Goal: the manual's configuration for nginx works. Method: a real nginx runs it with other ports and files, and compresses as many do.
+/// </summary>
+public sealed class NginxTests(SharedCluster shared) : IDisposable
+{
+    private const string Nginx = "/usr/sbin/nginx";
+    private const string Space = "/v1/nginx";
+
+    private readonly TempDirectory _directory = new();
+    private readonly int _port = Ports.Free();
+    private readonly HttpClient _http = new(new SocketsHttpHandler { AutomaticDecompression = DecompressionMethods.GZip, SslOptions = new() { RemoteCertificateValidationCallback = IsOurs } })
+    {
+        Timeout = TimeSpan.FromSeconds(60), DefaultRequestHeaders = { Host = "flags.example.com", Authorization = new("Basic", Convert.ToBase64String("ann:secret"u8)) },
+    };
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    private static bool IsOurs(object sender, X509Certificate? certificate, X509Chain? chain, System.Net.Security.SslPolicyErrors errors) => certificate?.Subject == "CN=flags.example.com";
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _directory.Dispose();
+    }
+
+    private async Task<ChildProcess> StartAsync(int node)
+    {
+        Assert.SkipUnless(File.Exists(Nginx), "No proxy was tried: this needs nginx (apt-get install nginx).");
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var now = TimeProvider.System.GetUtcNow();
+        using var certificate = new CertificateRequest("CN=flags.example.com", key, HashAlgorithmName.SHA256).CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
+        var manual = string.Join('\n', Document.Read("docs/proxies.md").Blocks().Single(block => block.Language == "nginx").Lines)
+            .Replace("127.0.0.1:8080", $"127.0.0.1:{node}", StringComparison.Ordinal)
+            .Replace("listen 8443", $"listen 127.0.0.1:{_port}", StringComparison.Ordinal)
+            .Replace("/etc/nginx/quicksilver", _directory.Path, StringComparison.Ordinal);
+        var temporary = string.Concat("client_body proxy fastcgi uwsgi scgi".Split(' ').Select(kind => $"{kind}_temp_path {_directory.Sub(kind)};"));
+        foreach (var (name, text) in new[]
+        {
+            ("certificate.pem", certificate.ExportCertificatePem()), ("key.pem", key.ExportPkcs8PrivateKeyPem()), ("passwords", "ann:{PLAIN}secret\n"), ("quicksilver.conf", manual),
+            ("nginx.conf", $"daemon off; master_process off; pid {_directory.Sub("pid")}; events {{}} http {{ access_log off; {temporary} gzip on; gzip_types application/octet-stream; gzip_min_length 1; include quicksilver.conf; }}"),
+        })
+        {
+            await File.WriteAllTextAsync(_directory.Sub(name), text, Stop);
+        }
+
+        var nginx = ChildProcess.StartFile(Nginx, ["-e", "stderr", "-c", _directory.Sub("nginx.conf")]);
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                Assert.False(nginx.HasExited, nginx.Errors);
+                using var probe = new TcpClient();
+                try
+                {
+                    await probe.ConnectAsync(IPAddress.Loopback, _port, Stop);
+                    return true;
+                }
+                catch (SocketException)
+                {
+                    return false;
+                }
+            },
+            "nginx", Stop);
+        return nginx;
+    }
+
+    private async Task<HttpResponseMessage> SendAsync(int status, string method, string target, string? body = null, params (string Name, string Value)[] headers)
+    {
+        using var request = new HttpRequestMessage(new(method), new Uri($"https://127.0.0.1:{_port}{target}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true }));
+        request.Content = body is null ? null : new StringContent(body);
+        Assert.All(headers, header => Assert.True(request.Headers.TryAddWithoutValidation(header.Name, header.Value)));
+        var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Stop);
+        Assert.Equal((method, target, status), (method, target, (int)response.StatusCode));
+        return response;
+    }
+
+    [Fact]
+    public async Task Keys_conditions_watches_and_gRPC_pass_the_proxy_of_the_manual()
+    {
+        await using var nginx = await StartAsync(shared.Cluster.HttpPort("hub"));
+        using var created = await SendAsync(200, "PUT", Space);
+        using var stranger = await SendAsync(401, "GET", Space, null, ("Authorization", "Basic YTpi"));
+        using var misnamed = await SendAsync(421, "GET", Space, null, ("Host", "other.example"));
+        using var watch = await SendAsync(200, "GET", $"{Space}?watch", null, ("Accept", "text/event-stream"));
+        using var events = new StreamReader(await watch.Content.ReadAsStreamAsync(Stop));
+
+        const string Target = $"{Space}/a%2Fb//%2E%2E/%C3%BC%20%25%3F";
+        using var put = await SendAsync(200, "PUT", Target, "on", ("Origin", "https://flags.example.com"), ("Sec-Fetch-Site", "same-origin"));
+        string? line;
+        do
+        {
+            line = await events.ReadLineAsync(Stop).AsTask().WaitAsync(Eventually.Deadline, Stop);
+        }
+        while (!line!.Contains("changes", StringComparison.Ordinal));
+
+        Assert.Contains("\"put\":\"a/b//../ü %?\"", line, StringComparison.Ordinal);
+        using var read = await SendAsync(200, "GET", Target);
+        Assert.True(read.Headers.ETag!.IsWeak);
+        using var known = await SendAsync(304, "GET", Target, null, ("If-None-Match", read.Headers.ETag.ToString()));
+
+        // More than nginx takes by default.
+        using var large = await SendAsync(200, "PUT", Target, new string('x', Limits.MaxValueBytes + 1), ("If-Match", read.Headers.ETag.ToString()));
+        using var tooLong = await SendAsync(414, "GET", $"{Space}?key={new string('k', 9_000)}");
+        Assert.Contains(":get", await tooLong.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+
+        using var channel = GrpcChannel.ForAddress($"https://127.0.0.1:{_port}", new() { HttpClient = _http });
+        var written = await new Quicksilver.Api.V1.Quicksilver.QuicksilverClient(channel).PutAsync(
+            new() { Keyspace = "nginx", Key = ByteString.CopyFromUtf8("grpc"), Value = ByteString.CopyFromUtf8("on") }, cancellationToken: Stop);
+        Assert.Equal(Quicksilver.Api.V1.CommitResponse.Types.Status.Committed, written.Status);
+        Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, (await new Health.HealthClient(channel).CheckAsync(new(), cancellationToken: Stop)).Status);
+    }
+
+    [Fact]
+    public async Task While_the_node_is_down_an_EventSource_is_told_to_come_back_and_others_get_an_error()
+    {
+        await using var nginx = await StartAsync(Ports.Free());
+        using var watch = await SendAsync(200, "GET", $"{Space}?watch", null, ("Accept", "text/event-stream"));
+        Assert.Equal(("text/event-stream", "retry: 1000\n"), (watch.Content.Headers.ContentType?.MediaType, await watch.Content.ReadAsStringAsync(Stop)));
+        using var read = await SendAsync(502, "GET", $"{Space}?watch");
+        using var write = await SendAsync(502, "PUT", $"{Space}/k", "on", ("Accept", "text/event-stream"));
+    }
+}
