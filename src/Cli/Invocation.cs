@@ -160,4 +160,7 @@ internal sealed class Invocation : IAsyncDisposable
 
         // Not the source: the thread that waits for the reader may cancel it still.
     }
+
+    /// <summary>Reports what does not stop the command.</summary>
+    public void Warn(string message) => Errors.WriteLine($"qs: warning: {message}");
 }

@@ -9,12 +9,14 @@ namespace Quicksilver.Cli;
 /// <summary>A place in the past as people name it: a revision, how long ago, or a time.</summary>
 internal static class Moment
 {
+    public const string HelpName = "REVISION|TIME";
+
     private const string Forms = "a revision, how long ago (such as 15m, 12h or 30d), or a time (such as 2026-01-31T12:00:00Z)";
 
     public static Option<string?> Option(string name, string description) => new(name)
     {
         Description = $"{description}: {Forms}",
-        HelpName = "REVISION|TIME",
+        HelpName = HelpName,
         Validators = { Check },
     };
 
@@ -30,6 +32,10 @@ internal static class Moment
     public static async Task<Revision> FindAsync(string text, IKeyspaceHistory history, CancellationToken cancellation) =>
         !TryParse(text, TimeProvider.System.GetUtcNow(), out var revision, out var time) ? throw new FormatException($"'{text}' is not {Forms}.")
             : revision ?? await history.FindRevisionAsync(time, cancellation);
+
+    /// <summary>How a time is read that does not start with its year, such as <c>01/02/2026</c> or <c>1.5</c>. Otherwise null.</summary>
+    public static DateTimeOffset? TimeIfAmbiguous(string text) =>
+        text is not [_, _, _, _, '-', ..] && !Durations.TryParse(text, out _) && TryParse(text, DateTimeOffset.UnixEpoch, out var revision, out var time) && revision is null ? time : null;
 
     /// <summary>Either a revision, or null and a time.</summary>
     internal static bool TryParse(string text, DateTimeOffset now, out Revision? revision, out DateTimeOffset time)

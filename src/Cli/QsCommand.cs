@@ -169,6 +169,11 @@ public static class QsCommand
     {
         try
         {
+            foreach (var ambiguity in Ambiguities.In(parsed))
+            {
+                invocation.Warn(ambiguity);
+            }
+
             return await run(parsed, invocation);
         }
         catch (Exception e) when (e is ReaderGoneException || (invocation.IsReaderGone && e is OperationCanceledException))
@@ -277,13 +282,8 @@ internal sealed class CommonOptions
 
     public Option<bool> Json { get; } = new("--json") { Description = "Print one JSON object per line, nothing else", Recursive = true };
 
-    public Option<double> Timeout { get; } = new("--timeout")
-    {
-        Description = "Seconds that one operation may take, with connecting and all retries",
-        Recursive = true,
-        DefaultValueFactory = _ => QuicksilverClientOptions.DefaultDeadline.TotalSeconds,
-        Validators = { Checks.Between(0.1, 3_600) },
-    };
+    public Option<double> Timeout { get; } = TimeOptions.Seconds(
+        "--timeout", "Time that one operation may take, with connecting and all retries: seconds, or 500ms or 2m", QuicksilverClientOptions.DefaultDeadline.TotalSeconds, 0.1, 3_600, isRecursive: true);
 }
 
 /// <summary>Checks of option values.</summary>

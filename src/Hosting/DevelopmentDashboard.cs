@@ -1,5 +1,6 @@
 using System.Net;
 using Quicksilver.Dashboard;
+using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
@@ -53,7 +54,7 @@ internal sealed record DevelopmentDashboard(DashboardServer? Server, string Text
             written.Write(DashboardUser.NewKey());
         }
 
-        return File.ReadAllText(file).Trim();
+        return TextFile.Read(file, isStrict: false).Trim();
     }
 
     public ValueTask DisposeAsync() => Server?.DisposeAsync() ?? ValueTask.CompletedTask;

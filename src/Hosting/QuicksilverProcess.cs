@@ -1,9 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Console;
 using Quicksilver.Client;
 
 namespace Quicksilver.Hosting;
@@ -18,11 +16,12 @@ public static class QuicksilverProcess
         Runs a Quicksilver node; without any settings, a development cluster: a hub and two regions in one process.
 
         Usage:
-          Quicksilver.Orleans.Silo [--config FILE] [--Quicksilver:KEY=VALUE]...
+          Quicksilver.Orleans.Silo [--config FILE] [--Quicksilver:KEY=VALUE]... [--Logging:KEY=VALUE]...
 
         Options:
           --config FILE            JSON file with the settings
           --Quicksilver:KEY=VALUE  One setting; overrides the file and the environment (Quicksilver__KEY=VALUE)
+          --Logging:KEY=VALUE      What is logged, for example --Logging:LogLevel:Quicksilver=Debug
           -?, -h, --help           Show help
 
         Examples:
@@ -57,10 +56,14 @@ public static class QuicksilverProcess
         var started = new List<NodeHost>();
         DevelopmentDashboard? dashboard = null;
         IDisposable? traces = null;
+        Func<string, string?>? locate = null;
         try
         {
             var environment = Environment.GetEnvironmentVariable("DOTNET_ENVIRONMENT") ?? Environment.GetEnvironmentVariable("ASPNETCORE_ENVIRONMENT");
-            var settings = SettingsReader.Read(Configuration(args), environment);
+            var (configuration, file) = Configuration(args);
+            locate = key => file?.Locate(key, configuration);
+            var settings = SettingsReader.Read(configuration, environment);
+            LogSettings.Check(configuration);
             if (settings.IsDevelopment)
             {
                 // Of all its nodes together; a single one looks at its own.
@@ -69,10 +72,11 @@ public static class QuicksilverProcess
 
             void Log(ILoggingBuilder logging, NodeSettings node)
             {
-                ConfigureLogging(logging, stop.Token);
+                LogSettings.Configure(logging, configuration, stop.Token);
                 Telemetry.AddLogs(logging, node.NodeId.Value);
             }
 
+            WarnOfInput(settings, logging => Log(logging, settings.Nodes[0]));
             if (MemoryPlan.Apply(settings.Nodes) is { IsTight: true } plan)
             {
                 using var loggers = LoggerFactory.Create(logging => Log(logging, settings.Nodes[0]));
@@ -109,7 +113,8 @@ public static class QuicksilverProcess
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             var code = ExitCode.For(e);
-            await errors.WriteLineAsync(code == ExitCode.Error ? $"quicksilver: {e}" : $"quicksilver: {Told(e)}");
+            var place = e is ConfigurationException wrong && locate?.Invoke(wrong.Key) is { } found ? $" {found}" : "";
+            await errors.WriteLineAsync(code == ExitCode.Error ? $"quicksilver: {e}" : $"quicksilver: {Told(e)}{place}");
             return code;
         }
         finally
@@ -162,9 +167,28 @@ public static class QuicksilverProcess
         ? e
         : Innermost(e.InnerException);
 
-    private static IConfiguration Configuration(string[] args)
+    private static void WarnOfInput(ProcessSettings settings, Action<ILoggingBuilder> logging)
+    {
+        var ignored = Telemetry.FindIgnored();
+        if (settings.Ambiguous.Count + ignored.Count == 0)
+        {
+            return;
+        }
+
+        using var loggers = LoggerFactory.Create(logging);
+        var logger = loggers.CreateLogger<ProcessSettings>();
+        foreach (var setting in settings.Ambiguous)
+        {
+            setting.Warn(logger);
+        }
+
+        ignored.ForEach(one => Telemetry.LogIgnored(logger, one.Variable, one.Why));
+    }
+
+    private static (IConfiguration All, SettingsFile? File) Configuration(string[] args)
     {
         var builder = new ConfigurationBuilder();
+        SettingsFile? file = null;
         var config = Array.IndexOf(args, "--config");
         if (config >= 0)
         {
@@ -173,67 +197,25 @@ public static class QuicksilverProcess
                 throw new ConfigurationException("the file after --config", null, "add the path of a JSON file.");
             }
 
-            if (!File.Exists(args[config + 1]))
-            {
-                throw new ConfigurationException("--config", args[config + 1], "file not found. Set the path of a JSON file.");
-            }
-
-            try
-            {
-                builder.AddJsonFile(Path.GetFullPath(args[config + 1]), optional: false, reloadOnChange: false);
-                if (!builder.Build().GetSection(SettingsReader.SectionName).GetChildren().Any())
-                {
-                    throw new ConfigurationException("--config", args[config + 1], $"the file has no section '{SettingsReader.SectionName}'. Put the settings there.");
-                }
-            }
-            catch (InvalidDataException e)
-            {
-                throw new ConfigurationException("--config", args[config + 1], $"not valid JSON: {e.InnerException?.Message ?? e.Message}");
-            }
-
+            file = SettingsFile.Read(args[config + 1]);
+            builder.AddInMemoryCollection(file.Values.AsEnumerable());
             args = [.. args[..config], .. args[(config + 2)..]];
         }
 
         foreach (var arg in args)
         {
-            if (!arg.StartsWith("--Quicksilver:", StringComparison.OrdinalIgnoreCase) || !arg.Contains('=', StringComparison.Ordinal))
+            var isSetting = arg.StartsWith("--Quicksilver:", StringComparison.OrdinalIgnoreCase) || arg.StartsWith("--Logging:", StringComparison.OrdinalIgnoreCase);
+            if (!isSetting || !arg.Contains('=', StringComparison.Ordinal))
             {
                 throw new ConfigurationException("command line", WithoutValue(arg), "unknown argument. Use --Quicksilver:KEY=VALUE or --config FILE; --help shows more.");
             }
         }
 
-        return builder.AddEnvironmentVariables().AddCommandLine(args).Build();
+        return (builder.AddEnvironmentVariables().AddCommandLine(args).Build(), file);
     }
 
     /// <summary>What stands behind a name that is not known may be a password.</summary>
     private static string WithoutValue(string argument) => argument.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at ? $"{argument[..at]}=..." : argument;
-
-    /// <param name="stop">From there on the libraries report as failed what was only interrupted. What of a stop fails, we say ourselves.</param>
-    internal static void ConfigureLogging(ILoggingBuilder logging, CancellationToken stop)
-    {
-        logging.AddSimpleConsole(console =>
-        {
-            console.SingleLine = true;
-            console.UseUtcTimestamp = true;
-            console.TimestampFormat = "yyyy-MM-dd'T'HH:mm:ss.fff'Z' ";
-            console.ColorBehavior = LoggerColorBehavior.Disabled;
-        });
-        logging.Services.Configure(static (ConsoleLoggerOptions o) => o.LogToStandardErrorThreshold = LogLevel.Trace);
-        logging.SetMinimumLevel(LogLevel.Warning);
-        logging.AddFilter("Quicksilver", LogLevel.Information);
-        logging.AddFilter("Quicksilver.Grains.NodeService", LogLevel.Warning);
-
-        // What the two libraries warn of is either said by our own state changes, or said once per round.
-        logging.AddFilter("DotNext", LogLevel.Error);
-        logging.AddFilter("Orleans", level => level >= LogLevel.Error && !stop.IsCancellationRequested);
-
-        // Tells of each retry inside of Orleans.
-        logging.AddFilter("Polly", level => level >= LogLevel.Error && !stop.IsCancellationRequested);
-        logging.AddFilter("Microsoft.Extensions.Hosting", level => level >= LogLevel.Warning && !stop.IsCancellationRequested);
-
-        // Fails again and again while the membership store is away, which its guard says once, and says what ends the node, as the last line does.
-        logging.AddFilter("Orleans.Runtime.MembershipService.MembershipTableManager", LogLevel.Critical);
-    }
 
     private static void Announce(ProcessSettings settings, string? dashboard, TextWriter output)
     {

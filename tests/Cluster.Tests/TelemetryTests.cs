@@ -31,6 +31,8 @@ public sealed class TelemetryTests
             {
                 ["OTEL_EXPORTER_OTLP_ENDPOINT"] = address, ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf", ["OTEL_METRIC_EXPORT_INTERVAL"] = "200",
                 ["OTEL_BSP_SCHEDULE_DELAY"] = "100", ["OTEL_BLRP_SCHEDULE_DELAY"] = "100", ["OTEL_RESOURCE_ATTRIBUTES"] = "deployment.environment.name=trial",
+                ["OTEL_EXPORTER_OTLP_LOGS_ENDPOINT"] = $"{address}own/logs", ["OTEL_EXPORTER_OTLP_HEADERS"] = "tenant=all", ["OTEL_EXPORTER_OTLP_METRICS_HEADERS"] = "tenant=metrics",
+                ["OTEL_EXPORTER_OTLP_TRACES_TIMEOUT"] = "10s", ["Logging__LogLevel__Microsoft.Hosting"] = "Information",
             });
             await using var client = cluster.Connect("eu", TimeSpan.FromSeconds(60));
             await client.Catalog.CreateAsync("flags", cancellation: Stop);
@@ -45,7 +47,7 @@ public sealed class TelemetryTests
             Assert.Equal(HttpStatusCode.OK, put.StatusCode);
             Assert.Equal(Secret, await http.GetStringAsync(key, Stop));
             await Eventually.TrueAsync(
-                () => Has("/v1/metrics", "quicksilver.requests.duration") && Has("/v1/traces", Traces.Put) && Has("/v1/traces", Traces.Get) && received.ContainsKey("/v1/logs"),
+                () => Has("/v1/metrics", "quicksilver.requests.duration") && Has("/v1/traces", Traces.Put) && Has("/v1/traces", Traces.Get) && received.ContainsKey("/own/logs"),
                 "metrics, traces and logs at the collector", Stop, found: () => string.Join(", ", received.Select(signal => $"{signal.Key} {signal.Value.Length}")));
 
             // At its end it sends what is left.
@@ -54,6 +56,10 @@ public sealed class TelemetryTests
 
         collector.Stop();
         await receiving;
+        Assert.Equal(["/own/logs", "/v1/metrics", "/v1/traces"], received.Keys.Order());
+        Assert.True(Has("/v1/metrics", "[tenant metrics]") && Has("/v1/traces", "[tenant all]") && Has("/own/logs", "[tenant all]"), "The headers of each signal.");
+        Assert.True(Has("/own/logs", "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT is ignored"), "A message with its values.");
+        Assert.True(Has("/own/logs", "Application started"), "A level of the section Logging.");
         foreach (var (signal, text) in received)
         {
             Assert.Contains("service.name", text, StringComparison.Ordinal);
@@ -75,7 +81,7 @@ public sealed class TelemetryTests
                 try
                 {
                     using var body = new StreamReader(context.Request.InputStream, Encoding.Latin1);
-                    var text = await body.ReadToEndAsync(Stop);
+                    var text = $"[tenant {context.Request.Headers["tenant"]}]{await body.ReadToEndAsync(Stop)}";
                     received.AddOrUpdate(context.Request.Url!.AbsolutePath, text, (_, before) => before + text);
                     context.Response.Close();
                 }

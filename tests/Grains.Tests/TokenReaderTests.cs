@@ -1,3 +1,6 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Text;
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Contracts;
 using Quicksilver.Hosting;
@@ -47,6 +50,51 @@ public sealed class TokenReaderTests : IDisposable
             Assert.Equal("web", await FindAsync(token));
             Assert.InRange(_reader.KnownCount, 1, MaxKnown);
         }
+    }
+
+    [Fact]
+    public async Task Each_cause_has_its_message_but_only_with_a_valid_signature()
+    {
+        using var own = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var other = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        Allow(Convert.ToBase64String(own.ExportSubjectPublicKeyInfo()));
+        var (now, audience) = (_time.GetUtcNow().ToUnixTimeSeconds(), $"'aud':'{_hub.Store.Progress.Cluster}'");
+        static string Part(string json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json.Replace('\'', '"')));
+        static string Sign(ECDsa key, string claims, string algorithm = "ES256", DSASignatureFormat format = default)
+        {
+            var text = $"{Part($"{{'alg':'{algorithm}'}}")}.{Part($"{{{claims}}}")}";
+            return $"{text}.{Base64Url.EncodeToString(key.SignData(Encoding.ASCII.GetBytes(text), HashAlgorithmName.SHA256, format))}";
+        }
+
+        async Task<string> RefusalAsync(string token) => (await Assert.ThrowsAsync<QuicksilverException>(() => FindAsync(token))).Message;
+        var good = $"'sub':'web',{audience},'exp':{now + 900}";
+        var unsigned = await RefusalAsync(Sign(own, good.Replace("web", "nobody", StringComparison.Ordinal)));
+        Assert.Equal(unsigned, await RefusalAsync(Sign(other, good)));
+        foreach (var (claims, cause) in new[]
+        {
+            ($"{audience},'exp':{now + 3_600}", "at most 15 minutes"), ($"{audience},'exp':{(now + 60) * 1000}", "in seconds"), ($"{audience},'exp':{now}", "has expired"),
+            (audience, "no claim 'exp'"), ($"{audience},'exp':{now + 900},'nbf':{now + 61}", "not valid yet"), ($"'aud':'prod','exp':{now + 900}", "'aud'"), ($"'exp':{now + 900}", "'aud'"),
+        })
+        {
+            Assert.Contains(cause, await RefusalAsync(Sign(own, $"'sub':'web',{claims}")), StringComparison.Ordinal);
+            Assert.Equal(unsigned, await RefusalAsync(Sign(other, $"'sub':'web',{claims}")));
+        }
+
+        foreach (var (token, cause) in new[]
+        {
+            (Sign(own, good, "none"), "not ES256"), (Sign(own, good, format: DSASignatureFormat.Rfc3279DerSequence), "DER"), (Sign(own, audience), "no claim 'sub'"),
+            ("a.b.c", "not a JSON Web Token"), (new string('a', 5_000), "longer than"), ("qss_cut", "too short"),
+        })
+        {
+            Assert.Contains(cause, await RefusalAsync(token), StringComparison.Ordinal);
+        }
+
+        var known = Sign(own, $"{good},'nbf':{now + 60}");
+        Assert.Equal("web", await FindAsync(known));
+        _time.Advance(Credentials.TokenLife);
+        Assert.Contains("has expired", await RefusalAsync(known), StringComparison.Ordinal);
+        Allow(Convert.ToBase64String(other.ExportSubjectPublicKeyInfo()));
+        Assert.Contains("was removed", await RefusalAsync(known), StringComparison.Ordinal);
     }
 
     [Fact]

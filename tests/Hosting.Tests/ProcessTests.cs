@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Azure;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 using Quicksilver.Model;
@@ -73,7 +74,7 @@ public sealed class ProcessTests
     public void Errors_of_the_libraries_are_logged_until_the_process_is_told_to_stop()
     {
         using var stop = new CancellationTokenSource();
-        using var loggers = LoggerFactory.Create(logging => QuicksilverProcess.ConfigureLogging(logging, stop.Token));
+        using var loggers = LoggerFactory.Create(logging => LogSettings.Configure(logging, new ConfigurationBuilder().Build(), stop.Token));
         var libraries = new[] { "Orleans.Runtime.Silo", "Polly", "Microsoft.Extensions.Hosting.Internal.Host" }.Select(loggers.CreateLogger).ToList();
         Assert.All(libraries, logger => Assert.True(logger.IsEnabled(LogLevel.Error)));
         Assert.False(loggers.CreateLogger("Polly").IsEnabled(LogLevel.Warning));

@@ -42,7 +42,7 @@ internal static class AccessCommands
         private readonly Option<int?> _maxWrites = new("--max-writes") { Description = "Most writes a second at each node. Default: no limit", Validators = { Checks.AtLeast(1) } };
         private readonly Option<string?> _fresh = new("--fresh")
         {
-            Description = "A region that has not heard from the hub for longer refuses to answer: 10m or 12h. Default: no limit", Validators = { Durations.Check }, HelpName = "DURATION",
+            Description = "A region that has not heard from the hub for longer refuses to answer: 10m or 12h. Default: no limit", Validators = { TimeOptions.CheckDuration }, HelpName = "DURATION",
         };
 
         private readonly Option<bool> _access = new("--access") { Description = "Read and change access rights" };
@@ -69,8 +69,12 @@ internal static class AccessCommands
 
         public AccessRule WithLimits(ParseResult parsed, AccessRule rule) => rule with
         {
-            MaxCalls = parsed.GetValue(_maxCalls), MaxWrites = parsed.GetValue(_maxWrites), Fresh = parsed.GetValue(_fresh) is { } fresh ? Durations.Parse(fresh) : null,
+            MaxCalls = parsed.GetValue(_maxCalls), MaxWrites = parsed.GetValue(_maxWrites), Fresh = parsed.GetValue(_fresh) is { } fresh ? ParseFresh(fresh) : null,
         };
+
+        /// <summary>A row has it in milliseconds, as a positive 32-bit number.</summary>
+        private static TimeSpan ParseFresh(string text) =>
+            Durations.Parse(text) is { TotalMilliseconds: >= 1 and <= int.MaxValue } fresh ? fresh : throw new FormatException($"--fresh is {text}; it must be 1ms to 24d.");
 
         public List<AccessGrant> Read(ParseResult parsed)
         {
@@ -97,7 +101,7 @@ internal static class AccessCommands
 
     private static Option<string[]> RoleOption() => new("--role") { Description = "Has the rights of this role, too; repeat it for more", HelpName = "NAME" };
 
-    private static Option<string?> ExpiresOption() => new("--expires") { Description = "Time after which it has no rights: 12h or 30d. Default: never", Validators = { Durations.Check } };
+    private static Option<string?> ExpiresOption() => new("--expires") { Description = "Time after which it has no rights: 12h or 30d. Default: never", Validators = { TimeOptions.CheckDuration } };
 
     private static Command Add(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
@@ -108,8 +112,9 @@ internal static class AccessCommands
         return add(verb, async (parsed, run) =>
         {
             var name = Check(parsed.GetRequiredValue(principal));
-            var rule = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = parsed.GetValue(roles) ?? [], Expires = Expiry(parsed.GetValue(expires)) });
+            var rule = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)), Expires = Expiry(parsed.GetValue(expires)) });
             await run.Client.Catalog.CreateAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation);
+            await WarnOfMissingAsync(run, rule);
             using var credentials = Credentials.Create(name, run.Client.Session!.Value.Cluster, AuthoritiesOf(run));
             var result = await PutAsync(run, AccessPolicy.PrincipalPrefix + name, rule with { Keys = [credentials.PublicKey] }, new() { IfAbsent = true });
             return result.Status == CommitStatus.ConditionFailed
@@ -124,9 +129,12 @@ internal static class AccessCommands
         var verb = new Verb("set", "Replaces the rights of an application or person. They count at once", "qs access set checkout --read flags") { principal, roles, expires };
         rights.AddTo(verb);
         rights.AddLimitsTo(verb);
-        return add(verb, (parsed, run) => ChangeAsync(
-            run, parsed.GetRequiredValue(principal), "changed",
-            rule => rights.WithLimits(parsed, rule with { Grants = rights.Read(parsed), Roles = parsed.GetValue(roles) ?? [], Expires = Expiry(parsed.GetValue(expires)) })));
+        return add(verb, async (parsed, run) =>
+        {
+            var next = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)), Expires = Expiry(parsed.GetValue(expires)) });
+            await WarnOfMissingAsync(run, next);
+            return await ChangeAsync(run, parsed.GetRequiredValue(principal), "changed", rule => next with { Keys = rule.Keys });
+        });
     }
 
     private static Command AddKey(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
@@ -164,8 +172,10 @@ internal static class AccessCommands
         return add(verb, async (parsed, run) =>
         {
             var role = Check(parsed.GetRequiredValue(name));
+            var rule = new AccessRule { Grants = rights.Read(parsed) };
             await run.Client.Catalog.CreateAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation);
-            return run.Report(await PutAsync(run, AccessPolicy.RolePrefix + role, new() { Grants = rights.Read(parsed) }, new()), $"set role {role}");
+            await WarnOfMissingAsync(run, rule);
+            return run.Report(await PutAsync(run, AccessPolicy.RolePrefix + role, rule, new()), $"set role {role}");
         });
     }
 
@@ -241,27 +251,40 @@ internal static class AccessCommands
             new Verb("token", "Prints a token for the header Authorization, good for 15 minutes. Needs no gateway", "qs access token checkout.key") { file },
             (parsed, run) =>
             {
-                using var credentials = Credentials.Parse(File.ReadAllText(parsed.GetRequiredValue(file)));
+                using var credentials = Credentials.Read(parsed.GetRequiredValue(file));
                 run.WriteLine(credentials.CreateToken(TimeProvider.System.GetUtcNow()));
                 return Task.FromResult(ExitCodes.Ok);
             });
     }
 
     /// <summary>Whoever has credentials checks with it who answers.</summary>
-    private static X509Certificate2Collection AuthoritiesOf(Invocation run)
+    private static X509Certificate2Collection AuthoritiesOf(Invocation run) =>
+        (run.Certificate is { } certificate ? CertificateFiles.Of(certificate).Authorities : run.Credentials) is { } file ? TextFile.Parse(file, isStrict: false, Pem.ReadCertificates) : [];
+
+    /// <summary>Not an error: a role or keyspace may be created after the right for it.</summary>
+    private static async Task WarnOfMissingAsync(Invocation run, AccessRule rule)
     {
-        var authorities = new X509Certificate2Collection();
-        if (run.Certificate is { } certificate)
+        foreach (var role in rule.Roles.Distinct())
         {
-            authorities.ImportFromPemFile(CertificateFiles.Of(certificate).Authorities);
-        }
-        else if (run.Credentials is { } credentials)
-        {
-            authorities.ImportFromPemFile(credentials);
+            if (await run.Client.Keyspace(AccessPolicy.Keyspace.Value).GetAsync(AccessPolicy.RolePrefix + role, ReadOptions.Linearizable, run.Cancellation) is null)
+            {
+                run.Warn($"the role '{role}' does not exist, so it permits nothing yet. Correct the name, or create it with qs access role.");
+            }
         }
 
-        return authorities;
+        // Credentials do not see all keyspaces. A right to manage one is there to create it.
+        var keyspaces = rule.Grants.Where(grant => run.Credentials is null && grant.Right is AccessRight.Read or AccessRight.Write).Select(grant => grant.Pattern).Distinct()
+            .Where(name => !name.Contains('*') && name != GuardPolicy.Keyspace.Value && !rule.Grants.Any(grant => grant.Right == AccessRight.Manage && grant.IsFor(name)));
+        foreach (var keyspace in keyspaces)
+        {
+            if (await run.Client.Catalog.FindAsync(keyspace, ReadOptions.Linearizable, run.Cancellation) is null)
+            {
+                run.Warn($"the keyspace '{keyspace}' does not exist, so the right for it permits nothing yet. Correct the name, or create it with qs keyspace create.");
+            }
+        }
     }
+
+    private static string[] RolesOf(string[]? roles) => Array.ConvertAll(roles ?? [], Check);
 
     private static string Check(string name) => NodeId.TryParse(name, out _) ? name : throw new FormatException($"'{name}' is not a name: a-z, 0-9, '.', '_', '-'; at most 63 characters.");
 

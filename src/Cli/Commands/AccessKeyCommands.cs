@@ -51,8 +51,8 @@ internal static class AccessKeyCommands
             return key;
         }
 
-        using var credentials = Credentials.Parse(
-            File.Exists(key) ? File.ReadAllText(key) : throw new FormatException($"'{key}' is neither the ID of a key (16 hex digits) nor a file. See qs access keys."));
+        using var credentials = Credentials.Read(
+            File.Exists(key) ? key : throw new FormatException($"'{key}' is neither the ID of a key (16 hex digits) nor a file. See qs access keys."));
         return KeyId.Of(credentials.PublicKey);
     }
 }

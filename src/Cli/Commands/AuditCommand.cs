@@ -15,7 +15,7 @@ internal static class AuditCommand
         var keyspace = new Argument<string>("keyspace") { Description = "Name of the keyspace" };
         var prefix = new Option<string>("--prefix") { Description = "Only keys with this prefix", DefaultValueFactory = _ => "" };
         var principal = new Option<string?>("--principal") { Description = "Only changes by this application or person" };
-        var since = new Option<string?>("--since") { Description = "Only changes of the last 12h or 30d. Default: all that are retained", Validators = { Durations.Check }, HelpName = "DURATION" };
+        var since = new Option<string?>("--since") { Description = "Only changes of the last 12h or 30d. Default: all that are retained", Validators = { TimeOptions.CheckDuration }, HelpName = "DURATION" };
         return add(
             new Verb("audit", "Prints who changed a keyspace, and when", "qs audit flags --principal checkout --since 12h") { keyspace, prefix, principal, since },
             async (parsed, run) =>

@@ -188,7 +188,7 @@ internal static class BackupCommands
 
     private static Option<bool> ExactOption() => new("--exact") { Description = "Read the files in this place itself, not those in its newest folder restored-TIME" };
 
-    private static Option<string?> DurationOption(string name, string description) => new(name) { Description = description, HelpName = "DURATION", Validators = { Durations.Check } };
+    private static Option<string?> DurationOption(string name, string description) => new(name) { Description = description, HelpName = "DURATION", Validators = { TimeOptions.CheckDuration } };
 
     private static Argument<string> PlaceArgument(string name) => new(name) { Description = $"Where the backup is: {BackupPlaces.Forms}" };
 

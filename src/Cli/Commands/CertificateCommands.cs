@@ -188,9 +188,9 @@ internal static class CertificateCommands
         {
             certificates = CertificateAuthority.ReadAll(file);
         }
-        catch (IOException)
+        catch (IOException e)
         {
-            run.Errors.WriteLine($"{file} is not a certificate");
+            run.Errors.WriteLine($"{file} is not a certificate: {(e.InnerException?.InnerException ?? e).Message}");
             return;
         }
 

@@ -38,7 +38,7 @@ internal static class GuardCommands
                 var text = new StringBuilder();
                 text.Append(parsed.GetValue(notEmpty) ? "not-empty\n" : "").Append(parsed.GetValue(sizeChange) is { } times ? $"size-change {times}\n" : "");
                 text.Append(string.Concat((parsed.GetValue(deletes) ?? []).Select(most => $"deletes {most}\n"))).Append(parsed.GetValue(isJson) ? "json\n" : "");
-                text.Append(parsed.GetValue(schema) is { } file ? $"schema {await ReadSchemaAsync(file, run.Cancellation)}\n" : "");
+                text.Append(parsed.GetValue(schema) is { } file ? $"schema {await Task.Run(() => ReadSchema(file)).WaitAsync(run.Cancellation)}\n" : "");
                 if (!GuardRule.TryParse(Encoding.UTF8.GetBytes(text.ToString()), out var rule, out var problem))
                 {
                     throw new FormatException($"The guards are invalid: {problem}.");
@@ -65,18 +65,11 @@ internal static class GuardCommands
     }
 
     /// <summary>The schema in one line, as a row has it.</summary>
-    private static async Task<string> ReadSchemaAsync(string file, CancellationToken cancellation)
+    private static string ReadSchema(string file) => TextFile.Parse(file, isStrict: true, text =>
     {
-        try
-        {
-            using var json = JsonDocument.Parse(await File.ReadAllBytesAsync(file, cancellation));
-            return JsonSerializer.Serialize(json.RootElement);
-        }
-        catch (JsonException e)
-        {
-            throw new FormatException($"'{file}' is not JSON: {e.Message.Split(". ")[0]}.", e);
-        }
-    }
+        using var json = JsonDocument.Parse(text, TextFile.JsonOptions);
+        return JsonSerializer.Serialize(json.RootElement);
+    });
 
     /// <summary>Names the keys whose value of today could not be written again.</summary>
     private static async Task<int> PreviewAsync(Invocation run, KeyspaceName name, GuardRule rule)

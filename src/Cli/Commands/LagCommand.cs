@@ -13,7 +13,7 @@ internal static class LagCommand
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var watch = new Option<bool>("--watch") { Description = "Repeat until interrupted" };
-        var every = new Option<double>("--every") { Description = "Refresh interval in seconds, 0.2 to 3600", DefaultValueFactory = _ => 1, Validators = { Checks.Between(0.2, 3_600) } };
+        var every = TimeOptions.Seconds("--every", "Refresh interval: seconds, or 500ms or 2m", 1, 0.2, 3_600);
         return add(
             new Verb("lag", "Shows how far each replica lags behind its upstream and the hub", "qs lag", "qs lag --watch --every 5") { watch, every },
             async (parsed, run) =>

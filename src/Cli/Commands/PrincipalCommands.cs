@@ -73,8 +73,7 @@ internal static class PrincipalCommands
     /// <summary>The answer of each gateway; null for one that gave none, which is reported. Throws if one refuses the credentials.</summary>
     private static async Task<JsonElement?[]> AskAllAsync(Invocation run, string path)
     {
-        using var credentials = Credentials.Parse(await File.ReadAllTextAsync(
-            run.Credentials ?? throw new ArgumentException("This needs --credentials. A certificate of the cluster has all rights."), run.Cancellation));
+        using var credentials = Credentials.Read(run.Credentials ?? throw new ArgumentException("This needs --credentials. A certificate of the cluster has all rights."));
         using var http = new HttpClient(new SocketsHttpHandler
         {
             AllowAutoRedirect = false,
@@ -112,6 +111,10 @@ internal static class PrincipalCommands
             return response.IsSuccessStatusCode ? (body, null)
                 : response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden ? throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, Text(body, "detail"))
                 : (null, Text(body, "detail"));
+        }
+        catch (HttpRequestException e) when (e.GetBaseException() is UntrustedNodeException untrusted)
+        {
+            return (null, $"is not trusted: {untrusted.Message}");
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {

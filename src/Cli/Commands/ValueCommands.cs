@@ -42,7 +42,7 @@ internal static class ValueCommands
         var keyBase64 = KeyIsBase64();
         var valueBase64 = new Option<bool>("--value-base64") { Description = "The value is given as base64, also on standard input" };
         var metadata = new Option<string?>("--metadata") { Description = "Text kept beside the value, at most 1 KiB" };
-        var timeToLive = new Option<string?>("--ttl") { Description = "Time to live, after which the key is deleted: 500ms, 90s, 15m, 12h or 30d", Validators = { Durations.Check } };
+        var timeToLive = new Option<string?>("--ttl") { Description = "Time to live, after which the key is deleted: 500ms, 90s, 15m, 12h or 30d", Validators = { TimeOptions.CheckDuration } };
         var ifRevision = IfRevision();
         var ifAbsent = new Option<bool>("--if-absent") { Description = "Only if the key does not exist" };
         var skipUnchanged = new Option<bool>("--skip-unchanged") { Description = "Take no revision if the key has this value already" };

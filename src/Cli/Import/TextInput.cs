@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using System.Text;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;
 
@@ -35,7 +36,7 @@ internal static class TextInput
             }
         }
 
-        if (EncodingOf(head.Head) is not var (encoding, markBytes))
+        if (TextFile.EncodingOf(head.Head) is not var (encoding, markBytes))
         {
             throw new InvalidDataException("The file is binary, not text. Nothing was imported. Import reads what export wrote: one JSON object per line.");
         }
@@ -53,19 +54,4 @@ internal static class TextInput
 
         return head;
     }
-
-    /// <summary>Null is UTF-8. Without a mark the zeros tell: JSON begins with two ASCII characters, and has no zero in it (RFC 4627, 3).</summary>
-    private static (Encoding? Encoding, int MarkBytes)? EncodingOf(ReadOnlySpan<byte> head) => head switch
-    {
-        [0xEF, 0xBB, 0xBF, ..] => (null, 3),
-        [0xFF, 0xFE, 0, 0, ..] => (new UTF32Encoding(false, false, true), 4),
-        [0, 0, 0xFE, 0xFF, ..] => (new UTF32Encoding(true, false, true), 4),
-        [0xFF, 0xFE, ..] => (new UnicodeEncoding(false, false, true), 2),
-        [0xFE, 0xFF, ..] => (new UnicodeEncoding(true, false, true), 2),
-        [not 0, 0, 0, 0, ..] => (new UTF32Encoding(false, false, true), 0),
-        [0, 0, 0, not 0, ..] => (new UTF32Encoding(true, false, true), 0),
-        [not 0, 0, not 0, 0, ..] => (new UnicodeEncoding(false, false, true), 0),
-        [0, not 0, 0, not 0, ..] => (new UnicodeEncoding(true, false, true), 0),
-        _ => head.Contains((byte)0) ? null : (null, 0),
-    };
 }

@@ -78,6 +78,10 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         {
             return new(ProbeResult.Closed, null, $"refuses the credentials: {e.Status.Detail}");
         }
+        catch (RpcException e) when (e.Status.DebugException?.GetBaseException() is UntrustedNodeException untrusted)
+        {
+            return new(ProbeResult.Refused, null, $"is not trusted: {untrusted.Message}");
+        }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
             return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of a node ({e.Status.Detail})");

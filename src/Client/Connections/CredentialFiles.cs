@@ -96,7 +96,7 @@ internal sealed partial class CredentialFiles : IDisposable
         Credentials? credentials = null;
         try
         {
-            var own = File.ReadAllText(_file);
+            var own = TextFile.Read(_file, isStrict: false);
             var authorities = _authoritiesFile is null ? null : PeerCertificate.ReadAll(_authoritiesFile);
             var text = own + authorities?.ExportCertificatePems();
             if (text == before?.Text)

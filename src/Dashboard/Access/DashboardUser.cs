@@ -33,16 +33,22 @@ public sealed class DashboardUser
     {
         var users = new List<DashboardUser>();
         var number = 0;
-        foreach (var line in File.ReadLines(path))
+        foreach (var line in TextFile.Parse(path, isStrict: false, text => text.Split('\n')))
         {
             number++;
-            var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+            var words = line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
             if (words is [] || words[0][0] == '#')
             {
                 continue;
             }
 
-            users.Add(words is [var name, var key] ? new(name, key) : throw new FormatException($"Line {number} of '{path}' is not 'NAME KEY'."));
+            // Nothing of the line is quoted: with the two words swapped, the name is a key.
+            var problem = words is not [var name, var key] ? "is not 'NAME KEY'"
+                : !Names.IsValid(name) ? "starts with what is not the name of a user: lower-case letters, digits, '.', '_' and '-' are possible"
+                : key.Length < MinKeyLength ? $"has a key of {key.Length} characters; it must have at least {MinKeyLength}"
+                : key.Contains(TextFile.Undecodable) ? "is not valid UTF-8"
+                : null;
+            users.Add(problem is null ? new(words[0], words[1]) : throw new FormatException($"Line {number} of '{path}' {problem}."));
         }
 
         return users.Count > 0 ? users : throw new FormatException($"'{path}' has no user. Write a line 'NAME KEY' for each.");

@@ -15,6 +15,9 @@ public sealed record ProcessSettings(bool IsDevelopment, IReadOnlyList<NodeSetti
 {
     /// <summary>Port of the dashboard of a development cluster; 0 for none.</summary>
     public int DashboardPort { get; init; }
+
+    /// <summary>Values that may mean something else than their writer thinks.</summary>
+    internal IReadOnlyList<AmbiguousSetting> Ambiguous { get; init; } = [];
 }
 
 /// <summary>
@@ -70,6 +73,7 @@ public static class SettingsReader
             throw new ConfigurationException($"{SectionName}:{mixed}", mixedValue, "it is for the development cluster only and cannot be combined with the settings of a node. Remove one or the other.");
         }
 
+        var ambiguous = AmbiguousSetting.In(keys);
         if (isDevelopment)
         {
             if (!string.IsNullOrEmpty(environment) && !environment.Equals("Development", StringComparison.OrdinalIgnoreCase))
@@ -77,10 +81,10 @@ public static class SettingsReader
                 throw new ConfigurationException($"{SectionName}:Role", null, $"a node needs configuration in environment {environment}. Set Role to 'hub' or 'replica', and NodeId, Region and DataDirectory.");
             }
 
-            return new(true, Development(section)) { DashboardPort = (int)Number(section, "Development:DashboardPort", 8090, 0, 65_535) };
+            return new(true, Development(section)) { DashboardPort = (int)Number(section, "Development:DashboardPort", 8090, 0, 65_535), Ambiguous = ambiguous };
         }
 
-        return new(false, [Node(section)]);
+        return new(false, [Node(section)]) { Ambiguous = ambiguous };
     }
 
     private static bool IsKnown(string key) => NodeKeys.Contains(key) || DevelopmentKeys.Contains(key)
@@ -347,9 +351,9 @@ public static class SettingsReader
         {
             return new FileInfo(path) is { Length: > MaxBytes }
                 ? throw new ConfigurationException(setting, path, "the file is longer than 64 KiB. Write nothing but the connection string into it.")
-                : File.ReadAllText(path).Trim();
+                : TextFile.Read(path, isStrict: true).Trim();
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException)
         {
             throw new ConfigurationException(setting, path, $"the file cannot be read: {e.Message.TrimEnd('.')}. Set the path of a file with the connection string.");
         }
@@ -403,8 +407,10 @@ public static class SettingsReader
 
     private static TimeSpan Duration(IConfigurationSection section, string key, TimeSpan fallback, TimeSpan min, TimeSpan max) =>
         section[key] is not { } text ? fallback
-        : TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var value) && value >= min && value <= max ? value
-        : throw new ConfigurationException($"{SectionName}:{key}", text, $"use a time from {min:c} to {max:c}, written as [days.]hours:minutes:seconds.");
+        : Durations.TryParseSetting(text, out var value) && value >= min && value <= max ? value
+        : throw new ConfigurationException(
+            $"{SectionName}:{key}", text,
+            $"{(Durations.MeaningIfAmbiguous(text) is { } meaning ? $"that is read as {meaning}; " : "")}use a time from {Durations.Format(min)} to {Durations.Format(max)}, with one of the units ms, s, m, h and d.");
 
     private static long Number(IConfigurationSection section, string key, long fallback, long min, long max)
     {

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using Microsoft.IdentityModel.JsonWebTokens;
@@ -13,6 +14,10 @@ namespace Quicksilver.Hosting;
 internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxKnown = 10_000)
 {
     private const int MaxLength = 4_096;
+    private const string Expired = "it has expired. If it is new, check the clocks";
+
+    /// <summary>How far the clock of a token's maker may be ahead.</summary>
+    private static readonly TimeSpan s_skew = TimeSpan.FromMinutes(1);
 
     private static readonly JsonWebTokenHandler s_handler = new();
 
@@ -39,51 +44,80 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
 
         if (_known.TryGetValue(token, out var known))
         {
-            return time.GetUtcNow() < known.Expires && policy.FindRule(known.Principal)?.Keys.Contains(known.Key) == true
-                ? known.Principal
-                : throw Refuse("it has expired, or its key was removed");
+            return policy.FindRule(known.Principal)?.Keys.Contains(known.Key) != true ? throw Refuse("its key or its principal was removed", "Get new credentials with qs access key")
+                : time.GetUtcNow() < known.Expires ? known.Principal
+                : throw Refuse(Expired);
         }
 
-        var principal = SubjectOf(token) ?? throw Refuse("it is not a JSON Web Token with a subject");
-        foreach (var key in policy.FindRule(principal)?.Keys ?? [])
+        var claims = Parse(token);
+        foreach (var key in policy.FindRule(claims.Subject)?.Keys ?? [])
         {
-            if (await ReadAsync(token, key, cluster).ConfigureAwait(false) is { } expires)
+            if (await IsSignedWithAsync(token, key).ConfigureAwait(false))
             {
+                if (ProblemOf(claims, cluster) is { } problem)
+                {
+                    throw Refuse(problem);
+                }
+
                 if (_known.Count >= maxKnown)
                 {
                     _known.Clear();
                 }
 
-                _known[token] = (principal, key, expires);
-                return principal;
+                _known[token] = (claims.Subject, key, new(claims.ValidTo, TimeSpan.Zero));
+                return claims.Subject;
             }
         }
 
-        // Whether there is such a principal is not for everybody to know.
-        throw Refuse("it was not signed with a key of a principal, is for another cluster, or has expired. Check the clocks");
+        // Invariant: without a valid signature, the answer does not tell whether the principal exists, or anything else of the cluster.
+        throw Refuse("it was not signed with a key of the principal in 'sub'", "Check that principal and key exist in this cluster, with qs access keys");
     }
 
     private static string FindOwner(string secret, AccessPolicy policy, bool isTls) =>
         !isTls ? throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "A secret is accepted over TLS only. Use HTTPS, and replace this secret: it was sent in plain text.")
-        : StaticSecret.KeyOf(secret) is { } key && policy.FindOwner(key) is { } principal ? principal
+        : StaticSecret.KeyOf(secret) is not { } key ? throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "The secret is refused: it is too short or too long. Copy it again.")
+        : policy.FindOwner(key) is { } principal ? principal
         : throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "The secret is refused: it was removed, or is not of this cluster. Make a new one with qs access secret add.");
 
-    private static string? SubjectOf(string token)
+    /// <summary>Refuses for the form of the token alone, which its sender knows anyway.</summary>
+    private static JsonWebToken Parse(string token)
     {
+        if (token.Length > MaxLength)
+        {
+            throw Refuse($"it is longer than {MaxLength} characters");
+        }
+
         try
         {
-            return token.Length <= MaxLength && s_handler.CanReadToken(token) && s_handler.ReadJsonWebToken(token).Subject is { Length: > 0 } subject ? subject : null;
+            var claims = s_handler.CanReadToken(token) ? s_handler.ReadJsonWebToken(token) : throw Refuse("it is not a JSON Web Token");
+            return claims.Alg != SecurityAlgorithms.EcdsaSha256 ? throw Refuse("its algorithm is not ES256")
+                : string.IsNullOrEmpty(claims.Subject) ? throw Refuse("it has no claim 'sub' with the name of the principal")
+                : claims.EncodedSignature.TrimEnd('=').Length != Base64Url.GetEncodedLength(64) ? throw Refuse("its signature does not have the 64 bytes of ES256: it is cut, or in DER")
+                : claims;
         }
         catch (ArgumentException)
         {
-            return null;
+            throw Refuse("it is not a JSON Web Token");
         }
     }
 
-    private static QuicksilverException Refuse(string why) => new(QuicksilverErrorCode.CredentialsNeeded, $"The token is refused: {why}. Make a new one with qs access token.");
+    /// <summary>For a token whose signature is valid. The texts have no times in them, so that repeated refusals are logged as one.</summary>
+    private string? ProblemOf(JsonWebToken claims, ClusterUuid cluster)
+    {
+        var now = time.GetUtcNow().UtcDateTime;
+        return !claims.Audiences.Any(audience => audience.TrimEnd('/') == cluster.ToString()) ? $"its claim 'aud' is not the UUID of this cluster, {cluster}"
+            : claims.ValidTo == DateTime.MinValue ? "it has no claim 'exp'"
+            : claims.ValidTo <= now ? Expired
+            : claims.ValidFrom > now + s_skew ? "it is not valid yet ('nbf'). Check the clocks"
+            : claims.ValidTo > now + Credentials.TokenLife + s_skew
+                ? $"its lifetime is too long: 'exp', in seconds, may be at most {(int)Credentials.TokenLife.TotalMinutes} minutes ahead of the node's clock"
+            : null;
+    }
 
-    /// <summary>Until when the token is good; null where it was not signed with this key.</summary>
-    private async Task<DateTimeOffset?> ReadAsync(string token, string key, ClusterUuid cluster)
+    private static QuicksilverException Refuse(string why, string fix = "Make a new one with qs access token") =>
+        new(QuicksilverErrorCode.CredentialsNeeded, $"The token is refused: {why}. {fix}.");
+
+    private static async Task<bool> IsSignedWithAsync(string token, string key)
     {
         using var publicKey = ECDsa.Create();
         try
@@ -92,17 +126,15 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
         }
         catch (Exception e) when (e is FormatException or CryptographicException)
         {
-            return null;
+            return false;
         }
 
-        var now = time.GetUtcNow().UtcDateTime;
-        var skew = TimeSpan.FromMinutes(1);
+        // Audience and lifetime are left to ProblemOf.
         var result = await s_handler.ValidateTokenAsync(token, new()
         {
-            ValidateIssuer = false, ValidAudience = cluster.ToString(), ValidAlgorithms = [SecurityAlgorithms.EcdsaSha256],
-            IssuerSigningKey = new ECDsaSecurityKey(publicKey) { CryptoProviderFactory = new() { CacheSignatureProviders = false } }, RequireExpirationTime = true,
-            LifetimeValidator = (begin, end, _, _) => (begin is null || begin <= now + skew) && end > now && end <= now + Credentials.TokenLife + skew,
+            ValidateIssuer = false, ValidateAudience = false, ValidateLifetime = false, ValidAlgorithms = [SecurityAlgorithms.EcdsaSha256],
+            IssuerSigningKey = new ECDsaSecurityKey(publicKey) { CryptoProviderFactory = new() { CacheSignatureProviders = false } },
         }).ConfigureAwait(false);
-        return result.IsValid ? new DateTimeOffset(result.SecurityToken.ValidTo, TimeSpan.Zero) : null;
+        return result.IsValid;
     }
 }

@@ -1,7 +1,9 @@
 using System.Collections;
+using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry;
+using OpenTelemetry.Exporter;
 using OpenTelemetry.Logs;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
@@ -11,13 +13,21 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// Sends metrics, traces and logs to an OpenTelemetry collector where the environment names one, by the standard variables, which the library reads by itself.
+/// Sends metrics, traces and logs to an OpenTelemetry collector if the standard variables of the environment name one.
 /// </summary>
-internal static class Telemetry
+internal static partial class Telemetry
 {
     private const string Prefix = "OTEL_";
 
-    private static bool IsOn => !string.IsNullOrEmpty(Environment.GetEnvironmentVariable("OTEL_EXPORTER_OTLP_ENDPOINT"));
+    private static readonly OtlpSignal s_logs = new("LOGS", Environment.GetEnvironmentVariable);
+    private static readonly OtlpSignal s_metrics = new("METRICS", Environment.GetEnvironmentVariable);
+    private static readonly OtlpSignal s_traces = new("TRACES", Environment.GetEnvironmentVariable);
+
+    /// <summary>The variables that are set and have no effect, with the reason.</summary>
+    public static List<(string Variable, string Why)> FindIgnored() => [.. s_logs.Ignored.Union(s_metrics.Ignored).Union(s_traces.Ignored)];
+
+    [LoggerMessage(1, LogLevel.Warning, "The environment variable {Variable} is ignored: {Why}")]
+    public static partial void LogIgnored(ILogger logger, string variable, string why);
 
     private static ResourceBuilder ResourceOf(string instance) => ResourceBuilder.CreateEmpty()
         .AddService("quicksilver", serviceVersion: typeof(Telemetry).Assembly.GetName().Version?.ToString(3), serviceInstanceId: instance)
@@ -29,35 +39,55 @@ internal static class Telemetry
     // In methods of their own: the runtime loads the exporter where it compiles one that names it, and most nodes do without.
 
     /// <summary>The spans of a process, whichever of its nodes they are of; null where nobody wants them.</summary>
-    public static IDisposable? StartTraces(string instance) => IsOn ? ExportTraces(instance) : null;
+    public static IDisposable? StartTraces(string instance) => s_traces.IsOn ? ExportTraces(instance) : null;
 
     private static TracerProvider ExportTraces(string instance) =>
-        Sdk.CreateTracerProviderBuilder().SetResourceBuilder(ResourceOf(instance)).AddSource(Traces.SourceName).AddOtlpExporter().Build();
+        Sdk.CreateTracerProviderBuilder().SetResourceBuilder(ResourceOf(instance)).AddSource(Traces.SourceName).AddOtlpExporter(exporter => Configure(exporter, s_traces)).Build();
 
     public static void AddLogs(ILoggingBuilder logging, string instance)
     {
-        if (IsOn)
+        if (s_logs.IsOn)
         {
             ExportLogs(logging, instance);
         }
     }
 
-    private static void ExportLogs(ILoggingBuilder logging, string instance) =>
-        logging.AddOpenTelemetry(logs => logs.SetResourceBuilder(ResourceOf(instance)).AddOtlpExporter());
+    private static void ExportLogs(ILoggingBuilder logging, string instance) => logging.AddOpenTelemetry(logs =>
+    {
+        // Otherwise the text of a record is its template.
+        logs.IncludeFormattedMessage = true;
+        logs.SetResourceBuilder(ResourceOf(instance)).AddOtlpExporter(exporter => Configure(exporter, s_logs));
+    });
 
-    /// <param name="configuration">That of the node's host, which has nothing of the environment.</param>
+    /// <param name="configuration">That of the node's host, which has nothing of the environment. Its logs are exported by it, too.</param>
     public static void AddMetrics(MeterProviderBuilder metrics, IConfigurationBuilder configuration, string instance)
     {
-        if (IsOn)
+        if (s_metrics.IsOn || s_logs.IsOn)
         {
-            ExportMetrics(metrics, configuration, instance);
+            configuration.AddInMemoryCollection(Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
+                .Select(variable => KeyValuePair.Create((string)variable.Key, (string?)variable.Value)).Where(variable => variable.Key.StartsWith(Prefix, StringComparison.Ordinal)));
+        }
+
+        if (s_metrics.IsOn)
+        {
+            ExportMetrics(metrics, instance);
         }
     }
 
-    private static void ExportMetrics(MeterProviderBuilder metrics, IConfigurationBuilder configuration, string instance)
+    private static void ExportMetrics(MeterProviderBuilder metrics, string instance) =>
+        metrics.SetResourceBuilder(ResourceOf(instance)).AddOtlpExporter(exporter => Configure(exporter, s_metrics));
+
+    private static void Configure(OtlpExporterOptions exporter, OtlpSignal signal)
     {
-        configuration.AddInMemoryCollection(Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-            .Select(variable => KeyValuePair.Create((string)variable.Key, (string?)variable.Value)).Where(variable => variable.Key.StartsWith(Prefix, StringComparison.Ordinal)));
-        metrics.SetResourceBuilder(ResourceOf(instance)).AddOtlpExporter();
+        // The library appends the path of the signal to the common endpoint only, as the specification says.
+        if (signal.Own("ENDPOINT") is { } endpoint)
+        {
+            exporter.Endpoint = new(endpoint);
+        }
+
+        exporter.Headers = signal.Find("HEADERS");
+        exporter.Protocol = signal.Find("PROTOCOL")?.ToUpperInvariant() == "HTTP/PROTOBUF" ? OtlpExportProtocol.HttpProtobuf : OtlpExportProtocol.Grpc;
+        exporter.Compression = signal.Find("COMPRESSION")?.ToUpperInvariant() == "GZIP" ? OtlpExportCompression.GZip : OtlpExportCompression.None;
+        exporter.TimeoutMilliseconds = int.Parse(signal.Find("TIMEOUT") ?? "10000", CultureInfo.InvariantCulture);
     }
 }

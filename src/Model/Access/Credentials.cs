@@ -33,6 +33,9 @@ internal sealed class Credentials : IDisposable
     public static Credentials Create(string principal, ClusterUuid cluster, X509Certificate2Collection authorities) =>
         new(principal, cluster.ToString(), ECDsa.Create(ECCurve.NamedCurves.nistP256), authorities);
 
+    /// <summary>Reads a file. Throws as <see cref="TextFile.Parse"/>.</summary>
+    public static Credentials Read(string file) => TextFile.Parse(file, isStrict: false, Parse);
+
     /// <summary>Reads what <see cref="ToString"/> writes. Throws <see cref="FormatException"/>.</summary>
     public static Credentials Parse(string text)
     {
@@ -45,23 +48,20 @@ internal sealed class Credentials : IDisposable
 
         if (!Names.IsValid(principal) || string.IsNullOrEmpty(cluster))
         {
-            throw new FormatException("This is not a file of credentials: it names no principal and cluster. qs access add makes one.");
+            throw new FormatException(StaticSecret.IsMeant(text)
+                ? "it has a static secret, which is for the header Authorization. qs access key makes credentials."
+                : "it is not a file of credentials, because it lacks the lines 'principal: NAME' and 'cluster: UUID'. qs access add makes one.");
         }
 
-        var key = ECDsa.Create();
-        try
+        var authorities = Pem.ReadCertificates(text);
+        var key = Pem.ReadKey(text);
+        if (key is ECDsa ecdsa)
         {
-            // Certificates beside a key are passed over by the one, and the key by the other.
-            var authorities = new X509Certificate2Collection();
-            authorities.ImportFromPem(text);
-            key.ImportFromPem(text);
-            return new(principal, cluster, key, authorities);
+            return new(principal, cluster, ecdsa, authorities);
         }
-        catch (Exception e) when (e is ArgumentException or CryptographicException)
-        {
-            key.Dispose();
-            throw new FormatException("The file of credentials has no private key that can be read.", e);
-        }
+
+        key.Dispose();
+        throw new FormatException("it has an RSA key, and tokens are signed with ES256. qs access key makes credentials.");
     }
 
     /// <summary>A token that proves who sends it (RFC 7519, ES256).</summary>

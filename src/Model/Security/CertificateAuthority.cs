@@ -83,7 +83,9 @@ public sealed class CertificateAuthority
         get
         {
             using var issuer = ReadIssuer();
-            return issuer.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+            var name = issuer.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+            return Names.IsValid(name) ? name : throw new IOException(
+                $"The authority in '{PathOf(CertificateFile)}' is named '{name}', which is not the name of a cluster. Make certificates with the tool that made this authority.");
         }
     }
 
@@ -98,6 +100,13 @@ public sealed class CertificateAuthority
     public void RenewAuthority()
     {
         using var key = ReadKey(KeyFile);
+        using var issuer = ReadIssuer();
+        if (issuer.Subject != $"CN={Cluster}" || issuer.Issuer != issuer.Subject)
+        {
+            // It would come back under another name, or without its own issuer.
+            throw new IOException($"The authority in '{PathOf(CertificateFile)}' was not made by qs. Renew it with the tool that made it, and name the certificates to renew.");
+        }
+
         WriteAuthority(Cluster, key);
     }
 
@@ -128,9 +137,9 @@ public sealed class CertificateAuthority
         return Issue(name, [.. alternatives.EnumerateDnsNames(), .. alternatives.EnumerateIPAddresses().Select(address => address.ToString())], life, withNewKey);
     }
 
-    private void WriteAuthority(string cluster, ECDsa key)
+    private void WriteAuthority(string cluster, AsymmetricAlgorithm key)
     {
-        var request = new CertificateRequest($"CN={cluster}", key, HashAlgorithmName.SHA256);
+        var request = RequestFor(cluster, key);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
@@ -146,9 +155,10 @@ public sealed class CertificateAuthority
     {
         ThrowIfTaken(name);
         using var issuer = ReadIssuer();
+        using var issuerKey = ReadKey(KeyFile);
         var keyFile = $"{name.Name}.key";
         using var key = withNewKey ? ECDsa.Create(ECCurve.NamedCurves.nistP256) : ReadOrMakeKey(keyFile);
-        var request = new CertificateRequest($"CN={name.Name}", key, HashAlgorithmName.SHA256);
+        var request = RequestFor(name.Name.Value, key);
         var names = new SubjectAlternativeNameBuilder();
         names.AddUri(new Uri(name.ToString()));
         foreach (var host in hosts)
@@ -169,17 +179,32 @@ public sealed class CertificateAuthority
 
         // A node is both: it takes connections and makes them.
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new("1.3.6.1.5.5.7.3.1"), new("1.3.6.1.5.5.7.3.2")], critical: false));
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(issuer, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        if (issuer.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault() is { } issuerId)
+        {
+            request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(issuerId));
+        }
+
         var now = _time.GetUtcNow();
         var end = now + life;
         var last = new DateTimeOffset(issuer.NotAfter);
-        var certificate = request.Create(issuer, now - ClockSlack, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
+        if (last <= now)
+        {
+            throw new IOException($"The authority in '{PathOf(CertificateFile)}' has expired. Renew it with qs certificates renew ca.");
+        }
+
+        // By a generator, because the two keys may be of different kinds.
+        var signer = issuerKey is RSA rsa ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1) : X509SignatureGenerator.CreateForECDsa((ECDsa)issuerKey);
+        var certificate = request.Create(issuer.SubjectName, signer, now - ClockSlack, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
 
         // The key first: a certificate without one would be taken for a fault by who looks at the files now.
         Write(keyFile, key.ExportPkcs8PrivateKeyPem(), isSecret: true);
         Write($"{name.Name}.pem", certificate.ExportCertificatePem(), isSecret: false);
         return certificate;
     }
+
+    private static CertificateRequest RequestFor(string name, AsymmetricAlgorithm key) => key is RSA rsa
+        ? new($"CN={name}", rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
+        : new($"CN={name}", (ECDsa)key, HashAlgorithmName.SHA256);
 
     /// <summary>Files are called by the last part of a name: two must not share them.</summary>
     private void ThrowIfTaken(PeerName name)
@@ -200,47 +225,33 @@ public sealed class CertificateAuthority
         }
     }
 
-    /// <summary>The authority's certificate with its key; others may be in the file, too.</summary>
+    /// <summary>The certificate of the authority's key; others may be in the file, too.</summary>
     private X509Certificate2 ReadIssuer()
     {
         using var key = ReadKey(KeyFile);
-        using var own = ReadAll(PathOf(CertificateFile)).FirstOrDefault(one => IsOf(one, key))
+        return ReadAll(PathOf(CertificateFile)).FirstOrDefault(one => IsOf(one, key))
             ?? throw new IOException($"'{PathOf(KeyFile)}' is not the key of a certificate in '{PathOf(CertificateFile)}'.");
-        return own.CopyWithPrivateKey(key);
     }
 
-    private static bool IsOf(X509Certificate2 certificate, ECDsa key) =>
+    private static bool IsOf(X509Certificate2 certificate, AsymmetricAlgorithm key) =>
         certificate.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(key.ExportSubjectPublicKeyInfo());
 
     /// <summary>The certificates in a file, one at least. Throws <see cref="IOException"/>.</summary>
-    public static IReadOnlyList<X509Certificate2> ReadAll(string file)
+    public static IReadOnlyList<X509Certificate2> ReadAll(string file) => [.. Read(file, Pem.RequireCertificates)];
+
+    private AsymmetricAlgorithm ReadOrMakeKey(string file) => File.Exists(PathOf(file)) ? ReadKey(file) : ECDsa.Create(ECCurve.NamedCurves.nistP256);
+
+    private AsymmetricAlgorithm ReadKey(string file) => Read(PathOf(file), Pem.ReadKey);
+
+    private static T Read<T>(string file, Func<string, T> parse)
     {
         try
         {
-            var found = new X509Certificate2Collection();
-            found.ImportFromPemFile(file);
-            return found.Count > 0 ? [.. found] : throw new IOException($"'{file}' has no certificate in PEM.");
+            return TextFile.Parse(file, isStrict: false, parse);
         }
-        catch (CryptographicException e)
+        catch (FormatException e)
         {
-            throw new IOException($"'{file}' is not a certificate in PEM: {e.Message}", e);
-        }
-    }
-
-    private ECDsa ReadOrMakeKey(string file) => File.Exists(PathOf(file)) ? ReadKey(file) : ECDsa.Create(ECCurve.NamedCurves.nistP256);
-
-    private ECDsa ReadKey(string file)
-    {
-        var key = ECDsa.Create();
-        try
-        {
-            key.ImportFromPem(File.ReadAllText(PathOf(file)));
-            return key;
-        }
-        catch (Exception e) when (e is ArgumentException or CryptographicException)
-        {
-            key.Dispose();
-            throw new IOException($"'{PathOf(file)}' is not a private key in PEM: {e.Message}", e);
+            throw new IOException(e.Message, e);
         }
     }
 

@@ -21,7 +21,8 @@ internal sealed record CertificateFiles(string Certificate, string Key, string A
 /// </summary>
 internal sealed class PeerCertificate
 {
-    private const string OtherAuthority = "the certificate is not from this cluster's authority";
+    /// <summary>TLS libraries reject shorter keys in the handshake, without a reason.</summary>
+    private const int MinRsaBits = 2048;
 
     private readonly X509Certificate2Collection _authorities;
     private readonly Func<string, bool>? _isRevoked;
@@ -58,13 +59,20 @@ internal sealed class PeerCertificate
         ThrowIfReadable(files.Key);
         var chain = ReadAll(files.Certificate);
         var authorities = ReadAll(files.Authorities);
+        var name = PeerName.Of(chain[0]) ?? throw new CertificateException(files.Certificate, chain.Any(other => PeerName.Of(other) is not null)
+            ? "the certificate of the node or application must be the first one, before those of its authorities."
+            : $"{ChainProblems.NoName}. Make it with qs certificates.");
         var own = ReadKey(files, chain[0]);
         var between = new X509Certificate2Collection(chain.Skip(1).ToArray());
-        var name = PeerName.Of(own) ?? throw new CertificateException(files.Certificate, "it does not name a node or application of a Quicksilver cluster. Make it with qs certificates.");
         var loaded = new PeerCertificate(own, between, authorities, name, isRevoked);
-        return loaded.ProblemOfChain(own, between, now) is { } problem
-            ? throw new CertificateException(files.Certificate, $"{problem}. Renew it with qs certificates renew, or check {files.Authorities}.")
-            : loaded;
+        return loaded.ProblemOfChain(own, between, now) switch
+        {
+            null => loaded,
+            ChainProblems.OtherAuthority => throw new CertificateException(
+                files.Certificate,
+                $"{ChainProblems.OtherAuthority}: it was issued by '{chain[^1].Issuer}', whose key is not in {files.Authorities}. If that is an intermediate authority, append its certificate to this file."),
+            var problem => throw new CertificateException(files.Certificate, $"{problem}. The authorities are those in {files.Authorities}."),
+        };
     }
 
     private static void ThrowIfReadable(string key)
@@ -78,28 +86,31 @@ internal sealed class PeerCertificate
     }
 
     /// <summary>The certificates in a file, one at least. Throws <see cref="CertificateException"/>.</summary>
-    public static X509Certificate2Collection ReadAll(string file)
+    public static X509Certificate2Collection ReadAll(string file) => Read(file, Pem.RequireCertificates);
+
+    private static T Read<T>(string file, Func<string, T> parse)
     {
-        var found = new X509Certificate2Collection();
         try
         {
-            found.ImportFromPemFile(file);
+            return parse(TextFile.Read(file, isStrict: false));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
-            throw new CertificateException(file, $"it cannot be read: {e.Message}", e);
+            throw new CertificateException(file, e is FormatException ? e.Message : $"it cannot be read: {e.Message}", e);
         }
-
-        return found.Count > 0 ? found : throw new CertificateException(file, "it has no certificate in PEM.");
     }
 
     private static X509Certificate2 ReadKey(CertificateFiles files, X509Certificate2 certificate)
     {
+        using var key = Read(files.Key, Pem.ReadKey);
+        if (key is RSA { KeySize: < MinRsaBits })
+        {
+            throw new CertificateException(files.Key, $"this RSA key has {key.KeySize} bits, and TLS needs at least {MinRsaBits}. Make a new key and certificate.");
+        }
+
         try
         {
-            using var key = ECDsa.Create();
-            key.ImportFromPem(File.ReadAllText(files.Key));
-            var own = certificate.CopyWithPrivateKey(key);
+            var own = Pem.WithKey(certificate, key);
             if (!OperatingSystem.IsWindows())
             {
                 return own;
@@ -111,17 +122,29 @@ internal sealed class PeerCertificate
                 return X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), password: null);
             }
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new CertificateException(files.Key, $"it is not the private key of {files.Certificate}: {e.Message}", e);
+            throw new CertificateException(
+                files.Key, e is ArgumentException ? $"it is not the private key of {files.Certificate}. Copy the two files together." : $"the system does not take this key: {e.Message}", e);
         }
     }
 
-    /// <summary>Whether a server has shown a valid certificate of one of the authorities that names a node, at whatever address.</summary>
+    /// <summary>
+    /// True if a server has shown a valid certificate of one of the authorities that names a node, at whatever address. Otherwise it throws
+    /// <see cref="UntrustedNodeException"/>, the only way in which the reason gets from a handshake to its caller.
+    /// </summary>
     public static bool IsOfNode(X509Certificate? shown, X509Chain? sent, X509Certificate2Collection authorities, DateTimeOffset now)
     {
         using var chain = ChainOf(sent?.ChainPolicy.ExtraStore ?? [], authorities, now);
-        return shown is X509Certificate2 certificate && PeerName.Of(certificate) is { IsNode: true } && chain.Build(certificate);
+        var problem = shown is not X509Certificate2 certificate ? "no certificate was sent"
+            : !chain.Build(certificate) ? ChainProblems.Of(chain, now)
+            : PeerName.Of(certificate) switch
+            {
+                null => ChainProblems.NoName,
+                { IsNode: false } name => $"the certificate is for the application {name}, not for a node",
+                _ => null,
+            };
+        return problem is null ? true : throw new UntrustedNodeException(problem);
     }
 
     private static X509Chain ChainOf(X509Certificate2Collection between, X509Certificate2Collection authorities, DateTimeOffset now)
@@ -149,7 +172,7 @@ internal sealed class PeerCertificate
     {
         using var chain = ChainOf(between, _authorities, now);
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
-        return chain.Build(certificate) ? RevocationOf(certificate) : OtherAuthority;
+        return chain.Build(certificate) ? RevocationOf(certificate) : ChainProblems.OtherAuthority;
     }
 
     private string? RevocationOf(X509Certificate2 certificate) =>
@@ -160,15 +183,12 @@ internal sealed class PeerCertificate
         using var chain = ChainOf(between, _authorities, now);
         if (!chain.Build(certificate))
         {
-            var isOver = Array.Exists(chain.ChainStatus, status => status.Status == X509ChainStatusFlags.NotTimeValid);
-            return Array.Exists(chain.ChainStatus, status => status.Status != X509ChainStatusFlags.NotTimeValid)
-                ? OtherAuthority
-                : isOver ? $"the certificate is valid from {certificate.NotBefore:u} to {certificate.NotAfter:u}, and it is {now.UtcDateTime:u}" : "the certificate is not valid";
+            return ChainProblems.Of(chain, now);
         }
 
         return PeerName.Of(certificate) switch
         {
-            null => "the certificate does not name a node or application",
+            null => ChainProblems.NoName,
             { Cluster: var cluster } when cluster != Name.Cluster => $"the certificate is for cluster '{cluster}', this is '{Name.Cluster}'",
             _ => null,
         };

@@ -19,10 +19,12 @@ public sealed record PeerProof([property: Id(0)] Payload[] Certificates, [proper
 
     internal static PeerProof Of(PeerCertificate own, NodeId source, NodeId child)
     {
-        using var key = own.Own.GetECDsaPrivateKey()!;
+        using var ecdsa = own.Own.GetECDsaPrivateKey();
+        using var rsa = own.Own.GetRSAPrivateKey();
+        var text = Text(own.Name.Cluster, source, child);
         return new(
             [new(own.Own.RawData), .. own.Between.Select(certificate => new Payload(certificate.RawData))],
-            new(key.SignData(Text(own.Name.Cluster, source, child), HashAlgorithmName.SHA256)));
+            new(ecdsa?.SignData(text, HashAlgorithmName.SHA256) ?? rsa!.SignData(text, HashAlgorithmName.SHA256, RSASignaturePadding.Pss)));
     }
 
     /// <summary>Why somebody may not pull under a name, or null.</summary>
@@ -54,9 +56,12 @@ public sealed record PeerProof([property: Id(0)] Payload[] Certificates, [proper
                 return problem;
             }
 
-            using var key = chain[0].GetECDsaPublicKey();
+            using var ecdsa = chain[0].GetECDsaPublicKey();
+            using var rsa = chain[0].GetRSAPublicKey();
             var name = PeerName.Of(chain[0])!;
-            return key?.VerifyData(Text(name.Cluster, source, child), proof.Signature.Span, HashAlgorithmName.SHA256) != true
+            var text = Text(name.Cluster, source, child);
+            var isSigned = ecdsa?.VerifyData(text, proof.Signature.Span, HashAlgorithmName.SHA256) ?? rsa?.VerifyData(text, proof.Signature.Span, HashAlgorithmName.SHA256, RSASignaturePadding.Pss);
+            return isSigned != true
                 ? "its signature is wrong"
                 : name.MayPullAs(child) && (region is null || name.Region == region) ? null : $"its certificate is for {name}";
         }

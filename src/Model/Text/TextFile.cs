@@ -1,0 +1,114 @@
+using System.Text;
+using System.Text.Json;
+
+namespace Quicksilver.Model;
+
+/// <summary>
+/// Reads the files that people write, as editors and shells save them: UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, with any line ends.
+/// No message has text of the file, which may be secret.
+/// </summary>
+internal static class TextFile
+{
+    /// <summary>What stands for bytes that are not valid in the encoding of the file.</summary>
+    public const char Undecodable = '\uFFFD';
+
+    private const int MaxBytes = 16 << 20;
+
+    /// <summary>JSON as .NET's configuration and editors take it.</summary>
+    public static JsonDocumentOptions JsonOptions => new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
+
+    /// <summary>
+    /// The text, with <c>\n</c> between lines and no blanks at their ends. Throws <see cref="IOException"/>, <see cref="UnauthorizedAccessException"/>, or
+    /// <see cref="FormatException"/> without the name of the file.
+    /// </summary>
+    /// <param name="isStrict">False for a format whose data is ASCII, so that only a comment can be <see cref="Undecodable"/>.</param>
+    public static string Read(string path, bool isStrict)
+    {
+        var bytes = ReadBytes(path);
+        var (encoding, markBytes) = EncodingOf(bytes) ?? (isStrict ? throw new FormatException("it is binary, not text.") : (null, 0));
+        encoding ??= new UTF8Encoding(false, true);
+        try
+        {
+            return Tidy(encoding.GetString(bytes.AsSpan(markBytes)));
+        }
+        catch (DecoderFallbackException e)
+        {
+            var text = Tidy(Encoding.GetEncoding(encoding.CodePage).GetString(bytes.AsSpan(markBytes)));
+            return isStrict
+                ? throw new FormatException($"line {LineAt(text, text.IndexOf(Undecodable))} is not valid {encoding.WebName.ToUpperInvariant()}. Save the file as UTF-8.", e)
+                : text;
+        }
+    }
+
+    /// <summary>As <see cref="Read"/>; a <see cref="FormatException"/>, also one of <paramref name="parse"/>, names the file.</summary>
+    public static T Parse<T>(string path, bool isStrict, Func<string, T> parse)
+    {
+        try
+        {
+            return parse(Read(path, isStrict));
+        }
+        catch (Exception e) when (e is FormatException or JsonException)
+        {
+            throw new FormatException($"Cannot use '{path}': {(e is JsonException json ? Describe(json) : e.Message)}", e);
+        }
+    }
+
+    /// <summary>The line, from 1, of an offset in a text.</summary>
+    public static int LineAt(string text, int offset) => text.AsSpan(0, Math.Max(offset, 0)).Count('\n') + 1;
+
+    /// <summary>What is wrong with a JSON text, and in which line.</summary>
+    public static string Describe(JsonException e)
+    {
+        var said = e.Message.Split(" LineNumber: ")[0];
+
+        // This message of the library quotes the rest of the file.
+        var problem = said.Contains("invalid JSON literal", StringComparison.Ordinal) ? "a text needs double quotes."
+            : said.Contains("escapable character", StringComparison.Ordinal) ? @"a backslash in a text is written as \\."
+            : said.Contains("does not contain any JSON tokens", StringComparison.Ordinal) ? "the file is empty."
+            : said.Contains("is invalid after a value", StringComparison.Ordinal) ? "a comma or a closing bracket is missing in this line or before it."
+            : said.StartsWith("'0xE2' is an invalid start", StringComparison.Ordinal) ? "replace typographic quotes and dashes by plain ones."
+            : said;
+        return $"not valid JSON{(e.LineNumber is { } line ? $" in line {line + 1}" : "")}: {problem}";
+    }
+
+    /// <summary>
+    /// The encoding by the first bytes: null in the pair for UTF-8, and no pair for what is not text. Without a mark the zeros tell, because each of our
+    /// formats starts with two ASCII characters (RFC 4627, 3).
+    /// </summary>
+    public static (Encoding? Encoding, int MarkBytes)? EncodingOf(ReadOnlySpan<byte> head) => head switch
+    {
+        [0xEF, 0xBB, 0xBF, ..] => (null, 3),
+        [0xFF, 0xFE, 0, 0, ..] => (new UTF32Encoding(false, false, true), 4),
+        [0, 0, 0xFE, 0xFF, ..] => (new UTF32Encoding(true, false, true), 4),
+        [0xFF, 0xFE, ..] => (new UnicodeEncoding(false, false, true), 2),
+        [0xFE, 0xFF, ..] => (new UnicodeEncoding(true, false, true), 2),
+        [not 0, 0, 0, 0, ..] => (new UTF32Encoding(false, false, true), 0),
+        [0, 0, 0, not 0, ..] => (new UTF32Encoding(true, false, true), 0),
+        [not 0, 0, not 0, 0, ..] => (new UnicodeEncoding(false, false, true), 0),
+        [0, not 0, 0, not 0, ..] => (new UnicodeEncoding(true, false, true), 0),
+        _ => head.Contains((byte)0) ? null : (null, 0),
+    };
+
+    /// <summary>To the end, whatever the length is said to be: it may be a pipe.</summary>
+    private static byte[] ReadBytes(string path)
+    {
+        // The runtime reports a directory as a lack of rights.
+        using var file = Directory.Exists(path) ? throw new IOException($"'{path}' is a directory, not a file.") : File.OpenRead(path);
+        using var all = new MemoryStream();
+        var buffer = new byte[4096];
+        for (int read; (read = file.Read(buffer)) > 0;)
+        {
+            all.Write(buffer, 0, read);
+            if (all.Length > MaxBytes)
+            {
+                throw new FormatException($"it is longer than {MaxBytes >> 20} MiB.");
+            }
+        }
+
+        return all.ToArray();
+    }
+
+    /// <summary>Joined files have a mark at the start of each part, and Windows' <c>copy</c> ends them with Ctrl-Z.</summary>
+    private static string Tidy(string text) => string.Join(
+        '\n', text.TrimEnd('\u001A').Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n', '\r').Select(line => line.TrimStart('\uFEFF').TrimEnd()));
+}
