@@ -32,7 +32,7 @@ public sealed class TelemetryTests
                 ["OTEL_EXPORTER_OTLP_ENDPOINT"] = address, ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf", ["OTEL_METRIC_EXPORT_INTERVAL"] = "200",
                 ["OTEL_BSP_SCHEDULE_DELAY"] = "100", ["OTEL_BLRP_SCHEDULE_DELAY"] = "100", ["OTEL_RESOURCE_ATTRIBUTES"] = "deployment.environment.name=trial",
                 ["OTEL_EXPORTER_OTLP_LOGS_ENDPOINT"] = $"{address}own/logs", ["OTEL_EXPORTER_OTLP_HEADERS"] = "tenant=all", ["OTEL_EXPORTER_OTLP_METRICS_HEADERS"] = "tenant=metrics",
-                ["OTEL_EXPORTER_OTLP_TRACES_TIMEOUT"] = "10s", ["Logging__LogLevel__Microsoft.Hosting"] = "Information",
+                ["OTEL_EXPORTER_OTLP_TRACES_TIMEOUT"] = "10s", ["Logging__LogLevel__Microsoft.Extensions.Hosting"] = "Debug",
             });
             await using var client = cluster.Connect("eu", TimeSpan.FromSeconds(60));
             await client.Catalog.CreateAsync("flags", cancellation: Stop);
@@ -59,7 +59,7 @@ public sealed class TelemetryTests
         Assert.Equal(["/own/logs", "/v1/metrics", "/v1/traces"], received.Keys.Order());
         Assert.True(Has("/v1/metrics", "[tenant metrics]") && Has("/v1/traces", "[tenant all]") && Has("/own/logs", "[tenant all]"), "The headers of each signal.");
         Assert.True(Has("/own/logs", "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT is ignored"), "A message with its values.");
-        Assert.True(Has("/own/logs", "Application started"), "A level of the section Logging.");
+        Assert.True(Has("/own/logs", "Hosting started"), "A level of the section Logging.");
         foreach (var (signal, text) in received)
         {
             Assert.Contains("service.name", text, StringComparison.Ordinal);
