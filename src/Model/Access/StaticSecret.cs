@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Quicksilver.Policies;
+namespace Quicksilver.Model;
 
 /// <summary>
 /// A fixed text that proves who a principal is, for callers that cannot sign tokens: <c>qss_ID_RANDOM</c>. The policy has its id and hash among
