@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -138,7 +137,7 @@ public sealed class DashboardServer : IAsyncDisposable
         {
             OnConnection = _ => new(new SslServerAuthenticationOptions
             {
-                ServerCertificateContext = transport.Current.Context, EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+                ServerCertificateContext = transport.Current.Context, EnabledSslProtocols = Tls.OfClients, CipherSuitesPolicy = Tls.ModernSuites,
             }),
         });
     }

@@ -44,13 +44,7 @@ internal sealed record DevelopmentDashboard(DashboardServer? Server, string Text
         if (!File.Exists(file))
         {
             Directory.CreateDirectory(directory);
-            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-            if (!OperatingSystem.IsWindows())
-            {
-                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            }
-
-            using var written = new StreamWriter(file, options);
+            using var written = new StreamWriter(PrivateFiles.Open(file, new() { Mode = FileMode.CreateNew, Access = FileAccess.Write }));
             written.Write(DashboardUser.NewKey());
         }
 

@@ -81,16 +81,16 @@ internal static partial class NodeSecurity
         string? JudgeSilo(PeerName peer) => peer.Region == settings.Region ? null : $"{peer} is not a node of region {settings.Region}";
         silo.Configure<SiloConnectionOptions>(o =>
         {
-            o.ConfigureSiloInboundConnection(connections => Secure(connections, "silo", JudgeSilo));
+            o.ConfigureSiloInboundConnection(connections => Secure(connections, "silo", JudgeSilo, isForClients: false));
             o.ConfigureSiloOutboundConnection(connections => SecureOutbound(connections, transport, JudgeSilo, time));
-            o.ConfigureGatewayInboundConnection(connections => Secure(connections, "gateway", static _ => null));
+            o.ConfigureGatewayInboundConnection(connections => Secure(connections, "gateway", static _ => null, isForClients: true));
         });
 
-        void Secure(IConnectionBuilder connections, string port, Func<PeerName, string?> judge)
+        void Secure(IConnectionBuilder connections, string port, Func<PeerName, string?> judge, bool isForClients)
         {
             var refusals = new Refusals(connections.ApplicationServices, port, time);
             new PlainTextGuard(from => refusals.AddPlain(from, transport), PeerStream.Closed.ToArray(), time)
-                .Guard(connections, () => connections.UsePeerServerTls(transport, judge, refusals.Add));
+                .Guard(connections, () => connections.UsePeerServerTls(transport, judge, refusals.Add, isForClients));
         }
     }
 
@@ -149,7 +149,7 @@ internal static partial class NodeSecurity
                     static _ => null, why => refusals.Add(handshake.Connection.RemoteEndPoint, why), OrleansTls.ToPeerConnection(handshake.Connection));
                 var judge = options.RemoteCertificateValidationCallback!;
                 options.RemoteCertificateValidationCallback = (sender, certificate, chain, errors) => certificate is null || judge(sender, certificate, chain, errors);
-                return new(options);
+                return new(options.OpenToClients());
             },
         }));
     }

@@ -9,10 +9,6 @@ namespace Quicksilver.Storage;
 /// </summary>
 public sealed class DataDirectory : IDisposable
 {
-    // What the operating system says of a lock that another process holds.
-    private const int WouldBlockLinux = 11;
-    private const int WouldBlockMac = 35;
-
     private const string FirstDatabase = "db";
     private const string QuarantineMark = "QUARANTINED";
 
@@ -169,7 +165,7 @@ public sealed class DataDirectory : IDisposable
                 throw;
             }
         }
-        catch (IOException e) when (e.GetType() == typeof(IOException) && e.HResult is WouldBlockLinux or WouldBlockMac)
+        catch (IOException e) when (LocalDisk.IsLocked(e))
         {
             throw new StorageException(StorageFault.InUse, $"The data directory '{path}' is in use by another process. Stop that process, or set another Quicksilver:DataDirectory.", e);
         }
@@ -180,17 +176,7 @@ public sealed class DataDirectory : IDisposable
     }
 
     /// <summary>Creates a directory that only this user can read, where there is none: it will hold everybody's data.</summary>
-    public static void CreatePrivate(string path)
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            Directory.CreateDirectory(path);
-        }
-        else
-        {
-            Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        }
-    }
+    public static void CreatePrivate(string path) => PrivateFiles.CreateDirectory(path);
 
     /// <summary>
     /// Moves what the directory holds into one within it, so that the node begins with nothing; returns its path. What is only the

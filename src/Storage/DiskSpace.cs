@@ -46,7 +46,7 @@ public sealed class DiskSpace
     public long MinFreeBytes { get; }
 
     /// <summary>Bytes that the disk has left for this node, now. Throws <see cref="IOException"/> where it does not tell.</summary>
-    public long FreeBytes => _measure?.Invoke() ?? new DriveInfo(_directory).AvailableFreeSpace;
+    public long FreeBytes => _measure?.Invoke() ?? LocalDisk.FreeBytes(_directory);
 
     public DiskRoom Room
     {
@@ -66,7 +66,7 @@ public sealed class DiskSpace
     {
         try
         {
-            return Math.Min(new DriveInfo(directory).TotalSize / DefaultShare, MaxDefaultBytes);
+            return Math.Min(LocalDisk.TotalBytes(directory) / DefaultShare, MaxDefaultBytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

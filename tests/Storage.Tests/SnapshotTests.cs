@@ -99,6 +99,25 @@ public sealed class SnapshotTests : IDisposable
         }
     }
 
+    /// <summary>RocksDB gets the paths of the database, of table files and of their ingestion.</summary>
+    [Fact]
+    public void A_store_in_a_directory_that_is_not_ascii_installs_a_snapshot_and_opens_again()
+    {
+        var path = _directory.Sub("Jürgen 東京");
+        using var directory = DataDirectory.Take(path);
+        using (var store = Open(directory))
+        using (var source = _hub.Store.AcquireView())
+        using (var incoming = store.OpenIncoming())
+        {
+            Feed(incoming, source);
+            store.Install(incoming);
+        }
+
+        using var again = Open(directory);
+        AssertIsCopy(again, _hub.Hashes());
+        Assert.NotEmpty(Directory.GetFiles(path, "*.sst", SearchOption.AllDirectories));
+    }
+
     [Fact]
     public void Rows_that_went_with_their_prefix_are_in_no_snapshot_and_go_again_by_the_log_behind_it()
     {

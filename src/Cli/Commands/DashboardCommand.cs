@@ -4,6 +4,7 @@ using System.Diagnostics;
 using System.Net;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Dashboard;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
@@ -76,7 +77,7 @@ internal static class DashboardCommand
 
     private static void TryOpen(Uri address)
     {
-        if (OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable("DISPLAY") is null or "" && Environment.GetEnvironmentVariable("WAYLAND_DISPLAY") is null or "")
+        if (!ThisProcess.HasDesktop)
         {
             return;
         }

@@ -261,7 +261,7 @@ internal static class ValueCommands
     {
         if (run.Around.InputIsTyped)
         {
-            await run.Errors.WriteLineAsync("qs: type the value, then press Ctrl-D on a new line.");
+            await run.Errors.WriteLineAsync($"qs: type the value, then press {StandardStreams.EndOfInput} on a new line.");
         }
 
         return InputStream.Wrap(run.Around.Input());

@@ -1,3 +1,5 @@
+using Quicksilver.Model;
+
 namespace Quicksilver.Cli.Streams;
 
 /// <summary>
@@ -7,7 +9,7 @@ namespace Quicksilver.Cli.Streams;
 internal static class OutputFile
 {
     /// <summary>Whether this is standard output by another name.</summary>
-    public static bool IsStandardOutput(string path) => path is "-" or "/dev/stdout" or "/dev/fd/1" or "/proc/self/fd/1";
+    public static bool IsStandardOutput(string path) => path == "-" || FileKind.IsStandardOutput(path);
 
     public static async Task WriteAsync(string path, Func<Stream, Task> write, CancellationToken cancellation)
     {
@@ -16,7 +18,7 @@ internal static class OutputFile
             throw new IOException($"'{path}' is a directory. Name a file in it.");
         }
 
-        if (IsDescriptor(path) || FileKind.IsSpecial(path))
+        if (FileKind.IsDescriptor(path) || FileKind.IsSpecial(path))
         {
             await WriteIntoAsync(path, write, cancellation);
             return;
@@ -33,15 +35,11 @@ internal static class OutputFile
             // On disk before it gets its name: after a power failure there must be no empty file in the place of an old one.
             await using (var stream = new FileStream(partial, FileMode.CreateNew, FileAccess.Write, FileShare.None, 1, FileOptions.WriteThrough))
             {
-                if (!OperatingSystem.IsWindows() && File.Exists(target))
-                {
-                    File.SetUnixFileMode(stream.SafeFileHandle, File.GetUnixFileMode(target));
-                }
-
+                PrivateFiles.CopyMode(target, stream.SafeFileHandle);
                 await write(stream);
             }
 
-            File.Move(partial, target, overwrite: true);
+            LocalDisk.Replace(partial, target);
         }
         catch
         {
@@ -50,9 +48,6 @@ internal static class OutputFile
             throw;
         }
     }
-
-    private static bool IsDescriptor(string path) =>
-        path == "/dev/stderr" || path.StartsWith("/dev/fd/", StringComparison.Ordinal) || path.StartsWith("/proc/self/fd/", StringComparison.Ordinal);
 
     private static async Task WriteIntoAsync(string path, Func<Stream, Task> write, CancellationToken cancellation)
     {

@@ -1,10 +1,12 @@
+using Quicksilver.Model;
+
 namespace Quicksilver.Cli.Streams;
 
 /// <summary>Where a run of <c>qs</c> reads and writes, and who looks at it.</summary>
 internal sealed record Surroundings(Stream Output, TextWriter Errors)
 {
     /// <summary>Opens standard input; asked once at most.</summary>
-    public Func<Stream> Input { get; init; } = Console.OpenStandardInput;
+    public Func<Stream> Input { get; init; } = StandardStreams.OpenInput;
 
     /// <summary>Columns of the terminal that the output goes to; null where it goes into a file or a pipe.</summary>
     public int? Width { get; init; }
@@ -24,7 +26,7 @@ internal sealed record Surroundings(Stream Output, TextWriter Errors)
     /// </summary>
     public Action<int>? Exit { get; init; }
 
-    public static Surroundings OfProcess(CancellationToken interrupted) => new(StandardOutput.Open(), StandardOutput.OpenErrors())
+    public static Surroundings OfProcess(CancellationToken interrupted) => new(StandardStreams.OpenOutput(), StandardStreams.OpenErrors())
     {
         Width = Console.IsOutputRedirected ? null : TerminalWidth(),
         ErrorsAreSeen = !Console.IsErrorRedirected,

@@ -57,7 +57,7 @@ internal sealed class BackupDirectory(string directory) : IBackupPlace
                 await write(stream).ConfigureAwait(false);
             }
 
-            File.Move(partial, NameOf(file), overwrite: true);
+            LocalDisk.Replace(partial, NameOf(file));
         }
         catch
         {

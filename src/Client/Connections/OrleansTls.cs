@@ -35,7 +35,9 @@ internal static class OrleansTls
     /// <summary>For connections that are taken.</summary>
     /// <param name="judge">As of <see cref="PeerTransport.ForServer"/>.</param>
     /// <param name="refused">Told whose connection is ended, and why.</param>
-    public static void UsePeerServerTls(this IConnectionBuilder connections, PeerTransport transport, Func<PeerName, string?> judge, Action<EndPoint?, string> refused) =>
+    /// <param name="isForClients">See <see cref="Tls.OpenToClients"/>.</param>
+    public static void UsePeerServerTls(
+        this IConnectionBuilder connections, PeerTransport transport, Func<PeerName, string?> judge, Action<EndPoint?, string> refused, bool isForClients) =>
         connections.Use(next => async context =>
         {
             string? refusal = null;
@@ -43,7 +45,8 @@ internal static class OrleansTls
             try
             {
                 using var limit = new CancellationTokenSource(PeerStream.HandshakeLimit, transport.Time);
-                await secured.AuthenticateAsServerAsync(transport.ForServer(judge, why => refusal = why, ToPeerConnection(context)), limit.Token).ConfigureAwait(false);
+                var options = transport.ForServer(judge, why => refusal = why, ToPeerConnection(context));
+                await secured.AuthenticateAsServerAsync(isForClients ? options.OpenToClients() : options, limit.Token).ConfigureAwait(false);
             }
             catch (Exception e) when (e is AuthenticationException or IOException or OperationCanceledException)
             {

@@ -74,7 +74,7 @@ internal sealed class StartingGateway : IDisposable
         using var limit = new CancellationTokenSource(GatewayHelloMiddleware.Patience, _time);
         try
         {
-            await using var stream = await PeerStream.AcceptAsync(socket, _transport, static _ => null, static _ => { }, limit.Token);
+            await using var stream = await PeerStream.AcceptAsync(socket, _transport, static _ => null, static _ => { }, isForClients: true, limit.Token);
             var request = new byte[GatewayStarting.Request.Length];
             await (stream?.ReadExactlyAsync(request, limit.Token) ?? ValueTask.CompletedTask);
             if (stream is not null && GatewayStarting.Request.SequenceEqual(request))

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Quicksilver.Hosting;
@@ -73,11 +74,13 @@ internal sealed class HttpPort(NodeSettings settings, TimeProvider time)
     /// Kestrel's, from services of its own, which outlive those of the first server. One that is made by hand has other memory, and Kestrel fails to
     /// write into it before a response has started.
     /// </summary>
-    private static IConnectionListenerFactory NewTransport()
+    private static SocketTransportFactory NewTransport()
     {
         var builder = WebApplication.CreateEmptyBuilder(new() { ApplicationName = "quicksilver", ContentRootPath = AppContext.BaseDirectory });
         builder.WebHost.UseKestrelCore();
-        return builder.Build().Services.GetRequiredService<IConnectionListenerFactory>();
+
+        // Windows has a second one, for named pipes.
+        return builder.Build().Services.GetServices<IConnectionListenerFactory>().OfType<SocketTransportFactory>().Single();
     }
 
     private bool IsLast(Turn turn)

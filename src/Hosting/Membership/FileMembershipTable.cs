@@ -5,6 +5,7 @@ using Microsoft.Extensions.Options;
 using Microsoft.Win32.SafeHandles;
 using Orleans.Configuration;
 using Orleans.Runtime;
+using Quicksilver.Model;
 
 namespace Quicksilver.Hosting.Membership;
 
@@ -186,7 +187,7 @@ internal sealed class FileMembershipTable : IMembershipTable, IDisposable
             {
                 return File.OpenHandle(_lockPath, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
             }
-            catch (IOException e) when (IsSharingViolation(e))
+            catch (IOException e) when (LocalDisk.IsLocked(e))
             {
                 if (_time.GetElapsedTime(started) >= _lockTimeout)
                 {
@@ -205,7 +206,6 @@ internal sealed class FileMembershipTable : IMembershipTable, IDisposable
         byte[] bytes;
         try
         {
-            // Delete sharing lets a writer replace the file on Windows while it is being read.
             using var file = File.OpenHandle(
                 _tablePath, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, FileOptions.Asynchronous);
             bytes = new byte[RandomAccess.GetLength(file)];
@@ -264,14 +264,10 @@ internal sealed class FileMembershipTable : IMembershipTable, IDisposable
             await RandomAccess.WriteAsync(file, bytes, 0).ConfigureAwait(false);
         }
 
-        File.Move(_temporaryPath, _tablePath, overwrite: true);
+        LocalDisk.Replace(_temporaryPath, _tablePath);
     }
 
     private TimeoutException LockTimedOut(Exception? inner = null) => new(
         $"The lock on the membership table, '{_lockPath}', could not be taken within {_lockTimeout.TotalSeconds:0.#} s. Another process of cluster '{_clusterId}' holds it; check whether it hangs.",
         inner);
-
-    private static bool IsSharingViolation(IOException e) => OperatingSystem.IsWindows()
-        ? (e.HResult & 0xFFFF) is 32 or 33                       // ERROR_SHARING_VIOLATION, ERROR_LOCK_VIOLATION
-        : e.GetType() == typeof(IOException) && e.HResult is 11 or 35;  // EWOULDBLOCK on Linux and on macOS
 }

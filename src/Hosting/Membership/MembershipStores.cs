@@ -9,6 +9,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Npgsql;
 using Orleans.Configuration;
+using Quicksilver.Model;
 using StackExchange.Redis;
 
 namespace Quicksilver.Hosting.Membership;
@@ -118,12 +119,8 @@ internal static class MembershipStores
         }
     }
 
-    private const int BrokenDisk = 5; // EIO
-    private const int NoSpace = 28; // ENOSPC
-    private const int NoQuota = 122; // EDQUOT
-
     /// <summary>Whether it is the setting, and not the disk, which has an exit code of its own.</summary>
-    private static bool IsWrongDirectory(Exception e) => e is IOException { HResult: not (BrokenDisk or NoSpace or NoQuota) };
+    private static bool IsWrongDirectory(Exception e) => e is IOException io && !LocalDisk.IsFullOrBroken(io);
 
     /// <summary>Whether this node can make files there and read the table, if there is one.</summary>
     private static async Task TryDirectoryAsync(string path, ClusterOptions cluster, TimeProvider time)

@@ -47,7 +47,7 @@ public sealed class CertificateAuthority
             throw new IOException($"'{directory}' has an authority already. Use it, or another directory.");
         }
 
-        CreateDirectory(directory);
+        PrivateFiles.CreateDirectory(directory);
 
         // A key alone is what an interrupted call has left: it is used.
         using var key = authority.ReadOrMakeKey(KeyFile);
@@ -123,7 +123,7 @@ public sealed class CertificateAuthority
         using var old = ReadAll(PathOf(file))[0];
         var copy = Path.Combine("replaced", $"{Path.GetFileNameWithoutExtension(file)}-{KeyId.Of(old)}.pem");
         archived = PathOf(copy);
-        CreateDirectory(Path.GetDirectoryName(archived)!);
+        PrivateFiles.CreateDirectory(Path.GetDirectoryName(archived)!);
         Write(copy, old.ExportCertificatePem(), isSecret: false);
         return Renew(file, life, withNewKey: true);
     }
@@ -255,34 +255,16 @@ public sealed class CertificateAuthority
         }
     }
 
-    private static void CreateDirectory(string directory)
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            System.IO.Directory.CreateDirectory(directory);
-        }
-        else
-        {
-            System.IO.Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        }
-    }
-
     /// <summary>Whole or not at all: nodes look at the files while they change.</summary>
     private void Write(string file, string text, bool isSecret)
     {
         var partial = PathOf($"{file}.partial");
-        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | (isSecret ? UnixFileMode.None : UnixFileMode.GroupRead | UnixFileMode.OtherRead);
-        }
-
         File.Delete(partial);
-        using (var writer = new StreamWriter(partial, options))
+        using (var writer = new StreamWriter(PrivateFiles.Open(partial, new() { Mode = FileMode.Create, Access = FileAccess.Write }, isSecret)))
         {
             writer.WriteLine(text);
         }
 
-        File.Move(partial, PathOf(file), overwrite: true);
+        LocalDisk.Replace(partial, PathOf(file));
     }
 }

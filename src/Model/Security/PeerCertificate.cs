@@ -77,9 +77,7 @@ internal sealed class PeerCertificate
 
     private static void ThrowIfReadable(string key)
     {
-        // A group may read it: keys of other owners come so, such as the secrets of Kubernetes.
-        const UnixFileMode Others = UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
-        if (!OperatingSystem.IsWindows() && File.Exists(key) && (File.GetUnixFileMode(key) & Others) != 0)
+        if (PrivateFiles.IsExposed(key))
         {
             throw new CertificateException(key, $"other users can read this private key. Run: chmod 600 '{key}'");
         }
@@ -110,17 +108,7 @@ internal sealed class PeerCertificate
 
         try
         {
-            var own = Pem.WithKey(certificate, key);
-            if (!OperatingSystem.IsWindows())
-            {
-                return own;
-            }
-
-            // Windows does not take a key that was never in a store.
-            using (own)
-            {
-                return X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), password: null);
-            }
+            return Tls.WithUsableKey(Pem.WithKey(certificate, key));
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {

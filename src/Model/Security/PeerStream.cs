@@ -47,8 +47,13 @@ internal static class PeerStream
     }
 
     /// <summary>The side that was connected to. Null where the other one is refused, which <paramref name="refused"/> is told.</summary>
+    public static ValueTask<Stream?> AcceptAsync(
+        Socket socket, PeerTransport? transport, Func<PeerName, string?> judge, Action<string> refused, CancellationToken stop) =>
+        AcceptAsync(socket, transport, judge, refused, isForClients: false, stop);
+
+    /// <param name="isForClients">See <see cref="Tls.OpenToClients"/>.</param>
     public static async ValueTask<Stream?> AcceptAsync(
-        Socket socket, PeerTransport? transport, Func<PeerName, string?> judge, Action<string> refused, CancellationToken stop)
+        Socket socket, PeerTransport? transport, Func<PeerName, string?> judge, Action<string> refused, bool isForClients, CancellationToken stop)
     {
         var plain = new NetworkStream(socket);
         if (transport is null)
@@ -70,7 +75,8 @@ internal static class PeerStream
 
             if (first[0] == Handshake)
             {
-                await secured.AuthenticateAsServerAsync(transport.ForServer(judge, problem => refusal = problem, PeerConnection.Of(socket)), stop).ConfigureAwait(false);
+                var options = transport.ForServer(judge, problem => refusal = problem, PeerConnection.Of(socket));
+                await secured.AuthenticateAsServerAsync(isForClients ? options.OpenToClients() : options, stop).ConfigureAwait(false);
                 return secured;
             }
 

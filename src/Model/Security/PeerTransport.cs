@@ -57,7 +57,7 @@ internal sealed class PeerTransport : IDisposable
     /// <summary>What is in use now.</summary>
     public PeerCertificate Current => _current;
 
-    /// <summary>The side that was connected to.</summary>
+    /// <summary>The side that was connected to. TLS 1.3 only, until <see cref="Tls.OpenToClients"/>.</summary>
     /// <param name="judge">Why somebody of this cluster may not connect here, or null.</param>
     /// <param name="refused">Told why a handshake was refused.</param>
     /// <param name="connection">Is closed if the other side loses its trust later.</param>
@@ -83,7 +83,7 @@ internal sealed class PeerTransport : IDisposable
         // Not the name of a host: whoever answers is known by his own.
         TargetHost = _current.Name.Cluster,
         ClientCertificateContext = _current.Context,
-        EnabledSslProtocols = SslProtocols.Tls13,
+        EnabledSslProtocols = Tls.OfClients,
         AllowTlsResume = false,
         AllowRenegotiation = false,
         CertificateChainPolicy = OnlyWhatWasSent(),

@@ -101,7 +101,7 @@ internal sealed class Database
     /// <param name="expectedBytes">Tables that it is to get at once, bytes.</param>
     public static Database Open(string path, NodeStoreOptions node, long expectedBytes = 0)
     {
-        var api = NativeCall.Api;
+        var api = NativeCall.Load();
         var release = new List<Action>();
         var cache = api.rocksdb_cache_create_hyper_clock((UIntPtr)node.BlockCacheBytes, UIntPtr.Zero);
         release.Add(() => api.rocksdb_cache_destroy(cache));
@@ -139,7 +139,8 @@ internal sealed class Database
         }
 
         var handles = new IntPtr[Names.Length];
-        var db = api.rocksdb_open_column_families(options, path, Names.Length, Names, familyOptions, handles, out var error);
+        using var name = new NativePaths(path);
+        var db = api.rocksdb_open_column_families(options, name.Pointers[0], Names.Length, Names, familyOptions, handles, out var error);
         if (error != IntPtr.Zero)
         {
             Release(release);
@@ -284,7 +285,7 @@ internal sealed class Database
         try
         {
             return failure.Message.Contains("No space left", StringComparison.Ordinal) && !failure.Message.Contains(".log:", StringComparison.Ordinal)
-                && new DriveInfo(Path).AvailableFreeSpace >= 2 * LargeMemtableBytes;
+                && LocalDisk.FreeBytes(Path) >= 2 * LargeMemtableBytes;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -336,7 +337,8 @@ internal sealed class Database
         var options = NativeCall.Api.rocksdb_ingestexternalfileoptions_create();
         NativeCall.Api.rocksdb_ingestexternalfileoptions_set_link_files(options, 1);
         NativeCall.Api.rocksdb_ingestexternalfileoptions_set_verify_checksums_before_ingest(options, 1);
-        NativeCall.Api.rocksdb_ingest_external_file_cf(_handle, Family(family), paths, (UIntPtr)paths.Length, options, out var error);
+        using var names = new NativePaths(paths);
+        NativeCall.Api.rocksdb_ingest_external_file_cf(_handle, Family(family), names.Pointers, (UIntPtr)paths.Length, options, out var error);
         NativeCall.Api.rocksdb_ingestexternalfileoptions_destroy(options);
         NativeCall.Check(error, "Cannot take in the files of a snapshot");
     }

@@ -1,3 +1,5 @@
+using Quicksilver.Model;
+
 namespace Quicksilver.Storage;
 
 /// <summary>Small files that are replaced whole: after a crash there is the old one or the new one.</summary>
@@ -14,7 +16,7 @@ public static class DurableFile
             file.Write(content);
         }
 
-        File.Move(partial, path, overwrite: true);
+        LocalDisk.Replace(partial, path);
         DirectorySync.Flush(Path.GetDirectoryName(Path.GetFullPath(path))!);
     }
 }

@@ -8,6 +8,23 @@ internal static class NativeCall
 {
     public static RocksDbSharp.Native Api => RocksDbSharp.Native.Instance;
 
+    /// <summary>The first use of <see cref="Api"/>. Throws <see cref="StorageException"/> (Io) if there is no native library that this system can load.</summary>
+    public static RocksDbSharp.Native Load()
+    {
+        try
+        {
+            return Api;
+        }
+        catch (TypeInitializationException e)
+        {
+            throw new StorageException(
+                StorageFault.Io,
+                $"Cannot load the native library of RocksDB on {RuntimeInformation.RuntimeIdentifier}. It must be among the files of the program, and exists only for "
+                    + "Linux with glibc 2.34 or musl, macOS and win-x64. Build for one of these systems (docs/limits.md#systems), then restart this node.",
+                e);
+        }
+    }
+
     /// <summary>Throws when a native call reported an error, and frees its text.</summary>
     public static void Check(IntPtr error, string doing)
     {

@@ -22,7 +22,8 @@ internal sealed class TableFile : IDisposable
         _release.Add(() => api.rocksdb_sstfilewriter_destroy(_writer));
         try
         {
-            api.rocksdb_sstfilewriter_open(_writer, path, out var error);
+            using var name = new NativePaths(path);
+            api.rocksdb_sstfilewriter_open(_writer, name.Pointers[0], out var error);
             NativeCall.Check(error, $"Cannot create the file '{path}'");
         }
         catch

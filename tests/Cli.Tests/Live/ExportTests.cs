@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Quicksilver.Cli.Streams;
+using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Cli.Tests.Live;

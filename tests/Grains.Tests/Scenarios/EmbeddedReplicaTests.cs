@@ -60,6 +60,18 @@ public sealed class EmbeddedReplicaTests(SharedCluster shared) : IDisposable
 
     private static QuicksilverErrorCode Refused(ILocalKeyspace keyspace, string key) => Assert.Throws<QuicksilverException>(() => TryGet(keyspace, key)).Code;
 
+    [Fact]
+    public async Task A_replica_in_a_directory_that_is_not_ascii_reads_from_it()
+    {
+        var path = _directory.Sub("Jürgen");
+        await using var replica = await StartAsync("umlaut", Cluster.Gateway("hub"), options => options.DataDirectory = path);
+        await replica.Catalog.CreateAsync("umlaut", cancellation: Stop);
+        await replica.Keyspace("umlaut").PutAsync("key", "value", cancellation: Stop);
+        await ReachAsync(replica, replica.Session);
+        Assert.Equal("value", TryGet(replica.Keyspace("umlaut"), "key"));
+        Assert.NotEmpty(Directory.GetFiles(path, "CURRENT", SearchOption.AllDirectories));
+    }
+
     [Theory]
     [InlineData("hub")]
     [InlineData("eu")]

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Quicksilver.Model;
 
 namespace Quicksilver.Sequencing;
 

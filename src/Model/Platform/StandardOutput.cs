@@ -1,15 +1,13 @@
 using System.Runtime.InteropServices;
 
-namespace Quicksilver.Cli.Streams;
+namespace Quicksilver.Model;
 
 /// <summary>
-/// Standard output of a Unix process. The runtime's own stream ignores that the reader is gone, and a <see cref="FileStream"/> keeps an offset of
-/// its own, so two commands that write into one file one after the other would overwrite each other.
+/// Standard output of a process; on Windows only into a file or a pipe. The runtime's own stream ignores that the reader is gone, and a
+/// <see cref="FileStream"/> keeps an offset of its own, so two commands that write into one file one after the other would overwrite each other.
 /// </summary>
-internal sealed partial class StandardOutput : Stream
+internal sealed class StandardOutput : Stream
 {
-    private const int Interrupted = 4;
-    private const int BrokenPipe = 32;
     private const short CanWriteNow = 4;
     private const short Failed = 8;
     private const short HungUp = 16;
@@ -17,9 +15,7 @@ internal sealed partial class StandardOutput : Stream
     private readonly int _descriptor;
     private readonly bool _mayFail;
 
-    private StandardOutput(int descriptor, bool mayFail) => (_descriptor, _mayFail) = (descriptor, mayFail);
-
-    private static int WouldBlock => OperatingSystem.IsLinux() ? 11 : 35;
+    public StandardOutput(int descriptor, bool mayFail) => (_descriptor, _mayFail) = (descriptor, mayFail);
 
     public override bool CanRead => false;
 
@@ -35,23 +31,13 @@ internal sealed partial class StandardOutput : Stream
         set => throw new NotSupportedException();
     }
 
-    public static Stream Open() => OperatingSystem.IsWindows() ? Console.OpenStandardOutput() : new StandardOutput(1, mayFail: false);
-
-    /// <summary>
-    /// Standard error, as UTF-8. A message that cannot be written, to a full disk or a closed descriptor, is lost: the exit code says more, and must not
-    /// change by it.
-    /// </summary>
-    public static TextWriter OpenErrors() => OperatingSystem.IsWindows()
-        ? Console.Error
-        : TextWriter.Synchronized(new StreamWriter(new StandardOutput(2, mayFail: true)) { AutoFlush = true });
-
     /// <summary>
     /// Calls <paramref name="onGone"/> once nobody reads the output any more, also while nothing is written. Waits on a thread of its own, which
-    /// ends with the process.
+    /// ends with the process. On Windows only the next write finds out.
     /// </summary>
     public static void WatchReader(Stream output, Action onGone)
     {
-        if (output is StandardOutput own)
+        if (output is StandardOutput own && !OperatingSystem.IsWindows())
         {
             new Thread(() => own.WaitForReaderToGo(onGone)) { IsBackground = true, Name = "reader of standard output" }.Start();
         }
@@ -59,9 +45,15 @@ internal sealed partial class StandardOutput : Stream
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
+        if (OperatingSystem.IsWindows())
+        {
+            WriteOnWindows(buffer);
+            return;
+        }
+
         while (!buffer.IsEmpty)
         {
-            var written = Write(_descriptor, buffer, (nuint)buffer.Length);
+            var written = Libc.Write(_descriptor, in buffer[0], (nuint)buffer.Length);
             if (written >= 0)
             {
                 buffer = buffer[(int)written..];
@@ -69,23 +61,23 @@ internal sealed partial class StandardOutput : Stream
             }
 
             var error = Marshal.GetLastPInvokeError();
-            if (_mayFail && error != WouldBlock && error != Interrupted)
+            if (_mayFail && error != Libc.WouldBlock && error != Libc.Interrupted)
             {
                 return;
             }
 
-            if (error == BrokenPipe)
+            if (error == Libc.BrokenPipe)
             {
                 throw new ReaderGoneException();
             }
 
-            if (error == WouldBlock)
+            if (error == Libc.WouldBlock)
             {
                 // Somebody else made the pipe non-blocking: ssh and node do.
-                var ready = new Polled { Descriptor = _descriptor, Events = CanWriteNow };
-                _ = Poll(ref ready, 1, -1);
+                var ready = new Libc.Polled { Descriptor = _descriptor, Events = CanWriteNow };
+                _ = Libc.Poll(ref ready, 1, -1);
             }
-            else if (error != Interrupted)
+            else if (error != Libc.Interrupted)
             {
                 throw new IOException($"Standard output cannot be written: {Marshal.GetPInvokeErrorMessage(error)}.");
             }
@@ -115,14 +107,28 @@ internal sealed partial class StandardOutput : Stream
 
     public override void SetLength(long value) => throw new NotSupportedException();
 
+    private static void WriteOnWindows(ReadOnlySpan<byte> buffer)
+    {
+        for (int written; !buffer.IsEmpty; buffer = buffer[written..])
+        {
+            if (!Kernel32.WriteFile(Kernel32.GetStdHandle(Kernel32.StandardOutput), in buffer[0], buffer.Length, out written, 0))
+            {
+                var error = Marshal.GetLastPInvokeError();
+                throw error is Kernel32.BrokenPipe or Kernel32.PipeClosing or Kernel32.PipeNotConnected
+                    ? new ReaderGoneException()
+                    : new IOException($"Standard output cannot be written: {Marshal.GetPInvokeErrorMessage(error)}");
+            }
+        }
+    }
+
     private void WaitForReaderToGo(Action onGone)
     {
         while (true)
         {
             // Without events: only what is reported anyway, the end of the other side.
-            var ready = new Polled { Descriptor = _descriptor };
-            var found = Poll(ref ready, 1, -1);
-            if (found < 0 && Marshal.GetLastPInvokeError() == Interrupted)
+            var ready = new Libc.Polled { Descriptor = _descriptor };
+            var found = Libc.Poll(ref ready, 1, -1);
+            if (found < 0 && Marshal.GetLastPInvokeError() == Libc.Interrupted)
             {
                 continue;
             }
@@ -135,18 +141,4 @@ internal sealed partial class StandardOutput : Stream
             return;
         }
     }
-
-    [StructLayout(LayoutKind.Sequential)]
-    private struct Polled
-    {
-        public int Descriptor;
-        public short Events;
-        public short Found;
-    }
-
-    [LibraryImport("libc", EntryPoint = "write", SetLastError = true)]
-    private static partial nint Write(int descriptor, ReadOnlySpan<byte> bytes, nuint count);
-
-    [LibraryImport("libc", EntryPoint = "poll", SetLastError = true)]
-    private static partial int Poll(ref Polled polled, nuint count, int milliseconds);
 }

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
 
-namespace Quicksilver.Sequencing;
+namespace Quicksilver.Model;
 
 /// <summary>What Linux knows of a connection.</summary>
 /// <param name="RoundTrip">As the system measures it; zero where it has not yet.</param>

@@ -1,0 +1,34 @@
+using System.Text.Unicode;
+
+namespace Quicksilver.Model;
+
+/// <summary>What only some systems tell a process, or let it set.</summary>
+internal static class ThisProcess
+{
+    // M_MMAP_THRESHOLD of malloc.h.
+    private const int MapThreshold = -3;
+
+    /// <summary>False on Linux without a graphical session, where no browser can be opened.</summary>
+    public static bool HasDesktop =>
+        !OperatingSystem.IsLinux() || Environment.GetEnvironmentVariable("DISPLAY") is { Length: > 0 } || Environment.GetEnvironmentVariable("WAYLAND_DISPLAY") is { Length: > 0 };
+
+    /// <summary>Whether the runtime has put a replacement character in the place of a byte of an argument that is not UTF-8. Known on Linux only.</summary>
+    public static bool HasLostBytes(string[] args) =>
+        OperatingSystem.IsLinux() && args.Any(word => word.Contains('\uFFFD')) && !Utf8.IsValid(File.ReadAllBytes("/proc/self/cmdline"));
+
+    /// <summary>Makes glibc return native buffers from this size on to the system as soon as they are free. Other allocators do not keep them.</summary>
+    public static void ReturnNativeMemoryFrom(int bytes)
+    {
+        try
+        {
+            if (OperatingSystem.IsLinux())
+            {
+                _ = Libc.SetMallocOption(MapThreshold, bytes);
+            }
+        }
+        catch (EntryPointNotFoundException)
+        {
+            // Not glibc.
+        }
+    }
+}
