@@ -15,7 +15,7 @@ explicit=off
 packages=(publicsuffix strace curl nginx chromium-headless-shell protobuf-compiler protobuf-compiler-grpc python3-grpcio)
 if [ "${1:-}" = --soak ]; then
     explicit=only
-    packages+=(nftables iproute2 libfaketime redis-server postgresql buildah podman runc)
+    packages+=(nftables iproute2 libfaketime redis-server postgresql buildah podman runc wine wine64)
     [[ "${2:-1}" =~ ^[1-9][0-9]*$ ]] || usage
     [ $# -le 2 ] || usage
     export QS_SOAK="${2:-1}"

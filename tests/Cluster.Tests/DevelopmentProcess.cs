@@ -21,9 +21,14 @@ public sealed class DevelopmentProcess : IAsyncDisposable
 
     public ChildProcess Process => _process!;
 
+    /// <summary>If set, it is the build for Windows, with the default data directory.</summary>
+    public Wine? Wine { get; init; }
+
+    /// <summary>What it prints before the directory of each node.</summary>
+    public string DataPrefix => Wine is null ? Directory.Sub("data") + "/" : @".quicksilver\";
+
     private IEnumerable<string> Arguments =>
     [
-        $"--Quicksilver:Development:DataDirectory={Directory.Sub("data")}",
         $"--Quicksilver:Development:GatewayPort={_gateway}",
         $"--Quicksilver:Development:HttpPort={_http}",
         $"--Quicksilver:Development:SiloPort={_silo}",
@@ -49,7 +54,7 @@ public sealed class DevelopmentProcess : IAsyncDisposable
             return;
         }
 
-        _process = StartSilo(Arguments, environment);
+        _process = Wine?.Start(Executable, Arguments) ?? StartSilo([$"--Quicksilver:Development:DataDirectory={Directory.Sub("data")}", .. Arguments], environment);
 
         // The last line it says, so that all of them are there.
         await _process.WaitForOutputAsync("Ctrl-C stops it; the data stays.", stop);

@@ -109,7 +109,7 @@ internal sealed partial class ReadmeTour(DevelopmentProcess cluster)
     /// </summary>
     private async Task<(int Code, string Output, string Errors)> RunAsync(string project, string executable, string[] args, bool isHere, CancellationToken stop)
     {
-        if (isHere && executable == "qs")
+        if (isHere && executable == "qs" && cluster.Wine is null)
         {
             using var output = new MemoryStream();
             await using var errors = new StringWriter();
@@ -117,7 +117,7 @@ internal sealed partial class ReadmeTour(DevelopmentProcess cluster)
             return (answer, Encoding.UTF8.GetString(output.ToArray()), errors.ToString());
         }
 
-        await using var process = ChildProcess.Start(project, executable, args);
+        await using var process = cluster.Wine?.Start(executable, args) ?? ChildProcess.Start(project, executable, args);
         var code = await process.WaitAsync(stop, Patience);
         _isToolProven |= executable == "qs";
         return (code, process.Output, process.Errors);
@@ -134,7 +134,7 @@ internal sealed partial class ReadmeTour(DevelopmentProcess cluster)
         "127.0.0.1:8082" => cluster.Http("us").Authority,
         "127.0.0.1:8090" => cluster.Dashboard,
         _ => address.Value,
-    }).Replace(".quicksilver/", cluster.Directory.Sub("data") + "/", StringComparison.Ordinal);
+    }).Replace(".quicksilver/", cluster.DataPrefix, StringComparison.Ordinal);
 
     private static string Normal(string text) => Blanks().Replace(Hash().Replace(Key().Replace(text, "#KEY"), "HASH"), " ").Trim();
 
