@@ -1,5 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
+using NATS.Client.Core;
+using NATS.Client.JetStream;
+using NATS.Client.JetStream.Models;
 
 namespace Quicksilver.Peers.Propagation;
 
@@ -12,6 +15,8 @@ internal sealed class NatsPropagator(TimeProvider time) : IPropagator
     private readonly List<Process> _servers = [];
     private NatsConnection? _hub;
     private NatsConnection? _leaf;
+    private NatsJSContext? _streams;
+    private INatsSub<byte[]>? _seen;
 
     public string Way => "put at the stream (no fsync), consumer of a mirror";
 
@@ -20,23 +25,22 @@ internal sealed class NatsPropagator(TimeProvider time) : IPropagator
         var (hub, leaf, link) = (Servers.FreePort(), Servers.FreePort(), Servers.FreePort());
         await StartServerAsync(directory, "hub", hub, $"leafnodes {{ listen: \"127.0.0.1:{link}\" }}", stop);
         await StartServerAsync(directory, "leaf", leaf, $"leafnodes {{ remotes: [ {{ url: \"nats://127.0.0.1:{link}\" }} ] }}", stop);
-        _hub = await NatsConnection.OpenAsync(hub, time, stop);
-        _leaf = await NatsConnection.OpenAsync(leaf, time, stop);
-        await _hub.AskAsync("$JS.API.STREAM.CREATE.P", """{"name":"P","subjects":["p.>"],"storage":"file","max_msgs_per_subject":1,"num_replicas":1}"""u8.ToArray(), stop);
-        await _leaf.AskAsync(
-            "$JS.API.STREAM.CREATE.M",
-            """{"name":"M","storage":"file","num_replicas":1,"mirror":{"name":"P","external":{"api":"$JS.hub.API","deliver":""}}}"""u8.ToArray(), stop);
-        _leaf.Subscribe("seen");
-        await _leaf.AskAsync(
-            "$JS.API.CONSUMER.CREATE.M",
-            """{"stream_name":"M","config":{"deliver_subject":"seen","ack_policy":"none","deliver_policy":"all"}}"""u8.ToArray(), stop);
+        _hub = Connect(hub);
+        _leaf = Connect(leaf);
+        _streams = new(_hub);
+        await _streams.CreateStreamAsync(new("P", ["p.>"]) { MaxMsgsPerSubject = 1, NumReplicas = 1 }, stop);
+        var mirrors = new NatsJSContext(_leaf);
+        var source = new StreamSource { Name = "P", External = new() { Api = "$JS.hub.API" } };
+        await mirrors.CreateStreamAsync(new() { Name = "M", NumReplicas = 1, Mirror = source }, stop);
+        _seen = await _leaf.SubscribeCoreAsync<byte[]>("seen", cancellationToken: stop);
+        await mirrors.CreateOrUpdateConsumerAsync("M", new() { DeliverSubject = "seen", AckPolicy = ConsumerConfigAckPolicy.None }, stop);
         for (var tries = 0; ; tries++)
         {
-            await _hub.AskAsync("p.begin", "begin"u8.ToArray(), stop);
+            await PublishAsync("begin", "begin"u8.ToArray(), stop);
             using var wait = new CancellationTokenSource(TimeSpan.FromMilliseconds(500), time);
             try
             {
-                await _leaf.ReadAsync(wait.Token);
+                await SeenAsync(wait.Token);
                 break;
             }
             catch (OperationCanceledException) when (tries < 60)
@@ -46,8 +50,13 @@ internal sealed class NatsPropagator(TimeProvider time) : IPropagator
         }
 
         await Task.Delay(500, stop);
-        _leaf.Forget();
+        while (_seen.Msgs.TryRead(out _))
+        {
+            // Puts from before the mirror was there.
+        }
     }
+
+    private static NatsConnection Connect(int port) => new(new() { Url = string.Create(CultureInfo.InvariantCulture, $"nats://127.0.0.1:{port}") });
 
     private async Task StartServerAsync(string directory, string name, int port, string more, CancellationToken stop)
     {
@@ -61,15 +70,26 @@ internal sealed class NatsPropagator(TimeProvider time) : IPropagator
 
     public async Task<(TimeSpan Acknowledged, TimeSpan Visible)> PutAsync(string key, byte[] value, CancellationToken stop)
     {
+        var seen = SeenAsync(stop);
         var sent = time.GetTimestamp();
-        await _hub!.AskAsync($"p.{key}", value, stop);
+        await PublishAsync(key, value, stop);
         var acknowledged = time.GetElapsedTime(sent);
-        var (_, at) = await _leaf!.ReadAsync(stop);
-        return (acknowledged, time.GetElapsedTime(sent, at));
+        return (acknowledged, time.GetElapsedTime(sent, await seen));
+    }
+
+    private async Task PublishAsync(string key, byte[] value, CancellationToken stop) =>
+        (await _streams!.PublishAsync($"p.{key}", value, cancellationToken: stop)).EnsureSuccess();
+
+    /// <summary>The timestamp at which the consumer of the mirror gets its next message.</summary>
+    private async Task<long> SeenAsync(CancellationToken stop)
+    {
+        await _seen!.Msgs.ReadAsync(stop);
+        return time.GetTimestamp();
     }
 
     public async ValueTask DisposeAsync()
     {
+        await (_seen?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_hub?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_leaf?.DisposeAsync() ?? ValueTask.CompletedTask);
         await Servers.StopAsync(_servers);

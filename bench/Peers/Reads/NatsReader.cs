@@ -1,7 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
+using NATS.Client.Core;
+using NATS.Client.JetStream;
+using NATS.Client.KeyValueStore;
 using Quicksilver.Load;
 
 namespace Quicksilver.Peers.Reads;
@@ -12,21 +14,14 @@ namespace Quicksilver.Peers.Reads;
 /// </summary>
 internal sealed class NatsReader(ReadKeys keys, TimeProvider time) : IReadPeer
 {
-    private const string Stream = "KV_reads";
-    private const string Subjects = "$KV.reads.";
+    private const string Bucket = "reads";
 
-    /// <summary>As the clients of NATS make a bucket.</summary>
-    private const string Settings =
-        $$"""{"name":"{{Stream}}","subjects":["{{Subjects}}>"],"storage":"file","num_replicas":3,"max_msgs_per_subject":1,"discard":"new","allow_rollup_hdrs":true,"deny_delete":true,"allow_direct":true}""";
-
-    private static readonly byte[] PutSubject = Encoding.ASCII.GetBytes(Subjects);
-    private static readonly byte[] GetSubject = Encoding.ASCII.GetBytes($"$JS.API.DIRECT.GET.{Stream}.{Subjects}");
-
+    private readonly string[] _keys = Array.ConvertAll(keys.All, key => Encoding.ASCII.GetString(key));
     private readonly List<Process> _servers = [];
-    private NatsConnection? _leader;
-    private NatsConnection? _follower;
+    private readonly List<NatsConnection> _connections = [];
+    private INatsKVStore? _follower;
 
-    public string Way => "direct get at one of three servers that does not lead the stream, the bench's own client over one connection";
+    public string Way => "direct get at one of three servers that does not lead the stream, NATS.Net over one connection";
 
     public IReadOnlyList<int> Processes => _servers.ConvertAll(server => server.Id);
 
@@ -49,76 +44,61 @@ internal sealed class NatsReader(ReadKeys keys, TimeProvider time) : IReadPeer
             await Servers.ListensAsync(port, stop);
         }
 
-        var leader = await LeaderAsync(ports[0], stop);
-        var writer = _leader = await NatsConnection.OpenAsync(ports[leader], time, stop);
-        var reader = _follower = await NatsConnection.OpenAsync(ports[(leader + 1) % 3], time, stop);
+        var leader = await LeaderAsync(Connect(ports[0]), stop);
+        var writer = await Connect(ports[leader]).GetStoreAsync(Bucket, stop);
+        var reader = _follower = await Connect(ports[(leader + 1) % 3]).GetStoreAsync(Bucket, stop);
         await keys.FillAsync(
             callers: 4,
-            (first, values, _) => Task.WhenAll(values.Select(async (value, i) =>
-            {
-                var answer = await writer.RequestAsync(PutSubject, keys.All[first + i], value);
-                if (answer.IsError)
-                {
-                    throw new InvalidOperationException($"nats-server answers to a put: {answer.Status} {answer.Text}");
-                }
-            })),
+            (first, values, cancellation) => Task.WhenAll(values.Select((value, i) => writer.PutAsync(_keys[first + i], value, cancellationToken: cancellation).AsTask())),
             stop);
 
         // A server applies in order: when it has what was put last, it has everything.
-        await writer.AskAsync(Subjects + "filled", "filled"u8.ToArray(), stop);
-        while ((await reader.RequestAsync(GetSubject, "filled"u8, default)).Status != 0)
+        await writer.PutAsync("filled", "filled", cancellationToken: stop);
+        while (!(await reader.TryGetEntryAsync<string>("filled", cancellationToken: stop)).Success)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(100), time, stop);
         }
     }
 
-    /// <summary>Makes the stream as soon as the servers have found each other, and says which of them leads it.</summary>
-    private async Task<int> LeaderAsync(int port, CancellationToken stop)
+    private NatsKVContext Connect(int port)
     {
-        await using var connection = await NatsConnection.OpenAsync(port, time, stop);
+        var connection = new NatsConnection(new() { Url = Text($"nats://127.0.0.1:{port}") });
+        _connections.Add(connection);
+        return new(new NatsJSContext(connection));
+    }
+
+    /// <summary>Makes the bucket as soon as the servers have found each other, and says which of them leads it.</summary>
+    private async Task<int> LeaderAsync(NatsKVContext buckets, CancellationToken stop)
+    {
+        NatsException? last = null;
         for (var tries = 0; tries < 60; tries++)
         {
-            // They may not have chosen yet who decides; and a stream that is there already may be refused, too.
-            await TryAskAsync(connection, $"$JS.API.STREAM.CREATE.{Stream}", Settings, stop);
-            if (await TryAskAsync(connection, $"$JS.API.STREAM.INFO.{Stream}", "", stop) is { } answer && Leader(answer) is { } leader)
+            try
             {
-                return leader;
+                var store = await buckets.CreateStoreAsync(new NatsKVConfig(Bucket) { NumberOfReplicas = 3, History = 1, Storage = NatsKVStorageType.File }, stop);
+                if ((await store.GetStatusAsync(stop)).Info.Cluster?.Leader is { Length: > 0 } leader)
+                {
+                    return int.Parse(leader.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture);
+                }
+            }
+            catch (NatsException e)
+            {
+                // The servers have not elected their leader yet.
+                last = e;
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(500), time, stop);
         }
 
-        throw new TimeoutException("The nats-servers have not made a stream that one of them leads.");
-    }
-
-    private async Task<string?> TryAskAsync(NatsConnection connection, string subject, string text, CancellationToken stop)
-    {
-        try
-        {
-            return await connection.AskAsync(subject, Encoding.ASCII.GetBytes(text), stop).WaitAsync(TimeSpan.FromSeconds(2), time, stop);
-        }
-        catch (Exception e) when (e is InvalidOperationException or TimeoutException)
-        {
-            return null;
-        }
-    }
-
-    private static int? Leader(string answer)
-    {
-        using var info = JsonDocument.Parse(answer);
-        return info.RootElement.TryGetProperty("cluster", out var cluster) && cluster.TryGetProperty("leader", out var leader)
-            ? int.Parse(leader.GetString()!.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture)
-            : null;
+        throw new TimeoutException("The nats-servers have not made a stream that one of them leads.", last);
     }
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 
     public Operation Get(Func<Random, int> choose) => async (random, _) =>
     {
-        var answer = await _follower!.RequestAsync(GetSubject, keys.All[choose(random)], default);
-        return answer.Status == 0 && answer.Payload.Length == Sizes.ValueBytes
-            ? "get"
-            : throw ReadKeys.Wrong(answer.Status == 0 ? answer.Payload.Length : null);
+        var entry = await _follower!.GetEntryAsync<byte[]>(_keys[choose(random)], cancellationToken: CancellationToken.None);
+        return entry.Value?.Length == Sizes.ValueBytes ? "get" : throw ReadKeys.Wrong(entry.Value?.Length);
     };
 
     public Operation? GetMany(Func<Random, int> choose) => null;
@@ -127,8 +107,11 @@ internal sealed class NatsReader(ReadKeys keys, TimeProvider time) : IReadPeer
 
     public async ValueTask DisposeAsync()
     {
-        await (_leader?.DisposeAsync() ?? ValueTask.CompletedTask);
-        await (_follower?.DisposeAsync() ?? ValueTask.CompletedTask);
+        foreach (var connection in _connections)
+        {
+            await connection.DisposeAsync();
+        }
+
         await Servers.StopAsync(_servers);
     }
 }
