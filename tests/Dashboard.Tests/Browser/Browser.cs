@@ -1,13 +1,14 @@
-using Quicksilver.Dashboard.Tests;
+using PuppeteerSharp;
+using Quicksilver.Testing;
 
-[assembly: AssemblyFixture(typeof(Browser))]
+[assembly: AssemblyFixture(typeof(Quicksilver.Dashboard.Tests.Browser))]
 
 namespace Quicksilver.Dashboard.Tests;
 
 /// <summary>The browser that tests share; each has pages with cookies of their own.</summary>
 public sealed class Browser : IAsyncDisposable
 {
-    private readonly Lazy<Task<Chromium>> _chromium = new(() => Chromium.StartAsync(CancellationToken.None));
+    private readonly Lazy<Task<IBrowser>> _chromium = new(LaunchAsync);
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -25,9 +26,38 @@ public sealed class Browser : IAsyncDisposable
     internal async Task<BrowserPage> VisitAsync(Site site) =>
         await BrowserPage.OpenAsync(await _chromium.Value, new(site.Entry.GetLeftPart(UriPartial.Path)), Stop, allowed: 401);
 
+    /// <summary>Debian's browser without the parts for a window, which costs a fraction of the whole one. No browser is downloaded.</summary>
+    private static async Task<IBrowser> LaunchAsync()
+    {
+        var options = new LaunchOptions
+        {
+            ExecutablePath = Needs.Program("chromium-headless-shell", "chromium-headless-shell"),
+            HeadlessMode = HeadlessMode.Shell,
+            Timeout = (int)Eventually.Deadline.TotalMilliseconds,
+            Args =
+            [
+                "--disable-gpu",
+
+                // What it would do by itself on the network.
+                "--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic",
+
+                // As root it does not start with its sandbox.
+                .. Environment.IsPrivilegedProcess ? (string[])["--no-sandbox"] : [],
+            ],
+        };
+        try
+        {
+            return await Puppeteer.LaunchAsync(options);
+        }
+        catch (ProcessException e) when (e.ToString().Contains("No usable sandbox", StringComparison.Ordinal))
+        {
+            throw Needs.Skip($"a sandbox for Chromium: user namespaces, or {Needs.Package("chromium-sandbox")}");
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
-        if (_chromium.IsValueCreated)
+        if (_chromium is { IsValueCreated: true, Value.IsCompletedSuccessfully: true })
         {
             await (await _chromium.Value).DisposeAsync();
         }

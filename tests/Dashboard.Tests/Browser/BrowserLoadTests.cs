@@ -1,3 +1,5 @@
+using System.Text.Json;
+using PuppeteerSharp;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;
@@ -22,14 +24,15 @@ public sealed class BrowserLoadTests(Browser browser)
         await page.SeeAsync("region-0-29");
 
         // The second time the server and the browser have done what they do once.
-        await page.CallAsync("Page.reload");
+        await page.ReloadAsync();
         await page.WaitAsync("document.querySelectorAll('.regions tbody tr').length >= 50", "regions");
         var first = (await page.RunAsync("performance.now()")).GetDouble();
         Assert.True(first < 2000, $"The first page took {first} ms.");
 
         // Time of the processor: by the clock, an update takes as long as others let it wait.
-        await page.CallAsync("Performance.enable", new { timeDomain = "threadTicks" });
-        var busy = await MeasureAsync(page);
+        var tools = await page.InspectAsync();
+        await tools.SendAsync("Performance.enable", new { timeDomain = "threadTicks" });
+        var busy = await MeasureAsync(tools);
         var updates = 0;
         var heaps = new List<double>();
         for (var round = 0; round < Soak.Rounds(10); round++)
@@ -42,12 +45,12 @@ public sealed class BrowserLoadTests(Browser browser)
                 updates++;
             }
 
-            await page.CallAsync("HeapProfiler.collectGarbage");
-            heaps.Add((await page.CallAsync("Runtime.getHeapUsage")).GetProperty("usedSize").GetDouble() / (1 << 20));
+            await tools.SendAsync("HeapProfiler.collectGarbage");
+            heaps.Add((await tools.SendAsync<JsonElement>("Runtime.getHeapUsage")).GetProperty("usedSize").GetDouble() / (1 << 20));
             TestContext.Current.SendDiagnosticMessage($"first page {first:0} ms, heap {heaps[^1]:0.0} MiB");
         }
 
-        var update = (await MeasureAsync(page) - busy) / updates;
+        var update = (await MeasureAsync(tools) - busy) / updates;
         TestContext.Current.SendDiagnosticMessage($"{update.TotalMilliseconds:0} ms of a processor for each of {updates} updates");
         Assert.True(heaps[^1] < heaps[0] + 2, $"The heap grew: {string.Join(", ", heaps.Select(heap => $"{heap:0.0}"))} MiB.");
         Assert.True(update < TimeSpan.FromMilliseconds(100), $"An update took {update.TotalMilliseconds:0} ms of a processor.");
@@ -55,6 +58,7 @@ public sealed class BrowserLoadTests(Browser browser)
     }
 
     /// <summary>What the page has used of a processor so far.</summary>
-    private static async Task<TimeSpan> MeasureAsync(BrowserPage page) => TimeSpan.FromSeconds(
-        (await page.CallAsync("Performance.getMetrics")).GetProperty("metrics").EnumerateArray().Single(metric => metric.GetProperty("name").GetString() == "TaskDuration").GetProperty("value").GetDouble());
+    private static async Task<TimeSpan> MeasureAsync(ICDPSession tools) => TimeSpan.FromSeconds(
+        (await tools.SendAsync<JsonElement>("Performance.getMetrics")).GetProperty("metrics").EnumerateArray()
+            .Single(metric => metric.GetProperty("name").GetString() == "TaskDuration").GetProperty("value").GetDouble());
 }

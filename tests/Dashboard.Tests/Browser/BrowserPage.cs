@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
+using PuppeteerSharp;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;
@@ -37,71 +38,59 @@ internal sealed class BrowserPage
         return $"{script.ReadToEnd()}; 0";
     });
 
-    private readonly DevTools _tools;
-    private readonly string _session;
-    private readonly string _context;
-    private readonly Uri _root;
+    private readonly IPage _page;
     private readonly CancellationToken _stop;
     private readonly ConcurrentQueue<string> _faults = new();
-    private readonly HashSet<int> _allowed = [];
 
-    private BrowserPage(DevTools tools, string context, string session, Uri root, CancellationToken stop) =>
-        (_tools, _context, _session, _root, _stop) = (tools, context, session, root, stop);
+    private BrowserPage(IPage page, CancellationToken stop) => (_page, _stop) = (page, stop);
+
+    /// <summary>What <see cref="EndAsync"/> would report, apart from accessibility.</summary>
+    public string Faults => string.Join('\n', _faults);
 
     /// <summary>Opens a page with cookies of its own.</summary>
     /// <param name="allowed">Statuses of answers that this story is about; others from 400 on are faults.</param>
-    public static async Task<BrowserPage> OpenAsync(Chromium browser, Uri address, CancellationToken stop, int width = 1280, bool isDark = false, params int[] allowed)
+    public static async Task<BrowserPage> OpenAsync(IBrowser browser, Uri address, CancellationToken stop, int width = 1280, bool isDark = false, params int[] allowed)
     {
-        var tools = browser.Tools;
-        var context = (await tools.CallAsync("Target.createBrowserContext", null, null, stop)).GetProperty("browserContextId").GetString()!;
-        var target = (await tools.CallAsync("Target.createTarget", new { url = "about:blank", browserContextId = context, width, height = 800 }, null, stop)).GetProperty("targetId").GetString()!;
-        var session = (await tools.CallAsync("Target.attachToTarget", new { targetId = target, flatten = true }, null, stop)).GetProperty("sessionId").GetString()!;
-        var page = new BrowserPage(tools, context, session, new(address.GetLeftPart(UriPartial.Authority)), stop);
-        page._allowed.UnionWith(allowed);
-        tools.Listen(session, page.Hear);
-        await page.CallAsync("Runtime.enable");
-        await page.CallAsync("Log.enable");
-        await page.CallAsync("Network.enable", new { maxTotalBufferSize = 0, maxResourceBufferSize = 0 });
-        await page.CallAsync("Emulation.setDeviceMetricsOverride", new { width, height = 800, deviceScaleFactor = 1, mobile = width < 600 });
-        await page.CallAsync("Emulation.setEmulatedMedia", new { features = new[] { new { name = "prefers-color-scheme", value = isDark ? "dark" : "light" } } });
-        await page.CallAsync("Page.enable");
-        await page.CallAsync("Page.addScriptToEvaluateOnNewDocument", new { source = Helpers });
-        await page.CallAsync("Page.navigate", new { url = address.ToString() });
-        return page;
+        var context = await browser.CreateBrowserContextAsync();
+        var page = await context.NewPageAsync();
+        var opened = new BrowserPage(page, stop);
+        opened.CollectFaults(new(address.GetLeftPart(UriPartial.Authority)), allowed);
+        page.DefaultTimeout = (int)Eventually.Deadline.TotalMilliseconds;
+        await page.SetViewportAsync(new() { Width = width, Height = 800, IsMobile = width < 600 });
+        await page.EmulateMediaFeaturesAsync([new() { MediaFeature = MediaFeature.PrefersColorScheme, Value = isDark ? "dark" : "light" }]);
+        await page.EvaluateExpressionOnNewDocumentAsync(Helpers);
+        await page.GoToAsync(address.ToString());
+        return opened;
     }
 
     /// <summary>What no user sees: the console, answers that are errors, and addresses elsewhere.</summary>
-    private void Hear(string method, JsonElement told)
+    private void CollectFaults(Uri root, int[] allowed)
     {
-        switch (method)
-        {
-            case "Runtime.consoleAPICalled" or "Runtime.exceptionThrown":
-                _faults.Enqueue($"{method}: {told}");
-                break;
+        _page.PageError += (_, e) => _faults.Enqueue($"Exception: {e.Message}");
 
-            // Those of the network are in the answers, below.
-            case "Log.entryAdded" when told.GetProperty("entry") is var entry && entry.GetProperty("source").GetString() != "network":
-                _faults.Enqueue($"{method}: {entry}");
-                break;
-            case "Network.requestWillBeSent" when new Uri(told.GetProperty("request").GetProperty("url").GetString()!) is var url && url.Scheme is not ("data" or "blob") && !_root.IsBaseOf(url):
-                _faults.Enqueue($"A request to {url}");
-                break;
-            case "Network.responseReceived" when told.GetProperty("response") is var response && response.GetProperty("status").GetInt32() is var status and >= 400 && !_allowed.Contains(status):
-                _faults.Enqueue($"{status} for {response.GetProperty("url")}");
-                break;
+        // Failed requests are judged by their answers, below.
+        _page.Console += (_, e) => FaultIf(e.Message.Text?.StartsWith("Failed to load resource", StringComparison.Ordinal) != true, $"Console: {e.Message.Text}");
+        _page.Request += (_, e) => FaultIf(
+            new Uri(e.Request.Url) is { Scheme: not ("data" or "blob") } url && !root.IsBaseOf(url), $"A request to {e.Request.Url}");
+        _page.Response += (_, e) => FaultIf(
+            (int)e.Response.Status is var status and >= 400 && !allowed.Contains(status), $"{(int)e.Response.Status} for {e.Response.Url}");
+
+        void FaultIf(bool isFault, string fault)
+        {
+            if (isFault)
+            {
+                _faults.Enqueue(fault);
+            }
         }
     }
 
-    public Task<JsonElement> CallAsync(string method, object? arguments = null) => _tools.CallAsync(method, arguments, _session, _stop);
+    /// <summary>A session of the DevTools protocol, for measurements.</summary>
+    public Task<ICDPSession> InspectAsync() => _page.CreateCDPSessionAsync();
+
+    public Task ReloadAsync() => _page.ReloadAsync();
 
     /// <summary>Runs a script in the page, waits for its promise, and returns the value.</summary>
-    public async Task<JsonElement> RunAsync(string script)
-    {
-        var answer = await CallAsync("Runtime.evaluate", new { expression = script, awaitPromise = true, returnByValue = true });
-        return answer.TryGetProperty("exceptionDetails", out var wrong)
-            ? throw new InvalidOperationException($"{script}: {wrong}")
-            : answer.GetProperty("result").TryGetProperty("value", out var value) ? value : default;
-    }
+    public async Task<JsonElement> RunAsync(string script) => await _page.EvaluateExpressionAsync<JsonElement?>(script).WaitAsync(_stop) ?? default;
 
     /// <summary>Waits until a script is true.</summary>
     public async Task WaitAsync(string test, string what)
@@ -112,7 +101,7 @@ internal sealed class BrowserPage
         }
         catch (TimeoutException e)
         {
-            throw new TimeoutException($"Waited for {what}. The page has:\n{await RunAsync("document.body.innerText")}\n{string.Join('\n', _faults)}", e);
+            throw new TimeoutException($"Waited for {what}. The page has:\n{await RunAsync("document.body.innerText")}\n{Faults}", e);
         }
     }
 
@@ -131,10 +120,7 @@ internal sealed class BrowserPage
         await WaitAsync($"control({quoted}) !== undefined", $"a control named '{name}'");
         var place = await RunAsync($"middle({quoted})");
         Assert.True(place.ValueKind == JsonValueKind.Array, $"'{name}' cannot be clicked: it is {place}");
-        foreach (var type in new[] { "mousePressed", "mouseReleased" })
-        {
-            await CallAsync("Input.dispatchMouseEvent", new { type, x = place[0].GetDouble(), y = place[1].GetDouble(), button = "left", clickCount = 1 });
-        }
+        await _page.Mouse.ClickAsync(place[0].GetDecimal(), place[1].GetDecimal());
     }
 
     /// <summary>Replaces the text of a field.</summary>
@@ -142,12 +128,11 @@ internal sealed class BrowserPage
     {
         await ClickAsync(name);
         await RunAsync("document.activeElement.select()");
-        await CallAsync("Input.insertText", new { text });
+        await _page.Keyboard.SendCharacterAsync(text);
     }
 
     /// <summary>Writes what the page shows now to a file, as PNG.</summary>
-    public async Task PictureAsync(string path) =>
-        await File.WriteAllBytesAsync(path, (await CallAsync("Page.captureScreenshot", new { format = "png" })).GetProperty("data").GetBytesFromBase64(), _stop);
+    public Task PictureAsync(string path) => _page.ScreenshotAsync(path);
 
     /// <summary>Goes to a view, which is what stands behind the <c>#</c>.</summary>
     public Task GoAsync(string view) => RunAsync($"location.hash = {JsonSerializer.Serialize(view)}");
@@ -162,6 +147,8 @@ internal sealed class BrowserPage
         var barriers = await RunAsync("axe.run().then(found => found.violations.map(one => `${one.help}: ${one.nodes.map(node => node.html).join(' ')}`))");
         Assert.Empty(barriers.EnumerateArray());
         Assert.Empty(_faults);
-        await _tools.CallAsync("Target.disposeBrowserContext", new { browserContextId = _context }, null, _stop);
+        await CloseAsync();
     }
+
+    public Task CloseAsync() => _page.BrowserContext.CloseAsync();
 }

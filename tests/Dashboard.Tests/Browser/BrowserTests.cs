@@ -165,6 +165,22 @@ public sealed class BrowserTests(Browser browser, SharedCluster shared)
         await reader.EndAsync();
     }
 
+    [Fact]
+    public async Task Faults_that_no_user_sees_are_noticed()
+    {
+        await using var site = await EnterAsync(mayWrite: false);
+        var page = await browser.VisitAsync(site);
+        await page.RunAsync("""
+            console.log('logged');
+            setTimeout(() => { throw new Error('thrown'); });
+            document.body.append(Object.assign(document.createElement('style'), { textContent: 'p { color: red }' }));
+            fetch('absent.js').then(answer => answer.status)
+            """);
+        string[] faults = ["logged", "thrown", "violation of style-src", "404 for"];
+        await Eventually.TrueAsync(() => faults.All(page.Faults.Contains), "each fault", Stop, found: () => page.Faults);
+        await page.CloseAsync();
+    }
+
     private Task<Site> EnterAsync(bool mayWrite) => Site.EnterAsync([Cluster.Gateway("hub")], mayWrite, new StagedView(["eu", "us"]));
 
     /// <summary>Sets a key whose keyspace may be new.</summary>
