@@ -69,7 +69,8 @@ internal sealed class KeyspaceUndelete(QuicksilverClient client, KeyspaceName na
             }
 
             if (mutations.Count == 0
-                || (await _target.CommitAsync([.. mutations.Select(put => Condition.Absent(put.Key))], mutations, cancellation: cancellation).ConfigureAwait(false)).Status != CommitStatus.ConditionFailed)
+                || (await _target.CommitAsync([.. mutations.Select(put => Condition.Absent(put.Key))], mutations, cancellation: cancellation)
+                    .ConfigureAwait(false)).Status != CommitStatus.ConditionFailed)
             {
                 return (mutations.Count, present.Count(entry => entry is not null));
             }
