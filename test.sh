@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Builds everything in Release and runs the tests. Installs what the tests need where it can.
+# Builds everything in Release and runs the tests. As root on Debian, it installs what they need. Otherwise it skips the tests
+# that lack something, and lists them. With CI=true it installs through sudo if necessary, and a skipped test is a failure.
 #   ./test.sh               the fast tests
 #   ./test.sh --soak [N]    the long ones, each with N rounds or its own default
 set -uo pipefail
@@ -26,35 +27,67 @@ fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+is_ci() { [ "${CI:-}" = true ]; }
+
+as_root() {
+    if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo -n "$@"; fi
+}
+
 # Of the package prometheus only the program that tests alert rules: an installation would start the server.
 install_promtool() {
     (cd "$work" && apt-get download -qq -o APT::Sandbox::User=root prometheus && dpkg-deb --fsys-tarfile prometheus_*.deb >prometheus.tar) &&
-        tar -x -f "$work/prometheus.tar" -C /usr/local/bin --strip-components=3 ./usr/bin/promtool
+        as_root tar -x -f "$work/prometheus.tar" -C /usr/local/bin --strip-components=3 ./usr/bin/promtool
+}
+
+# One by one if they cannot be installed together: a relative of Debian has only some of them.
+install_debian() {
+    local install=(as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq) code=0 package
+    as_root apt-get update -qq || return
+    command -v promtool >/dev/null || install_promtool || code=1
+    "${install[@]}" "$@" && return $code
+    for package in "$@"; do
+        "${install[@]}" "$package" || code=1
+    done
+    return $code
 }
 
 install_packages() {
+    command -v apt-get >/dev/null && { [ "$(id -u)" -eq 0 ] || is_ci; } || return 0
     local missing=() promtool=() all package
     for package in "${packages[@]}"; do
         dpkg-query -W -f='${Status}' "$package" 2>/dev/null | grep -q 'install ok installed' || missing+=("$package")
     done
+    if is_ci; then
+        # Most machines have these programs, also from other sources.
+        type -P git >/dev/null || missing+=(git)
+        type -P kill >/dev/null || missing+=(procps)
+        type -P systemd-analyze >/dev/null || missing+=(systemd)
+        type -P npm >/dev/null || [ "$explicit" = off ] || missing+=(npm)
+    fi
     command -v promtool >/dev/null || promtool=(prometheus)
     all=("${missing[@]}" "${promtool[@]}")
     [ ${#all[@]} -eq 0 ] && return
-    if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null; then
-        echo "The tests need the Debian packages ${all[*]}: apt-get install ${all[*]}" >&2
-        return 1
-    fi
 
     echo "Installing ${all[*]} ..."
-    (apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${missing[@]}" && { [ ${#promtool[@]} -eq 0 ] || install_promtool; }) >"$work/apt" 2>&1 && return
-    tail -n 5 "$work/apt" >&2
-    echo "Could not install ${all[*]}." >&2
-    return 1
+    install_debian "${missing[@]}" >"$work/apt" 2>&1 && return
+    grep '^E:\|^sudo:\|sudo: command' "$work/apt" | sort -u >&2
+    echo "Could not install all of ${all[*]}." >&2
 }
 
-# The build does not need the packages, so both go on at the same time.
-install_packages &
+# For this run only. Debian 12 has 1.20, and the manifests need version 5 of Kustomize, which came with 1.27.
+install_kubectl() {
+    is_ci && command -v micromamba >/dev/null || return 0
+    [[ "$(kubectl version --client 2>/dev/null)" =~ Kustomize\ Version:\ v[5-9] ]] && return
+    echo "Installing kubectl ..."
+    micromamba create -q -y -p "$work/kubectl" --override-channels -c conda-forge kubernetes-client==1.34.3 >"$work/conda" 2>&1 && return
+    tail -n 5 "$work/conda" >&2
+    echo "Could not install kubectl." >&2
+}
+
+# The build does not need the packages, so both go on at the same time. A test that still lacks one says so.
+{ install_packages; install_kubectl; } &
 installing=$!
+export PATH="$work/kubectl/bin:$PATH"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 
 # The compiler and the processes of tests live for seconds: profiles for a better second compilation would cost them a quarter of the time and
@@ -66,10 +99,10 @@ dotnet build Quicksilver.Orleans.sln -c Release --nologo -v quiet -clp:ErrorsOnl
     echo "0 passed, 1 failed, 0 skipped"
     exit 1
 }
-wait "$installing" || exit 1
+wait "$installing"
 echo "Built in $((SECONDS - start)) s."
 
-# Runs one project and leaves "passed failed skipped" in a file of its name.
+# Runs one project and leaves "passed failed skipped" in a file of its name, and beside it a line "reason<tab>test" for each skipped test.
 run_project() {
     local name=$1 explicit=$2 work=$3 runner start=$SECONDS limit="" threads="" output code line
     runner="artifacts/bin/$name/release/$name"
@@ -99,6 +132,8 @@ run_project() {
         echo "$output"
         sed -nE "s/^ *([A-Za-z0-9_.]+)(\\(.*\\))? \\[FAIL\\].*/To run it again: ${runner//\//\\/} -explicit on -method '\\1'/p" <<<"$output" | sort -u
     fi
+    awk -v project="$name" '/ \[SKIP\]$/ { test = $1; sub(/\(.*/, "", test); n = split(test, part, "."); getline; sub(/^ +/, "")
+        print $0 "\t" project ": " part[n - 1] "." part[n] }' <<<"$output" >"$work/$name.skipped"
     echo "$((total - bad - skip - notrun)) $((bad + errors)) $skip" >"$work/$name"
     printf '%-22s %4d run, %d failed, %d skipped, %d s\n' "$name" $((total - notrun)) $((bad + errors)) "$skip" $((SECONDS - start))
 }
@@ -120,5 +155,11 @@ for name in "${projects[@]}"; do
     read -r good bad skip <"$work/$name" || { good=0 bad=1 skip=0; }
     passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + skip))
 done
+if [ "$skipped" -gt 0 ]; then
+    printf '\nSkipped tests:\n'
+    LC_ALL=C sort -u "$work"/*.skipped | awk -F '\t' '$1 != reason { reason = $1; print "\n" reason } { print "    " $2 }'
+    echo
+    is_ci && echo "With CI=true a skipped test is a failure."
+fi
 echo "$passed passed, $failed failed, $skipped skipped"
-[ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
+[ "$failed" -eq 0 ] && [ "$passed" -gt 0 ] && { [ "$skipped" -eq 0 ] || ! is_ci; }

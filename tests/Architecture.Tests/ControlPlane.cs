@@ -25,7 +25,7 @@ internal sealed class ControlPlane : IAsyncDisposable
             ["create", "-q", "-y", "-p", _directory.Sub("programs"), "--override-channels", "-c", "conda-forge", $"kubernetes-server=={version}", $"kubernetes-client=={version}", $"etcd=={Etcd}"]))
         {
             var code = await install.WaitAsync(Stop);
-            Assert.SkipWhen(code == 127, "micromamba is not installed. It is needed to install the control plane of Kubernetes.");
+            Assert.SkipWhen(code == 127, "This needs micromamba (from conda-forge), which installs the control plane of Kubernetes.");
             Assert.True(code == 0, install.Output + install.Errors);
         }
 

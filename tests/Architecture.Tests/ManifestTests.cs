@@ -108,9 +108,19 @@ public sealed class ManifestTests
     {
         await using var kubectl = ChildProcess.StartFile("kubectl", ["kustomize", Repository.PathOf(directory)]);
         var code = await kubectl.WaitAsync(TestContext.Current.CancellationToken);
-        Assert.SkipWhen(code == 127, "kubectl is not installed. Version 1.27 or later is needed; Debian 12 has 1.20.");
+        Assert.SkipWhen(
+            code != 0 && !await HasKubectlAsync(),
+            "This needs kubectl 1.27 or later, which Debian 12 does not have (the package kubernetes-client of conda-forge does).");
         Assert.Equal((0, ""), (code, kubectl.Errors.Trim()));
         return kubectl.Output;
+    }
+
+    /// <summary>Version 5 of Kustomize came with kubectl 1.27.</summary>
+    private static async Task<bool> HasKubectlAsync()
+    {
+        await using var kubectl = ChildProcess.StartFile("kubectl", ["version", "--client"]);
+        await kubectl.WaitAsync(TestContext.Current.CancellationToken);
+        return System.Text.RegularExpressions.Regex.IsMatch(kubectl.Output, "Kustomize Version: v[5-9]");
     }
 
     private sealed class Certificate : IKubernetesObject

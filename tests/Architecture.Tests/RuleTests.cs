@@ -46,9 +46,8 @@ public sealed partial class RuleTests
 
     private static async Task RunAsync(params string[] args)
     {
-        await using var promtool = ChildProcess.StartFile("promtool", args);
+        await using var promtool = ChildProcess.StartFile(Needs.Program("promtool", "prometheus"), args);
         var code = await promtool.WaitAsync(TestContext.Current.CancellationToken);
-        Assert.False(code == 127, "promtool is not installed: ./test.sh takes it from the Debian package prometheus.");
         Assert.True(code == 0, promtool.Output + promtool.Errors);
     }
 

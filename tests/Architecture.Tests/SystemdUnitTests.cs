@@ -31,17 +31,14 @@ public sealed class SystemdUnitTests
     [Fact]
     public async Task Unit_passes_the_check_of_systemd()
     {
-        if (!File.Exists("/usr/bin/systemd-analyze"))
-        {
-            Assert.Skip("systemd-analyze is not installed.");
-        }
+        var analyze = Needs.Program("systemd-analyze", "systemd");
 
         // A program that is there, in place of the published node.
         using var directory = new TempDirectory();
         var unit = directory.Sub("quicksilver@.service");
         var text = await File.ReadAllTextAsync(UnitPath, TestContext.Current.CancellationToken);
         await File.WriteAllTextAsync(unit, text.Replace("/opt/quicksilver/Quicksilver.Orleans.Silo", "/bin/true", StringComparison.Ordinal), TestContext.Current.CancellationToken);
-        using var check = Process.Start(new ProcessStartInfo("/usr/bin/systemd-analyze", ["verify", "--man=no", unit]) { RedirectStandardError = true })!;
+        using var check = Process.Start(new ProcessStartInfo(analyze, ["verify", "--man=no", unit]) { RedirectStandardError = true })!;
         var complaints = await check.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
         await check.WaitForExitAsync(TestContext.Current.CancellationToken);
         Assert.Equal((0, ""), (check.ExitCode, complaints));

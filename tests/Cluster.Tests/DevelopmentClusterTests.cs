@@ -42,6 +42,7 @@ public sealed class DevelopmentClusterTests(DevelopmentProcess cluster) : IClass
     [Fact]
     public async Task The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again()
     {
+        Needs.PublicSuffixList();
         Assert.NotEmpty(ReadmeTour.Pages);
         foreach (var page in ReadmeTour.Pages)
         {

@@ -26,6 +26,7 @@ public sealed class DiskFaultTests
     [Fact(Explicit = true)]
     public async Task A_member_whose_disk_fails_stops_with_its_own_exit_code_and_nothing_acknowledged_is_lost()
     {
+        Needs.Tracing();
         await using var cluster = await ProcessCluster.StartAsync(Stop, regions: []);
         await using var client = cluster.Connect(TimeSpan.FromSeconds(60));
         await client.Catalog.CreateAsync("disk", cancellation: Stop);

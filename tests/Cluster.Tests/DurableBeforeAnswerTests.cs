@@ -27,6 +27,7 @@ public sealed class DurableBeforeAnswerTests(SharedProcessCluster shared)
 
     private async Task AuditAsync(int acknowledgements)
     {
+        Needs.Tracing();
         var cluster = await shared.ReadyAsync(Stop);
         var leader = await cluster.LeaderAsync(Stop);
         var follower = cluster.Nodes[cluster.Nodes.Hubs.First(hub => hub != leader)];

@@ -29,6 +29,7 @@ public sealed class StallTests
     [Fact(Explicit = true)]
     public async Task A_follower_whose_disk_stalls_is_not_waited_for_and_a_leader_hands_over()
     {
+        Needs.Tracing();
         await using var cluster = await ProcessCluster.StartAsync(Stop, regions: []);
         await using var client = cluster.Connect(TimeSpan.FromSeconds(60));
         await client.Catalog.CreateAsync("stall", cancellation: Stop);

@@ -34,7 +34,7 @@ internal sealed class BlobServer : IAsyncDisposable
     /// <summary>What is missing to run one, or null.</summary>
     public static string? Missing(string kind) => kind == "Azure" ? Azurite.Missing
         : File.Exists(Path.Combine(s_seaweed, "bin", "weed")) || Array.Exists((Environment.GetEnvironmentVariable("PATH") ?? "").Split(':'), path => File.Exists(Path.Combine(path, "micromamba"))) ? null
-        : "micromamba, which installs SeaweedFS";
+        : "micromamba (from conda-forge), which installs SeaweedFS";
 
     public static async Task<BlobServer> StartAsync(string kind, CancellationToken stop)
     {

@@ -56,7 +56,7 @@ public sealed class MembershipServerTests
     [Fact(Explicit = true)]
     public async Task Redis_with_another_password_is_refused_and_one_that_cannot_write_yet_is_waited_for()
     {
-        Assert.SkipWhen(MembershipServer.Missing("Redis") is not null, "redis-server is not installed.");
+        Assert.SkipWhen(MembershipServer.Missing("Redis") is not null, $"No server was started: this needs {MembershipServer.Missing("Redis")}.");
         await using var server = await MembershipServer.StartAsync("Redis", Stop);
         await PrepareAsync(MembershipKind.Redis, server.Setting.Value);
         await RefusedAsync(MembershipKind.Redis, $"{server.Setting.Value.Split(',')[0]},password=another", "cannot be used");
@@ -78,7 +78,7 @@ public sealed class MembershipServerTests
     [Fact(Explicit = true)]
     public async Task A_postgresql_database_gets_what_it_lacks_or_is_refused()
     {
-        Assert.SkipWhen(MembershipServer.Missing("PostgreSql") is not null, "postgresql is not installed.");
+        Assert.SkipWhen(MembershipServer.Missing("PostgreSql") is not null, $"No server was started: this needs {MembershipServer.Missing("PostgreSql")}.");
         await using var server = await MembershipServer.StartAsync("PostgreSql", Stop);
         var text = server.Setting.Value;
         await using var connection = new NpgsqlConnection($"{text};Pooling=false");

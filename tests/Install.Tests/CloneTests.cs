@@ -39,6 +39,8 @@ public sealed class CloneTests(Installation installation)
     /// <summary>Also where the repository belongs to somebody else, from whom git does not clone by itself.</summary>
     private async Task CloneAsync(string folder)
     {
+        Needs.Program("git", "git");
+        Assert.SkipUnless(Path.Exists(Repository.PathOf(".git")), "This needs a clone of the repository (git clone), not an archive of it.");
         var settings = installation.Sub($"{folder}.gitconfig");
         await File.WriteAllTextAsync(settings, "[safe]\n\tdirectory = *\n", Stop);
         await installation.RunAsync(

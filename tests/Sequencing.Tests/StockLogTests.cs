@@ -20,6 +20,7 @@ public sealed class StockLogTests : IDisposable
     [Fact]
     public async Task The_librarys_own_log_answers_before_its_disk_has_what_it_acknowledges_and_the_audit_finds_it()
     {
+        Needs.Tracing();
         var addresses = Enumerable.Range(0, 3).Select(_ => new IPEndPoint(IPAddress.Loopback, Ports.Free())).ToList();
         var members = addresses.Select(address => Start(address, addresses)).ToList();
         try

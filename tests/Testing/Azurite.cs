@@ -12,7 +12,7 @@ public static class Azurite
     private static readonly string s_directory = Repository.PathOf("artifacts", "azurite");
 
     /// <summary>What is missing to run it, or null.</summary>
-    public static string? Missing => File.Exists("/usr/bin/npm") ? null : "the Debian package npm";
+    public static string? Missing => Needs.Find("npm") is null ? Needs.Package("npm") : null;
 
     /// <summary>The key of its only account.</summary>
     public static string Key { get; } = Convert.ToBase64String(Encoding.ASCII.GetBytes("not-a-secret"));

@@ -12,9 +12,9 @@ public static class Containers
 
     /// <summary>What is missing to run them, for people; null where nothing is.</summary>
     public static string? Missing => !Environment.IsPrivilegedProcess
-        ? "root"
+        ? Needs.Root
         : Array.Find(["buildah", "podman", "runc"], program => !File.Exists($"/usr/bin/{program}") && !File.Exists($"/usr/sbin/{program}")) is { } missing
-        ? $"the Debian package {missing}" : null;
+        ? Needs.Package(missing) : null;
 
     /// <summary>What podman is to have in its environment.</summary>
     public static IReadOnlyDictionary<string, string> Settings { get; } =

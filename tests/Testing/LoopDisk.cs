@@ -29,7 +29,7 @@ public sealed partial class LoopDisk : IAsyncDisposable
     }
 
     /// <summary>What is missing for such a disk, for people; null where nothing is.</summary>
-    public static string? Missing => Environment.IsPrivilegedProcess ? null : "root";
+    public static string? Missing => Environment.IsPrivilegedProcess ? null : Needs.Root;
 
     // Another for each cut.
     private string Canary => Path.Combine(_directory, string.Create(CultureInfo.InvariantCulture, $"canary-{_cuts}"));

@@ -28,8 +28,10 @@ public sealed class MemberNetwork : IAsyncDisposable
 
     /// <summary>What is missing for such a network, for people; null where nothing is.</summary>
     public static string? Missing => Environment.UserName != "root" && !Environment.IsPrivilegedProcess
-        ? "root"
-        : Array.Find(["ip", "nft", "unshare", "nsenter"], tool => !IsThere(tool)) is { } tool ? $"the program {tool}" : null;
+        ? Needs.Root
+        : Array.Find(["ip", "nft", "unshare", "nsenter"], tool => !IsThere(tool)) is { } tool
+        ? Needs.Package(tool switch { "ip" => "iproute2", "nft" => "nftables", _ => "util-linux" })
+        : null;
 
     private static bool IsThere(string tool) =>
         $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin".Split(':').Any(directory => File.Exists(Path.Combine(directory, tool)));

@@ -21,9 +21,9 @@ public sealed class MembershipServer : IAsyncDisposable
     /// <summary>What is missing to run one, or null.</summary>
     public static string? Missing(string kind) => kind switch
     {
-        "Redis" => File.Exists("/usr/bin/redis-server") ? null : "the Debian package redis-server",
+        "Redis" => File.Exists("/usr/bin/redis-server") ? null : Needs.Package("redis-server"),
         "AzureTable" => Azurite.Missing,
-        _ => Postgres() is null ? "the Debian package postgresql" : null,
+        _ => Postgres() is null ? Needs.Package("postgresql") : null,
     };
 
     /// <summary>The directory of PostgreSQL's programs, the newest there is.</summary>

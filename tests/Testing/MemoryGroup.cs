@@ -16,7 +16,7 @@ public sealed class MemoryGroup : IDisposable
     private MemoryGroup(string directory, bool isUnified) => (_directory, _isUnified) = (directory, isUnified);
 
     /// <summary>What is missing for such a group, for people; null where nothing is.</summary>
-    public static string? Missing => !Environment.IsPrivilegedProcess ? "root" : Parent is null ? "a control group with the memory controller" : null;
+    public static string? Missing => !Environment.IsPrivilegedProcess ? Needs.Root : Parent is null ? "a control group with the memory controller" : null;
 
     /// <summary>
     /// Where a group can be made, and whether it is one of version 2: below that of this process, so that what holds for the tests holds for it. In version 2

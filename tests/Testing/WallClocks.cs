@@ -15,7 +15,7 @@ public sealed class WallClocks(string directory) : IDisposable
         .Select(parent => Path.Combine(parent, "libfaketime.so.1")).FirstOrDefault(File.Exists);
 
     /// <summary>What is missing for such clocks, for people; null where nothing is.</summary>
-    public static string? Missing => s_library is null ? "the library libfaketime" : null;
+    public static string? Missing => s_library is null ? Needs.Package("libfaketime") : null;
 
     /// <summary>A command under which a process has a clock of its own, right at first.</summary>
     public IEnumerable<string> Under(string name)

@@ -22,6 +22,7 @@ public sealed partial class ApiDocumentTests
     [Fact]
     public async Task The_commands_of_the_manual_do_what_it_shows()
     {
+        Needs.Program("curl", "curl");
         await using var cluster = await LiveCluster.StartAsync(Stop);
         await using var shell = ChildProcess.StartFile("/bin/bash", []);
         var blocks = Blocks;
@@ -95,13 +96,20 @@ public sealed partial class ApiDocumentTests
     [Fact]
     public async Task A_client_in_another_language_is_generated_and_works_as_the_manual_shows()
     {
+        Needs.Program("protoc", "protobuf-compiler");
+        Needs.Program("grpc_python_plugin", "protobuf-compiler-grpc");
+        await using (var probe = ChildProcess.StartFile("/usr/bin/python3", ["-c", "import grpc, google.protobuf"]))
+        {
+            Assert.SkipUnless(await probe.WaitAsync(Stop) == 0, $"This needs {Needs.Package("python3-grpcio")}.");
+        }
+
         await using var cluster = await LiveCluster.StartAsync(Stop);
         using var directory = new TempDirectory();
         var generate = Blocks.Single(block => block.Heading == "gRPC" && block.Language == "sh").Lines.Single()
             .Replace("src/Api/Protos", $"'{Repository.PathOf("src", "Api", "Protos")}'", StringComparison.Ordinal);
         await using (var generating = ChildProcess.StartFile("/bin/bash", ["-c", $"cd '{directory.Path}' && {generate}"]))
         {
-            Assert.True(await generating.WaitAsync(Stop) == 0, $"{generating.Errors}\n./test.sh installs what this needs.");
+            Assert.True(await generating.WaitAsync(Stop) == 0, generating.Errors);
         }
 
         var program = string.Join('\n', Blocks.Single(block => block.Language == "python").Lines).Replace("127.0.0.1:8081", $"127.0.0.1:{cluster.HttpPort("eu")}", StringComparison.Ordinal);

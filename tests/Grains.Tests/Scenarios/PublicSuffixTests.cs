@@ -9,8 +9,6 @@ namespace Quicksilver.Grains.Tests.Scenarios;
 /// </summary>
 public sealed class PublicSuffixTests(SharedCluster shared)
 {
-    private const string ListPath = "/usr/share/publicsuffix/public_suffix_list.dat";
-
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     private LiveCluster Cluster => shared.Cluster;
@@ -18,16 +16,16 @@ public sealed class PublicSuffixTests(SharedCluster shared)
     [Fact]
     public async Task The_list_imported_at_us_answers_at_eu_and_exports_alike_everywhere()
     {
-        Assert.True(File.Exists(ListPath), $"{ListPath} is missing: ./test.sh installs the Debian package publicsuffix.");
+        var path = Needs.PublicSuffixList();
         await using var us = Cluster.Connect("us");
-        using (var list = File.OpenText(ListPath))
+        using (var list = File.OpenText(path))
         {
             var report = await ListImport.RunAsync(us, "psl", list, Stop);
             Assert.True(report.Rules > 9_000, $"{report.Rules} rules");
             Assert.Equal(report.Rules, report.Added);
         }
 
-        using (var list = File.OpenText(ListPath))
+        using (var list = File.OpenText(path))
         {
             Assert.Equal((0, 0), await ListImport.RunAsync(us, "psl", list, Stop) switch { var again => (again.Added, again.Removed) });
         }

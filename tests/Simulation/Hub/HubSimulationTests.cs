@@ -63,9 +63,8 @@ public sealed class HubSimulationTests
     [Fact(Explicit = true)]
     public void One_history_is_told()
     {
-        Assert.SkipUnless(Replay.Seed is not null, $"Nothing to replay: set {Replay.SeedVariable} to a seed.");
         var text = new StringWriter();
-        var outcome = Run(Replay.Seed!.Value, Plant.None, text);
+        var outcome = Run(Replay.Seed, Plant.None, text);
         TestContext.Current.TestOutputHelper?.WriteLine($"{text}\n{Replay.HashLine}{outcome.TraceHash}");
         Assert.Empty(outcome.Wrong);
     }

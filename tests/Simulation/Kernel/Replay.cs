@@ -10,8 +10,8 @@ internal static class Replay
     /// <summary>Before the hash of all that happened, in the output of a test that tells a history.</summary>
     public const string HashLine = "trace hash ";
 
-    /// <summary>The seed that was asked for, or null.</summary>
-    public static int? Seed => int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), CultureInfo.InvariantCulture, out var seed) ? seed : null;
+    /// <summary>The seed that was asked for, or 1.</summary>
+    public static int Seed => int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), CultureInfo.InvariantCulture, out var seed) ? seed : 1;
 
     /// <param name="test">The test that tells one history of this kind.</param>
     public static string Command(int seed, string test) =>

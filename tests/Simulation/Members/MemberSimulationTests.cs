@@ -82,9 +82,8 @@ public sealed class MemberSimulationTests
     [Fact(Explicit = true)]
     public void One_history_of_the_members_is_told()
     {
-        Assert.SkipUnless(Replay.Seed is not null, $"Nothing to replay: set {Replay.SeedVariable} to a seed.");
         var text = new StringWriter();
-        var (world, hash) = MemberSimulation.Run(Replay.Seed!.Value, Plant.None, text);
+        var (world, hash) = MemberSimulation.Run(Replay.Seed, Plant.None, text);
         TestContext.Current.TestOutputHelper?.WriteLine($"{text}\n{Replay.HashLine}{hash}");
         Assert.Empty(world.Wrong);
     }

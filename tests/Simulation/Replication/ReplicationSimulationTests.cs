@@ -74,9 +74,8 @@ public sealed class ReplicationSimulationTests
     [Fact(Explicit = true)]
     public void One_tree_is_told()
     {
-        Assert.SkipUnless(Replay.Seed is not null, $"Nothing to replay: set {Replay.SeedVariable} to a seed.");
         var text = new StringWriter();
-        var outcome = ReplicationSimulation.Run(Replay.Seed!.Value, Plant.None, text);
+        var outcome = ReplicationSimulation.Run(Replay.Seed, Plant.None, text);
         TestContext.Current.TestOutputHelper?.WriteLine($"{text}\n{Replay.HashLine}{outcome.TraceHash}");
         Assert.True(outcome.Wrong.Count == 0, string.Join("\n", outcome.Wrong));
     }
