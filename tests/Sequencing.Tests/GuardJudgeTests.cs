@@ -221,6 +221,38 @@ public sealed class GuardJudgeTests : IDisposable
         Assert.Contains("schemas within each other", _outcomes[^1][0].Problem!, StringComparison.Ordinal);
     }
 
+    private ReadOnlyMemory<byte> RaiseToFullSchemas()
+    {
+        var raise = new ByteWriter();
+        CommandWriter.WriteRaiseFeatureLevel(raise, default, FullSchema.FeatureLevel);
+        return raise.ToArray();
+    }
+
+    [Theory]
+    [InlineData("\"uniqueItems\":true", 0)]
+    [InlineData("\"maxItems\":1", GuardRule.MaxBasicBytes)]
+    public void A_schema_that_needs_feature_level_4_is_refused_until_the_upgrade(string keyword, int titleBytes)
+    {
+        var row = $$"""schema {{{keyword}},"title":"{{new string('t', titleBytes)}}"}""";
+        Assert.Equal("-d", Apply(Guard(row), Write(false, Put("k", "[1,1]"))));
+        Assert.Contains("Run qs hub upgrade", _outcomes[^1][0].Problem!, StringComparison.Ordinal);
+        Assert.Equal("-", Apply(Guard("""schema {"uniqueItems":1}""")));
+        Assert.EndsWith("must be true or false (at #/uniqueItems)", _outcomes[^1][0].Problem!, StringComparison.Ordinal);
+        Assert.Equal("ddgd", Apply(RaiseToFullSchemas(), Guard(row), Write(false, Put("k", "[1,1]")), Write(false, Put("k", "[1]"))));
+    }
+
+    /// <summary>The second schema was evaluated wrongly. The third cannot be written any more.</summary>
+    [Theory]
+    [InlineData("""{"$ref":"#/$defs/a","$defs":{"a":true},"maximum":1}""", "2", "gdg", "d")]
+    [InlineData("""{"maximum":9007199254740992}""", "9007199254740993", "ddg", "d")]
+    [InlineData("""{"$schema":"https://shop.test/meta","maximum":1}""", "2", "gdg", "-")]
+    public void A_stored_schema_changes_at_the_upgrade_only_if_it_was_wrong(string schema, string value, string expected, string writtenAgain)
+    {
+        Assert.Equal("d", Apply(Guard($"schema {schema}")));
+        Assert.Equal(expected, Apply(Write(false, Put("k", value)), RaiseToFullSchemas(), Write(false, Put("k", value))));
+        Assert.Equal(writtenAgain, Apply(Guard($"schema {schema}")));
+    }
+
     [Fact]
     public void Before_its_feature_level_nobody_overrides_and_no_guard_counts()
     {

@@ -49,6 +49,11 @@ internal static class GuardCommands
                     throw new ArgumentException("Name at least one guard. To remove all, use qs guard remove.");
                 }
 
+                if (rule.Schema is FullSchema { Ignored: { } ignored })
+                {
+                    await run.Errors.WriteLineAsync($"qs: warning: {ignored}.");
+                }
+
                 if (!parsed.GetValue(yes))
                 {
                     return await PreviewAsync(run, name, rule);

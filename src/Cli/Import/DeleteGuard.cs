@@ -14,7 +14,7 @@ internal static class DeleteGuard
     public static async Task CheckAsync(Invocation run, KeyspaceName keyspace, Replacement replacement)
     {
         if (await ReadAsync(run, keyspace) is not { } row
-            || !GuardRule.TryParse(row.Value.Span, out var rule, out _) || (rule.Deletes ?? rule.DeletedPercent) is null)
+            || GuardRule.OfStored(row.Value.Span) is not { } rule || (rule.Deletes ?? rule.DeletedPercent) is null)
         {
             return;
         }

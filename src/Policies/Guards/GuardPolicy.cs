@@ -9,21 +9,33 @@ internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>
     /// <summary>Most keyspaces with guards.</summary>
     public const int MaxRows = 1_000;
 
-    private readonly ImmutableDictionary<string, GuardRule> _rows;
+    /// <summary>Most bytes of all rows: every hub member keeps them in memory. Rows of feature level 3 cannot reach it.</summary>
+    public const int MaxBytes = 64 * 1024 * 1024;
 
-    private GuardPolicy(ImmutableDictionary<string, GuardRule> rules) => _rows = rules;
+    private readonly ImmutableDictionary<string, StoredRule> _rows;
+
+    private GuardPolicy(ImmutableDictionary<string, StoredRule> rules) => _rows = rules;
+
+    /// <summary>A row in both its meanings, so that the policy is a function of the rows alone, whenever the feature level is raised.</summary>
+    /// <param name="Basic">Below <see cref="FullSchema.FeatureLevel"/>; null if it guards nothing there.</param>
+    private sealed record StoredRule(GuardRule? Basic, GuardRule Full, int Bytes)
+    {
+        public GuardRule? At(int featureLevel) => featureLevel < FullSchema.FeatureLevel ? Basic : Full;
+    }
 
     /// <inheritdoc/>
     public static KeyspaceName Keyspace { get; } = KeyspaceName.Parse("quicksilver.guards");
 
     /// <inheritdoc/>
-    public static GuardPolicy Empty { get; } = new(ImmutableDictionary<string, GuardRule>.Empty.WithComparers(StringComparer.Ordinal));
+    public static GuardPolicy Empty { get; } = new(ImmutableDictionary<string, StoredRule>.Empty.WithComparers(StringComparer.Ordinal));
 
     /// <summary>The guards of a keyspace, or null. No allocation.</summary>
-    public GuardRule? Of(string keyspace) => _rows.GetValueOrDefault(keyspace);
+    public GuardRule? Of(string keyspace, int featureLevel) => _rows.GetValueOrDefault(keyspace)?.At(featureLevel);
 
     public GuardPolicy WithPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
-        GuardRule.TryParse(value, out var rule, out _) && !rule.IsEmpty ? new(_rows.SetItem(Encoding.Latin1.GetString(key), rule)) : WithDelete(key);
+        GuardRule.OfStored(value) is { } rule
+            ? new(_rows.SetItem(Encoding.Latin1.GetString(key), new(GuardRule.OfStored(value, FullSchema.FeatureLevel - 1), rule, value.Length)))
+            : WithDelete(key);
 
     public GuardPolicy WithDelete(ReadOnlySpan<byte> key) => _rows.IsEmpty ? this : new(_rows.Remove(Encoding.Latin1.GetString(key)));
 
@@ -35,7 +47,7 @@ internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>
 
     /// <summary>Why these mutations must not be made, or null: a row that cannot be read would guard nothing without a word.</summary>
     /// <param name="who">The writer; null for one who may everything. Guards are settings of a keyspace, for whoever manages it.</param>
-    public string? ProblemOf(ReadOnlySpan<byte> mutations, Principal? who)
+    public string? ProblemOf(ReadOnlySpan<byte> mutations, Principal? who, int featureLevel)
     {
         var reader = new ByteReader(mutations);
         for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
@@ -57,12 +69,18 @@ internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>
                 return $"Keys of '{Keyspace}' are names of keyspaces";
             }
 
-            if (!GuardRule.TryParse(mutation.Value, out _, out var problem))
+            if (!GuardRule.TryParse(mutation.Value, featureLevel, out _, out var problem))
             {
-                return $"The guards of keyspace '{name}' are invalid: {problem}";
+                // If an upgrade would not help, the writer needs to know what else to change.
+                return featureLevel < FullSchema.FeatureLevel && GuardRule.TryParse(mutation.Value, out _, out problem)
+                    ? $"The schema of keyspace '{name}' needs feature level {FullSchema.FeatureLevel}, and the hub has {featureLevel}. Run qs hub upgrade."
+                    : $"The guards of keyspace '{name}' are invalid: {problem}";
             }
         }
 
-        return IRowPolicy<GuardPolicy>.WithMutations(this, mutations)._rows.Count > MaxRows ? $"More than {MaxRows} keyspaces would have guards" : null;
+        var rows = IRowPolicy<GuardPolicy>.WithMutations(this, mutations)._rows.Values.Where(row => row.At(featureLevel) is not null).ToList();
+        return rows.Count > MaxRows ? $"More than {MaxRows} keyspaces would have guards"
+            : rows.Sum(row => (long)row.Bytes) > MaxBytes ? $"The guards of all keyspaces would have more than {MaxBytes} bytes: remove some, or shorten their schemas"
+            : null;
     }
 }

@@ -27,7 +27,10 @@ internal readonly record struct GuardBreach(GuardKind Kind, string Text);
 internal sealed record GuardRule
 {
     /// <summary>Longest row, bytes.</summary>
-    public const int MaxBytes = 64 * 1024;
+    public const int MaxBytes = 1024 * 1024;
+
+    /// <summary>The same below <see cref="FullSchema.FeatureLevel"/>.</summary>
+    public const int MaxBasicBytes = 64 * 1024;
 
     /// <summary>A value with fewer bytes is compared as if it had so many: "on" may become "off", and a word a sentence.</summary>
     public const int LeastSize = 100;
@@ -51,7 +54,7 @@ internal sealed record GuardRule
     public bool Json { get; init; }
 
     /// <summary>Refuses what is not JSON of this schema; null for any.</summary>
-    public JsonSchema? Schema { get; init; }
+    public IValueSchema? Schema { get; init; }
 
     /// <summary>Whether it compares with the rows that are there.</summary>
     public bool LooksAtRows => SizeChange is not null || Deletes is not null || DeletedPercent is not null;
@@ -71,13 +74,25 @@ internal sealed record GuardRule
     /// <summary>The words of several, as a record has them.</summary>
     public static string WordsOf(GuardKind kinds) => string.Join(' ', Enum.GetValues<GuardKind>().Where(kind => kind != GuardKind.None && (kinds & kind) != 0).Select(WordOf));
 
-    /// <summary>Reads a row. False with the reason where it is none.</summary>
-    public static bool TryParse(ReadOnlySpan<byte> row, [NotNullWhen(true)] out GuardRule? rule, [NotNullWhen(false)] out string? problem)
+    /// <summary>Reads a row as the highest feature level does. False with the reason if it is invalid.</summary>
+    public static bool TryParse(ReadOnlySpan<byte> row, [NotNullWhen(true)] out GuardRule? rule, [NotNullWhen(false)] out string? problem) =>
+        TryParse(row, FullSchema.FeatureLevel, out rule, out problem);
+
+    /// <summary>What a stored row guards, or null. One that could not be written at this level any more keeps the meaning that it had.</summary>
+    public static GuardRule? OfStored(ReadOnlySpan<byte> row, int featureLevel = FullSchema.FeatureLevel) =>
+        TryParse(row, featureLevel, out var rule, out _) ? (rule.IsEmpty ? null : rule)
+        : featureLevel >= FullSchema.FeatureLevel ? OfStored(row, FullSchema.FeatureLevel - 1)
+        : null;
+
+    /// <summary>Reads a row as a feature level does.</summary>
+    public static bool TryParse(ReadOnlySpan<byte> row, int featureLevel, [NotNullWhen(true)] out GuardRule? rule, [NotNullWhen(false)] out string? problem)
     {
         (rule, problem) = (null, null);
-        if (row.Length > MaxBytes || !Ascii.IsValid(row))
+        var isFull = featureLevel >= FullSchema.FeatureLevel;
+        var maxBytes = isFull ? MaxBytes : MaxBasicBytes;
+        if (row.Length > maxBytes || !Ascii.IsValid(row))
         {
-            problem = $"the guards of a keyspace are at most {MaxBytes} bytes of ASCII";
+            problem = $"the guards of a keyspace are at most {maxBytes} bytes of ASCII";
             return false;
         }
 
@@ -103,7 +118,10 @@ internal sealed record GuardRule
                 case "json" when value.Length == 0:
                     read = read with { Json = true };
                     continue;
-                case "schema" when JsonSchema.TryParse(value, out var schema, out problem):
+                case "schema" when isFull && FullSchema.TryParse(value, out var full, out problem):
+                    read = read with { Schema = full };
+                    continue;
+                case "schema" when !isFull && JsonSchema.TryParse(value, out var schema, out problem):
                     read = read with { Schema = schema };
                     continue;
             }

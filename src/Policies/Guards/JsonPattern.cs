@@ -17,6 +17,12 @@ internal enum PatternOp
 
     /// <summary>Goes on only at the end of the text.</summary>
     End = 4,
+
+    /// <summary>Goes on only if a <see cref="PatternLook"/> holds.</summary>
+    Look = 5,
+
+    /// <summary>Goes on only if it does not.</summary>
+    LookNot = 6,
 }
 
 /// <summary>Letters from one code point to another, both included.</summary>
@@ -24,7 +30,7 @@ internal readonly record struct LetterRange(int From, int To);
 
 /// <summary>One step. Where nothing else is said, the next one follows.</summary>
 /// <param name="Letters">Of a letter: those that it takes.</param>
-/// <param name="Next">Of a split: how far away it goes on.</param>
+/// <param name="Next">Of a split: how far away it goes on. Of a look: which one.</param>
 /// <param name="Other">Of a split: how far away it goes on as well.</param>
 internal readonly record struct PatternStep(PatternOp Op, LetterRange[]? Letters = null, int Next = 0, int Other = 0);
 
@@ -32,17 +38,25 @@ internal readonly record struct PatternStep(PatternOp Op, LetterRange[]? Letters
 /// A regular expression of a schema. The engine of the framework is not used: what its next version finds could differ, and some expressions keep it busy
 /// for ever. This one follows all ways through the expression at once (Thompson 1968), so its time grows with the text and with nothing else. Immutable.
 /// </summary>
-internal sealed class JsonPattern(PatternStep[] steps)
+internal sealed class JsonPattern(PatternStep[] steps, PatternLook[] looks)
 {
     /// <summary>Most steps: they are followed on the stack.</summary>
     public const int MaxSteps = 1_000;
 
-    public int StepCount => steps.Length;
+    /// <summary>The same in a <see cref="FullSchema"/>.</summary>
+    public const int MaxFullSteps = 4_000;
+
+    public int StepCount => steps.Length + looks.Sum(look => look.Steps?.Length ?? 1);
 
     /// <summary>Whether the pattern is found anywhere in a JSON text, as it is written.</summary>
     /// <param name="work">Steps that may be taken. Below 0: they were not enough, and the answer is none.</param>
     public bool IsFoundIn(ReadOnlySpan<byte> text, ref int work)
     {
+        if (looks.Length > 0)
+        {
+            return PatternLooks.IsFoundIn(steps, looks, text, ref work);
+        }
+
         // To begin takes as long as there are steps, also where the text is empty.
         work -= steps.Length / 16;
         Span<int> seen = stackalloc int[steps.Length];
@@ -102,7 +116,7 @@ internal sealed class JsonPattern(PatternStep[] steps)
         return false;
     }
 
-    private static bool Includes(LetterRange[] letters, int letter)
+    public static bool Includes(LetterRange[] letters, int letter)
     {
         foreach (var range in letters)
         {

@@ -5,10 +5,10 @@ using System.Text.Json;
 namespace Quicksilver.Policies;
 
 /// <summary>
-/// A JSON schema (draft 2020-12) of the keywords that need no library: what it permits must be the same for every build, for as long as the log is
-/// read. <see cref="SchemaReader"/> refuses a schema with others. Walks the text in place and allocates nothing unless something is wrong. Immutable.
+/// A JSON schema as feature level 3 understands it: a part of draft 2020-12. <see cref="SchemaReader"/> refuses other keywords. Never change what it
+/// accepts, permits or counts as work: members of earlier builds do the same. Later levels have <see cref="FullSchema"/>.
 /// </summary>
-internal sealed class JsonSchema
+internal sealed class JsonSchema : IValueSchema
 {
     /// <summary>
     /// Levels of schemas within each other that a value may lead to: several for each of its own, because "anyOf" and "$ref" are some too. More is a schema that

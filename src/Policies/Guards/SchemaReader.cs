@@ -251,7 +251,7 @@ internal sealed class SchemaReader
         _ => throw new FormatException("'enum' and 'const' in the schema can have no objects and arrays"),
     };
 
-    private static JsonTypes TypeOf(string name) => name switch
+    public static JsonTypes TypeOf(string name) => name switch
     {
         "null" => JsonTypes.Null,
         "boolean" => JsonTypes.Boolean,

@@ -24,12 +24,12 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access)
     /// <summary>Whether a transaction of the keyspace is compared with rows, or may change that for those behind it.</summary>
     public bool LooksAtRows(KeyspaceState keyspace) => Find(keyspace)?.LooksAtRows == true || Policies.IsOf(keyspace.Id);
 
-    private GuardRule? Find(KeyspaceState keyspace) => batch.FeatureLevel < EntryApplier.GuardsFeatureLevel ? null : Policies.Current.Of(keyspace.Name.Value);
+    private GuardRule? Find(KeyspaceState keyspace) => batch.FeatureLevel < EntryApplier.GuardsFeatureLevel ? null : Policies.Current.Of(keyspace.Name.Value, batch.FeatureLevel);
 
     /// <summary>Why the guards must not be changed so, or null.</summary>
     public string? ProblemOf(in CommandView command, KeyspaceState keyspace, ReadOnlySpan<byte> principal, LogTime now) =>
         batch.FeatureLevel >= EntryApplier.GuardsFeatureLevel && keyspace.Name == GuardPolicy.Keyspace
-            ? Policies.Current.ProblemOf(command.MutationBytes, access.Find(principal, now))
+            ? Policies.Current.ProblemOf(command.MutationBytes, access.Find(principal, now), batch.FeatureLevel)
             : null;
 
     /// <summary>Null where a transaction may do what it asks for; else its outcome.</summary>
