@@ -57,9 +57,7 @@ internal sealed class RandomSchemas(int seed, int draft)
         for (var left = _random.Next(1, 2 + depth); left > 0; left--)
         {
             var keyword = Pick(_keywords);
-
-            // At the root of a draft 7 schema, JsonSchema.Net checks the keywords beside a reference, against the standard.
-            if (keyword == "$ref" && (!mayRefer || (draft == 7 && schema.ContainsKey("$schema"))))
+            if (keyword == "$ref" && !mayRefer)
             {
                 continue;
             }
@@ -87,6 +85,12 @@ internal sealed class RandomSchemas(int seed, int draft)
             {
                 schema[other] = other == "items" ? List(1, Inner) : other == "maxContains" ? _random.Next(1, 3) : Inner();
             }
+        }
+
+        // JsonSchema.Net checks the keywords beside a reference in draft 7 too, against the standard.
+        if (draft == 7 && schema.Remove("$ref"))
+        {
+            schema["allOf"] = new JsonArray(new JsonObject { ["$ref"] = "#/definitions/d" });
         }
 
         return schema;
