@@ -111,6 +111,7 @@ public sealed class FullSchemaTests
         Assert.Contains("too many repetitions", Refusal($$"""{"allOf":[{{Many(100, i => $$"""{"pattern":"(a{3000}){0}{{i}}"}""")}}]}"""), StringComparison.Ordinal);
         Assert.Contains("steps together", Refusal($$"""{"allOf":[{{Many(10, i => $$"""{"pattern":"a{3000}{{i}}"}""")}}]}"""), StringComparison.Ordinal);
         Assert.InRange(Refusal($$"""{"allOf":[{{Many(5_000, _ => "1")}}]}""").Length, 1_000, 5_000);
+        Assert.Contains("more than 40000 JSON values", Refusal($$"""{"allOf":[{{Many(39_999, _ => "{}")}}]}"""), StringComparison.Ordinal);
         var chain = Many(5_000, i => $$"""{"$ref":"#/anyOf/{{i + 1}}"}""");
         Assert.Contains("more than 64 schemas within each other", Refusal($$"""{"anyOf":[{{chain}},true]}"""), StringComparison.Ordinal);
     }

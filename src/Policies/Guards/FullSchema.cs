@@ -11,6 +11,9 @@ internal sealed class FullSchema : IValueSchema
 {
     public const int FeatureLevel = 4;
 
+    /// <summary>Most JSON values in a schema. Apply waits while it is read, and 1 MiB of "{}" would take seconds. A row of level 3 cannot have more.</summary>
+    private const int MaxValues = 40_000;
+
     private readonly FullSchemaNode _root;
 
     private FullSchema(string text, FullSchemaNode root, string? ignored) => (Text, _root, Ignored) = (text, root, ignored);
@@ -29,6 +32,7 @@ internal sealed class FullSchema : IValueSchema
         var index = new SchemaIndex(problems);
         var reader = new FullSchemaReader(index, problems, text.Length);
         (schema, problem) = (null, JsonText.ProblemOf(bytes) is { } malformed ? $"the schema {malformed}" : null);
+        problem ??= CountValues(bytes) > MaxValues ? $"the schema has more than {MaxValues} JSON values: remove descriptions and examples, or share parts with '$ref'" : null;
         if (problem is null)
         {
             using var json = JsonDocument.Parse(bytes, new() { MaxDepth = JsonText.MaxDepth });
@@ -52,6 +56,17 @@ internal sealed class FullSchema : IValueSchema
 
         problem = null;
         return true;
+    }
+
+    private static int CountValues(ReadOnlySpan<byte> json)
+    {
+        var count = 0;
+        for (var reader = new Utf8JsonReader(json, JsonText.Options); reader.Read();)
+        {
+            count += reader.TokenType is JsonTokenType.PropertyName or JsonTokenType.EndObject or JsonTokenType.EndArray ? 0 : 1;
+        }
+
+        return count;
     }
 
     /// <inheritdoc/>
