@@ -1,4 +1,5 @@
 using System.Text;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Model.Tests;
 

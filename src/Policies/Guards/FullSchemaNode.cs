@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>A limit of numbers.</summary>
 /// <param name="Side">1 if numbers must be above it, -1 if below.</param>

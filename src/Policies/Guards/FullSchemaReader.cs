@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>
 /// Reads the schemas that the root leads to, once. It continues after a problem, so that one refusal names them all. A keyword of any draft is checked in

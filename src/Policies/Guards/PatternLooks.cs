@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>A condition on a position in the text.</summary>
 /// <param name="Steps">What must end at the position; null for a word boundary.</param>

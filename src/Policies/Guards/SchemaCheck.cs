@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>
 /// One check of a value against a <see cref="FullSchema"/>. Its methods return null if the value matches, else a path, a colon and what must be.

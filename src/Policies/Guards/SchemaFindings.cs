@@ -1,4 +1,4 @@
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>What there is to say about a schema, each with its places, in the order in which it was found.</summary>
 internal sealed class SchemaFindings

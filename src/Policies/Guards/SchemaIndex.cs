@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>The whole schema, or one in it with "$id": what a fragment in "$ref" is relative to.</summary>
 internal sealed class SchemaResource(SchemaPlace root, string address, SchemaDraft draft)

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 
-namespace Quicksilver.Model;
+namespace Quicksilver.Policies;
 
 /// <summary>The drafts of JSON Schema, as far as they give the same keyword another meaning.</summary>
 internal enum SchemaDraft
