@@ -342,7 +342,10 @@ public sealed class PastTests
             var history = Client.Keyspace("flags").History;
             var plan = await history.PlanUndoAsync("a"u8.ToArray(), new(to), Stop);
             var result = await history.UndoAsync(plan, cancellation: Stop);
-            Assert.Equal(plan.Steps.Count == 0 ? CommitStatus.Unchanged : CommitStatus.Committed, result.Status);
+
+            // A key that was changed and changed back is a step that changes nothing.
+            var isSame = plan.Steps.Select(step => step.Key.ToString()).All(key => _states[(int)to].GetValueOrDefault(key).Value == _states[^1].GetValueOrDefault(key).Value);
+            Assert.Equal(isSame ? CommitStatus.Unchanged : CommitStatus.Committed, result.Status);
             foreach (var key in s_keys)
             {
                 var isMeant = key.StartsWith('a') && KnownFrom(key, to, Oldest) == to;
