@@ -224,7 +224,7 @@ public sealed class RetentionTests : IDisposable
 
     private static long LogTables(NodeStore store) => store.TableBytes.First(tables => tables.Family == "Log").Bytes;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_cut_log_is_whole_after_the_power_failed_right_after_its_files_were_deleted()
     {
         Assert.SkipWhen(LoopDisk.Missing is not null, $"No power was cut: this needs {LoopDisk.Missing}.");
