@@ -1,0 +1,37 @@
+using Microsoft.Extensions.Logging;
+
+namespace Quicksilver.Configuration;
+
+/// <summary>Invariant: no message has a value, or an exception of a parser, a binder or the application, which may quote one.</summary>
+internal static partial class Log
+{
+    [LoggerMessage(1, LogLevel.Warning, "Cannot follow keyspace '{Keyspace}'; keeping its last state and retrying. {Cause}")]
+    public static partial void CannotFollow(this ILogger logger, string keyspace, string cause);
+
+    [LoggerMessage(2, LogLevel.Information, "Following keyspace '{Keyspace}' from revision {Revision}")]
+    public static partial void Following(this ILogger logger, string keyspace, long revision);
+
+    [LoggerMessage(3, LogLevel.Warning, "Starting with keyspace '{Keyspace}' from the cache file, at revision {Revision}. {Cause}")]
+    public static partial void StartedFromCache(this ILogger logger, string keyspace, long revision, string? cause);
+
+    [LoggerMessage(4, LogLevel.Warning, "Starting without the optional keyspace '{Keyspace}'. {Cause}")]
+    public static partial void StartedEmpty(this ILogger logger, string keyspace, string? cause);
+
+    [LoggerMessage(5, LogLevel.Warning, "Ignoring the cache file {File}: {Cause}")]
+    public static partial void CacheNotRead(this ILogger logger, string file, string cause);
+
+    [LoggerMessage(6, LogLevel.Warning, "Cannot write the cache file {File}: {Cause}")]
+    public static partial void CacheNotWritten(this ILogger logger, string file, string cause);
+
+    [LoggerMessage(7, LogLevel.Error, "Revision {Revision} of keyspace '{Keyspace}' is not applied; the last valid settings stay in use. {Cause}")]
+    public static partial void Rejected(this ILogger logger, long revision, string keyspace, string cause);
+
+    [LoggerMessage(8, LogLevel.Error, "The application failed on the settings of keyspace '{Keyspace}' at revision {Revision}. {Cause}")]
+    public static partial void ReloadFailed(this ILogger logger, string keyspace, long revision, string cause);
+
+    [LoggerMessage(9, LogLevel.Warning, "Ignoring a key of keyspace '{Keyspace}': {Cause}")]
+    public static partial void KeyIgnored(this ILogger logger, string keyspace, string cause);
+
+    [LoggerMessage(10, LogLevel.Error, "A feature flag of keyspace '{Keyspace}' is not applied. {Cause}")]
+    public static partial void FlagRejected(this ILogger logger, string keyspace, string cause);
+}

@@ -1,0 +1,43 @@
+namespace Quicksilver.Configuration;
+
+/// <summary>One version of a key. An unchanged key keeps its object from state to state.</summary>
+/// <param name="text">Null if the value is not text.</param>
+internal sealed class Row(string key, string? text, long revision)
+{
+    public string Key => key;
+
+    public string? Text => text;
+
+    public long Revision => revision;
+
+    /// <summary>What the consumer made of it, so that a change parses only the changed keys.</summary>
+    public object? Parsed { get; set; }
+
+    public override string ToString() => $"key '{key}' (revision {revision})";
+}
+
+/// <summary>The selected keys at exactly one revision, in byte order.</summary>
+internal sealed record KeyspaceState(string Cursor, long Revision, Row[] Rows);
+
+/// <summary>What a consumer did with a state.</summary>
+/// <param name="InUse">The rows that it now serves; null if it kept its earlier state.</param>
+/// <param name="Problem">For the health check; never contains a value.</param>
+internal readonly record struct Applied(Row[]? InUse, string? Problem)
+{
+    /// <summary>Whether the rows are fit for the cache file.</summary>
+    public bool IsCached { get; init; } = true;
+}
+
+/// <summary>The order of UTF-8 bytes, in which surrogate pairs come after all other characters.</summary>
+internal sealed class ByteOrder : IComparer<string>
+{
+    public static readonly ByteOrder Instance = new();
+
+    public int Compare(string? x, string? y)
+    {
+        var same = x.AsSpan().CommonPrefixLength(y);
+        return same == x!.Length || same == y!.Length ? x.Length - y!.Length : Rank(x[same]) - Rank(y[same]);
+    }
+
+    private static int Rank(char c) => char.IsSurrogate(c) ? c + 0x10000 : c;
+}

@@ -1,0 +1,61 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+
+namespace Quicksilver.Configuration;
+
+/// <summary>The options of one source, checked and copied.</summary>
+/// <param name="Prefixes">One at least; the empty one stands for all keys.</param>
+internal sealed record SourcePlan(
+    string Keyspace, string[] Prefixes, ConnectionSettings Connection, TimeSpan StartTimeout, bool Optional, string? CacheFile, TimeProvider Time, ILogger Logger)
+{
+    public const string LogCategory = "Quicksilver.Configuration";
+
+    public static SourcePlan Of(string keyspace, QuicksilverSourceOptions options, IConfigurationBuilder earlier)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(keyspace);
+        if (options.StartTimeout < TimeSpan.Zero || options.StartTimeout > TimeSpan.FromDays(1))
+        {
+            throw new ArgumentException($"StartTimeout is {options.StartTimeout}; it must be between 0 and 1 day.", nameof(options));
+        }
+
+        if (options.Prefixes.Any(prefix => prefix is null))
+        {
+            throw new ArgumentException("One of the prefixes is null.", nameof(options));
+        }
+
+        return new(
+            keyspace, options.Prefixes.Count == 0 ? [""] : [.. options.Prefixes], ConnectionSettings.Parse(options.ConnectionString ?? ConnectionStringOf(earlier)),
+            options.StartTimeout, options.Optional, string.IsNullOrEmpty(options.CacheFile) ? null : Path.GetFullPath(options.CacheFile), options.Time,
+            options.LoggerFactory?.CreateLogger(LogCategory) ?? new DeferredLogger());
+    }
+
+    private static string? ConnectionStringOf(IConfigurationBuilder earlier)
+    {
+        if (earlier is IConfiguration built)
+        {
+            return built.GetConnectionString(ConnectionSettings.Name);
+        }
+
+        // A stream can be read only once, and another keyspace would be loaded for nothing.
+        var root = new ConfigurationRoot([.. earlier.Sources.Where(source => source is not (SettingsSource or StreamConfigurationSource)).Select(source => source.Build(earlier))]);
+        using (root)
+        {
+            return root.GetConnectionString(ConnectionSettings.Name);
+        }
+    }
+
+    /// <summary>The offset of the longest prefix of a key, or -1.</summary>
+    public int LayerOf(string key)
+    {
+        var layer = -1;
+        for (var i = 0; i < Prefixes.Length; i++)
+        {
+            if (key.StartsWith(Prefixes[i], StringComparison.Ordinal) && (layer < 0 || Prefixes[i].Length >= Prefixes[layer].Length))
+            {
+                layer = i;
+            }
+        }
+
+        return layer;
+    }
+}

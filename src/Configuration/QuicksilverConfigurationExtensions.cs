@@ -1,0 +1,49 @@
+using Microsoft.Extensions.Configuration;
+using Quicksilver.Configuration;
+
+namespace Microsoft.Extensions.Hosting;
+
+/// <summary>
+/// Adds the keys of a keyspace as settings that change while the application runs. Loading blocks for up to
+/// <see cref="QuicksilverSourceOptions.StartTimeout"/>, and throws <see cref="InvalidOperationException"/> with the cause if there is no valid state by then.
+/// </summary>
+public static class QuicksilverConfigurationExtensions
+{
+    /// <summary>Adds the settings, with logging and a health check.</summary>
+    /// <param name="prefixes">As <see cref="QuicksilverSourceOptions.Prefixes"/>.</param>
+    public static IHostApplicationBuilder AddQuicksilverConfiguration(this IHostApplicationBuilder builder, string keyspace, params string[] prefixes) =>
+        builder.AddQuicksilverConfiguration(keyspace, options => Array.ForEach(prefixes, options.Prefixes.Add));
+
+    /// <summary>Adds the settings, with logging and a health check.</summary>
+    public static IHostApplicationBuilder AddQuicksilverConfiguration(
+        this IHostApplicationBuilder builder, string keyspace, Action<QuicksilverConfigurationOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        var source = Create(builder.Configuration, keyspace, configure);
+        HostedSource.ClaimCacheFile(builder, source.Plan);
+        builder.Configuration.Add(source);
+        HostedSource.Add(builder, source.Plan, () => source.Follower!);
+        return builder;
+    }
+
+    /// <summary>Adds the settings only. The connection string is taken from the sources that were added before.</summary>
+    /// <param name="prefixes">As <see cref="QuicksilverSourceOptions.Prefixes"/>.</param>
+    public static IConfigurationBuilder AddQuicksilverConfiguration(this IConfigurationBuilder builder, string keyspace, params string[] prefixes) =>
+        builder.AddQuicksilverConfiguration(keyspace, options => Array.ForEach(prefixes, options.Prefixes.Add));
+
+    /// <summary>Adds the settings only. The connection string is taken from the sources that were added before, unless the options have one.</summary>
+    public static IConfigurationBuilder AddQuicksilverConfiguration(
+        this IConfigurationBuilder builder, string keyspace, Action<QuicksilverConfigurationOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return builder.Add(Create(builder, keyspace, configure));
+    }
+
+    private static SettingsSource Create(IConfigurationBuilder builder, string keyspace, Action<QuicksilverConfigurationOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(configure);
+        var options = new QuicksilverConfigurationOptions();
+        configure(options);
+        return new(SourcePlan.Of(keyspace, options, builder), [.. options.Checks]);
+    }
+}

@@ -1,0 +1,35 @@
+using Microsoft.Extensions.Logging;
+
+namespace Quicksilver.Configuration;
+
+/// <summary>Which keys of a keyspace an application follows, and how it starts.</summary>
+public class QuicksilverSourceOptions
+{
+    /// <summary>
+    /// Layers: the prefix is removed from each key, and later prefixes win. A key that matches several belongs to the longest. Empty, the default: all keys.
+    /// </summary>
+    public IList<string> Prefixes { get; } = [];
+
+    /// <summary>
+    /// The URL of a node's HTTP port, or <c>Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Authority=FILE</c>. Null, the default: the setting
+    /// <c>ConnectionStrings:quicksilver</c>.
+    /// </summary>
+    public string? ConnectionString { get; set; }
+
+    /// <summary>The longest wait for the first state. Default 5 s.</summary>
+    public TimeSpan StartTimeout { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>Start without the keys if neither a node nor the cache has them; they are applied when they arrive. Default false: the start throws.</summary>
+    public bool Optional { get; set; }
+
+    /// <summary>
+    /// A file for the last valid state, for a start while no node answers. It is not encrypted. Processes with the same keyspace and prefixes may share it.
+    /// Default none.
+    /// </summary>
+    public string? CacheFile { get; set; }
+
+    /// <summary>Null, the default: the logging of the host. Without a host nothing is logged unless this is set.</summary>
+    public ILoggerFactory? LoggerFactory { get; set; }
+
+    internal TimeProvider Time { get; set; } = TimeProvider.System;
+}

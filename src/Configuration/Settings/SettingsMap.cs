@@ -1,0 +1,133 @@
+using Microsoft.Extensions.Configuration;
+
+namespace Quicksilver.Configuration;
+
+/// <summary>The settings of one revision, each with the key that it comes from. Immutable once it is built.</summary>
+internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> settings)
+{
+    private const string JsonSuffix = ".json";
+
+    public static readonly SettingsMap Empty = new([]);
+
+    private readonly Dictionary<string, (string? Value, Row? Row)> _settings = settings;
+
+    /// <param name="Json">Null for a plain value.</param>
+    private sealed record Parsed(int Layer, string Path, JsonSettings? Json);
+
+    /// <summary>Throws <see cref="FormatException"/> that names the key.</summary>
+    /// <param name="ignored">Gets a sentence for each key that has no effect.</param>
+    public static SettingsMap Of(SourcePlan plan, Row[] rows, int capacity, HashSet<string> ignored)
+    {
+        var settings = new Dictionary<string, (string? Value, Row? Row)>(Math.Max(capacity, rows.Length), StringComparer.OrdinalIgnoreCase);
+        Parsed ParsedOf(Row row) => (Parsed)(row.Parsed ??= Parse(plan, row));
+        void Set(string path, string? value, Row row)
+        {
+            if (!settings.TryAdd(path, (value, row)))
+            {
+                if (settings[path] is ({ }, { } other) && other != row && ParsedOf(other).Layer == ParsedOf(row).Layer)
+                {
+                    ignored.Add($"key '{other.Key}' sets '{path}', and so does key '{row.Key}', which wins. Delete one.");
+                }
+
+                settings[path] = (value, row);
+            }
+        }
+
+        for (var layer = 0; layer < plan.Prefixes.Length; layer++)
+        {
+            var own = Array.FindAll(rows, row => ParsedOf(row).Layer == layer);
+            RemoveBelow(settings, own.SelectMany(row => ParsedOf(row).Json?.Arrays ?? Enumerable.Empty<string>()).ToHashSet(StringComparer.OrdinalIgnoreCase));
+            foreach (var row in own)
+            {
+                var parsed = ParsedOf(row);
+                if (parsed.Json is { } json)
+                {
+                    json.Values.ForEach(pair => Set(pair.Key, pair.Value, row));
+                }
+                else if (row.Text is null || parsed.Path.Length == 0)
+                {
+                    ignored.Add(row.Text is null ? $"the value of {row} is not text." : $"{row} has no name after its prefix.");
+                }
+                else
+                {
+                    Set(parsed.Path, row.Text, row);
+                }
+            }
+        }
+
+        return new(settings);
+    }
+
+    private static Parsed Parse(SourcePlan plan, Row row)
+    {
+        var layer = plan.LayerOf(row.Key);
+        var name = layer < 0 ? "" : row.Key[plan.Prefixes[layer].Length..];
+        var isJson = name.EndsWith(JsonSuffix, StringComparison.OrdinalIgnoreCase);
+
+        // A prefix may have been written without its slash.
+        var path = (isJson ? name[..^JsonSuffix.Length] : name).Replace("__", ":", StringComparison.Ordinal).Replace('/', ':').Trim(':');
+        try
+        {
+            return new(layer, path, isJson ? JsonSettings.Parse(row.Text, path, mustBeObject: path.Length == 0) : null);
+        }
+        catch (FormatException e)
+        {
+            throw new FormatException($"The value of {row} {e.Message}.");
+        }
+    }
+
+    /// <summary>An array replaces that of an earlier layer whole; merged by index, it would inherit elements and their fields.</summary>
+    private static void RemoveBelow(Dictionary<string, (string? Value, Row? Row)> settings, HashSet<string> arrays)
+    {
+        if (arrays.Count == 0)
+        {
+            return;
+        }
+
+        foreach (var path in settings.Keys)
+        {
+            for (var section = path; section is not null; section = ConfigurationPath.GetParentPath(section))
+            {
+                if (arrays.Contains(section))
+                {
+                    settings.Remove(path);
+                    break;
+                }
+            }
+        }
+    }
+
+    public int Count => _settings.Count;
+
+    public bool TryGet(string path, out string? value, out Row? row)
+    {
+        var isFound = _settings.TryGetValue(path, out var setting);
+        (value, row) = setting;
+        return isFound;
+    }
+
+    public IEnumerable<string> GetChildKeys(IEnumerable<string> earlier, string? section)
+    {
+        var prefix = section is null ? "" : section + ":";
+        var children = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        foreach (var path in _settings.Keys)
+        {
+            if (path.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
+            {
+                children.Add(path[prefix.Length..(path.IndexOf(':', prefix.Length) is var end and >= 0 ? end : path.Length)]);
+            }
+        }
+
+        return children.Concat(earlier).Order(ConfigurationKeyComparer.Instance);
+    }
+
+    /// <summary>The key of a section that was changed last.</summary>
+    public Row? Newest(string section) => _settings
+        .Where(pair => section.Length == 0 || $"{pair.Key}:".StartsWith($"{section}:", StringComparison.OrdinalIgnoreCase))
+        .Select(pair => pair.Value.Row).MaxBy(row => row?.Revision);
+
+    public bool HasSameValues(SettingsMap other) =>
+        Count == other.Count && _settings.All(pair => other._settings.TryGetValue(pair.Key, out var same) && same.Value == pair.Value.Value);
+
+    public SettingsMap With(string path, string? value) => new(new(_settings, StringComparer.OrdinalIgnoreCase) { [path] = (value, null) });
+}

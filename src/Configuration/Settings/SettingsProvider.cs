@@ -1,0 +1,146 @@
+using Microsoft.Extensions.Configuration;
+
+namespace Quicksilver.Configuration;
+
+/// <summary>Serves one immutable map of settings, and swaps it for that of the next valid revision.</summary>
+internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
+{
+    private readonly SourcePlan _plan;
+    private readonly SectionCheck[] _checks;
+    private readonly object _setting = new();
+    private volatile SettingsMap _map = SettingsMap.Empty;
+    private int _isStarted;
+
+    // Of the follower's calls: what was logged, so that it is not logged with every revision.
+    private HashSet<string> _ignored = [];
+    private string? _rejection;
+    private string? _reloadFailure;
+
+    public SettingsProvider(SourcePlan plan, SectionCheck[] checks)
+    {
+        (_plan, _checks) = (plan, checks);
+        Follower = new(plan, Apply);
+    }
+
+    public KeyspaceFollower Follower { get; }
+
+    /// <summary>Only the first call loads: afterwards the settings are always current.</summary>
+    public override void Load()
+    {
+        if (Interlocked.Exchange(ref _isStarted, 1) == 0)
+        {
+            Follower.Start();
+        }
+    }
+
+    private Applied Apply(KeyspaceState state)
+    {
+        var ignored = new HashSet<string>();
+        SettingsMap next;
+        try
+        {
+            next = SettingsMap.Of(_plan, state.Rows, _map.Count, ignored);
+            Array.ForEach(_checks, check => Candidate.Check(next, check));
+        }
+        catch (FormatException e)
+        {
+            if (_rejection != e.Message)
+            {
+                _plan.Logger.Rejected(state.Revision, _plan.Keyspace, _rejection = e.Message);
+            }
+
+            return new(null, $"Revision {state.Revision} is not applied. {e.Message}");
+        }
+
+        foreach (var cause in ignored.Except(_ignored))
+        {
+            _plan.Logger.KeyIgnored(_plan.Keyspace, cause);
+        }
+
+        (_ignored, _rejection) = (ignored, null);
+        var isChanged = !next.HasSameValues(_map);
+        lock (_setting)
+        {
+            _map = next;
+        }
+
+        if (isChanged)
+        {
+            Reload(state.Revision, next);
+        }
+
+        // A state that the application failed on must not be the one that it starts with later.
+        return new(state.Rows, _reloadFailure) { IsCached = _reloadFailure is null };
+    }
+
+    private void Reload(long revision, SettingsMap map)
+    {
+        try
+        {
+            _reloadFailure = null;
+            OnReload();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            _reloadFailure = $"A change callback threw {e.GetBaseException().GetType().Name}; the last change is {map.Newest("")?.ToString() ?? "a delete"}. "
+                + "Correct it, and use Validate to reject such values.";
+            _plan.Logger.ReloadFailed(_plan.Keyspace, revision, _reloadFailure);
+        }
+    }
+
+    public override bool TryGet(string key, out string? value) => _map.TryGet(key, out value, out _);
+
+    public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) => _map.GetChildKeys(earlierKeys, parentPath);
+
+    /// <summary>In this process only, and until the next change.</summary>
+    public override void Set(string key, string? value)
+    {
+        lock (_setting)
+        {
+            _map = _map.With(key, value);
+        }
+    }
+
+    public override string ToString() => $"Quicksilver keyspace '{_plan.Keyspace}'";
+
+    public void Dispose() => Follower.Dispose();
+
+    /// <summary>Settings on trial. The binder's message quotes the value, so the key that it failed on is found as the last one that it read.</summary>
+    private sealed class Candidate(SettingsMap map) : ConfigurationProvider
+    {
+        private Row? _lastRead;
+
+        public static void Check(SettingsMap map, SectionCheck check)
+        {
+            var candidate = new Candidate(map);
+            using var root = new ConfigurationRoot([candidate]);
+            object? bound = null;
+            try
+            {
+                if ((bound = check.Bind(root)) is null || check.IsValid(bound))
+                {
+                    return;
+                }
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                if (bound is null)
+                {
+                    throw new FormatException(
+                        $"Section '{check.Section}' cannot be bound to {check.TypeName}: {e.GetBaseException().GetType().Name} at {candidate._lastRead?.ToString() ?? "its start"}.");
+                }
+            }
+
+            throw new FormatException($"Section '{check.Section}' fails the check of {check.TypeName}; its newest is {map.Newest(check.Section)}.");
+        }
+
+        public override bool TryGet(string key, out string? value)
+        {
+            var isFound = map.TryGet(key, out value, out var row);
+            _lastRead = row ?? _lastRead;
+            return isFound;
+        }
+
+        public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) => map.GetChildKeys(earlierKeys, parentPath);
+    }
+}

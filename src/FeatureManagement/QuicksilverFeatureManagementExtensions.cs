@@ -1,0 +1,53 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.FeatureManagement;
+using Quicksilver.Configuration;
+using Quicksilver.FeatureManagement;
+
+namespace Microsoft.Extensions.Hosting;
+
+/// <summary>
+/// Adds feature management with the flags of a keyspace, one per key, which change while the application runs. Loading blocks for up to
+/// <see cref="QuicksilverSourceOptions.StartTimeout"/>, and throws <see cref="InvalidOperationException"/> with the cause if there is no state by then.
+/// </summary>
+public static class QuicksilverFeatureManagementExtensions
+{
+    /// <summary>Adds the flags, with logging and a health check. A flag that the keyspace lacks is taken from the application's own.</summary>
+    /// <param name="prefixes">As <see cref="QuicksilverSourceOptions.Prefixes"/>.</param>
+    public static IFeatureManagementBuilder AddQuicksilverFeatureManagement(this IHostApplicationBuilder builder, string keyspace, params string[] prefixes) =>
+        builder.AddQuicksilverFeatureManagement(keyspace, options => Array.ForEach(prefixes, options.Prefixes.Add));
+
+    /// <summary>Adds the flags, with logging and a health check. A flag that the keyspace lacks is taken from the application's own.</summary>
+    public static IFeatureManagementBuilder AddQuicksilverFeatureManagement(
+        this IHostApplicationBuilder builder, string keyspace, Action<QuicksilverSourceOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(configure);
+        var options = new QuicksilverSourceOptions();
+        configure(options);
+        var plan = SourcePlan.Of(keyspace, options, builder.Configuration);
+        HostedSource.ClaimCacheFile(builder, plan);
+
+        var services = builder.Services;
+        var features = services.Any(service => service.ServiceType == typeof(IFeatureManager) && service.Lifetime == ServiceLifetime.Scoped)
+            ? services.AddScopedFeatureManagement()
+            : services.AddFeatureManagement();
+
+        var flags = new FlagSet(plan);
+        var follower = new KeyspaceFollower(plan, flags.Apply);
+        follower.Start();
+        HostedSource.Add(builder, plan, () => follower);
+
+        // The provider so far stays in the container, under a key: the library's own, the application's, or that of another keyspace.
+        var own = services.Last(service => service.ServiceType == typeof(IFeatureDefinitionProvider) && !service.IsKeyedService);
+        services.Remove(own);
+        services.Add(own switch
+        {
+            { ImplementationInstance: { } instance } => new ServiceDescriptor(own.ServiceType, flags, instance),
+            { ImplementationFactory: { } create } => new ServiceDescriptor(own.ServiceType, flags, (provider, _) => create(provider), own.Lifetime),
+            _ => new ServiceDescriptor(own.ServiceType, flags, own.ImplementationType!, own.Lifetime),
+        });
+        services.Add(new ServiceDescriptor(
+            own.ServiceType, provider => new FlagProvider(flags, provider.GetRequiredKeyedService<IFeatureDefinitionProvider>(flags), follower, own.Lifetime), own.Lifetime));
+        return features;
+    }
+}
