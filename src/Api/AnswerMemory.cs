@@ -24,6 +24,11 @@ internal sealed class AnswerMemory(long maxBytes)
     public void Take(HttpContext request, IEnumerable<Entry?> entries) =>
         request.Response.RegisterForDispose(Take(entries.Sum(static entry => entry is null || entry.IsLeftOut ? 0L : entry.Value.Length)));
 
+    /// <summary>Counts a part of a watch's initial state until the result is disposed; null for other events.</summary>
+    public IDisposable? Take(WatchEvent? told) => told is WatchEvent.Loading loading
+        ? Take(loading.Changes.Sum(static change => change is Change.Put put ? (long)put.Key.Span.Length + put.Entry.Value.Length : 0))
+        : null;
+
     /// <summary>Counts bytes until the result is disposed.</summary>
     public IDisposable Take(long bytes)
     {

@@ -44,7 +44,7 @@ public static class ApiEndpoints
         where TClients : IApiClients => services.AddSingleton<AnswerMemory>().AddSingleton(provider =>
     {
         var clients = provider.GetRequiredService<TClients>();
-        var watches = new WatchStreams(clients, provider.GetRequiredService<IHostApplicationLifetime>(), provider.GetRequiredService<TimeProvider>());
+        var watches = new WatchStreams(clients, provider.GetRequiredService<AnswerMemory>(), provider.GetRequiredService<IHostApplicationLifetime>(), provider.GetRequiredService<TimeProvider>());
         return new HttpApi(clients, watches, provider.GetRequiredService<AnswerMemory>(), provider.GetRequiredService<ILogger<HttpApi>>());
     });
 

@@ -89,6 +89,7 @@ public interface IKeyspace
     /// when changes are no longer retained. Continues after lost gateways, restarted nodes and a change of region. The session counts delivered
     /// changes as read. Throws <see cref="QuicksilverException"/> if a retry cannot help: the keyspace does not exist, the cursor is invalid or of
     /// another cluster, or the node does not hold the keyspace or has a damaged log. Throws <see cref="ArgumentException"/> for invalid options.
+    /// With <see cref="WatchOptions.WithInitialState"/>, it returns the existing keys first.
     /// </summary>
     IAsyncEnumerable<WatchEvent> WatchAsync(WatchOptions? options = null, CancellationToken cancellation = default);
 

@@ -9,6 +9,18 @@ public sealed record WatchOptions
     public ReadOnlyMemory<byte> Prefix { get; init; }
 
     /// <summary>
+    /// Instead of <see cref="Prefix"/>: only keys that start with one of these, at most <see cref="Limits.MaxWatchPrefixes"/>. They may overlap. The changes
+    /// of one transaction are one event. Credentials need the right to read each prefix. Fails with InvalidRequest at a node of a version without this option.
+    /// </summary>
+    public IReadOnlyList<Key> Prefixes { get; init; } = [];
+
+    /// <summary>
+    /// Start with the existing keys: <see cref="WatchEvent.Loading"/> events, then <see cref="WatchEvent.Loaded"/>, then the changes. Cannot be combined
+    /// with <see cref="From"/>. Default false.
+    /// </summary>
+    public bool WithInitialState { get; init; }
+
+    /// <summary>
     /// The cursor of the last event of an earlier watch of this keyspace, to resume after it. Null, the default: start with the changes after the first
     /// event, <see cref="WatchEvent.Progress"/>. Read keys after that event, and you miss no change of them.
     /// </summary>
@@ -22,15 +34,48 @@ public sealed record WatchOptions
 
     /// <summary>Called when the watch is interrupted and retries, for example after a lost gateway. On any thread; must not throw.</summary>
     public Action<QuicksilverException>? Trouble { get; init; }
+
+    /// <summary>Throws <see cref="ArgumentException"/> if these options exceed a limit or contradict each other.</summary>
+    /// <param name="parameter">Whose options they are.</param>
+    internal void ThrowIfUnusable(string parameter)
+    {
+        var problem = this switch
+        {
+            { Prefix.Length: > Limits.MaxKeyBytes } => $"The prefix has {Prefix.Length} bytes; the limit is {Limits.MaxKeyBytes}.",
+            { Prefixes: null } => "Prefixes is null; leave it empty for all keys.",
+            { Prefixes.Count: > Limits.MaxWatchPrefixes } => $"The watch has {Prefixes.Count} prefixes; the limit is {Limits.MaxWatchPrefixes}. Watch a prefix that they have in common.",
+            { Prefixes.Count: > 0, Prefix.IsEmpty: false } => "The watch has both a prefix and a list of prefixes. Put all of them into the list.",
+            { WithInitialState: true, From: not null } => "A watch cannot both load the initial state and resume after a cursor. Leave out one of them.",
+            { From: { Position.Revision.Value: < 0 } or { Position.Log.Value: < 0 } } => $"The cursor has position {From.Value.Position}; it cannot be negative.",
+            _ => null,
+        };
+        if (problem is not null)
+        {
+            throw new ArgumentException(problem, parameter);
+        }
+    }
 }
 
 /// <summary>
 /// An event of a watch: <see cref="Changed"/> or <see cref="Progress"/>, or as the last event <see cref="TooOld"/> or
-/// <see cref="KeyspaceDeleted"/>. There are no others.
+/// <see cref="KeyspaceDeleted"/>. With <see cref="WatchOptions.WithInitialState"/>, also <see cref="Loading"/> and <see cref="Loaded"/>.
+/// There are no others.
 /// </summary>
-/// <param name="Cursor">Pass it as <see cref="WatchOptions.From"/> to resume right after this event.</param>
+/// <param name="Cursor">
+/// Pass it as <see cref="WatchOptions.From"/> to resume right after this event. Events before <see cref="Loaded"/> have the default value: an
+/// incomplete load cannot be resumed.
+/// </param>
 public abstract record WatchEvent(WatchCursor Cursor)
 {
+    /// <summary>
+    /// A part of the initial state: rows as puts, and then the changes that were made while the rows were read. Apply all in order to an empty map, and do
+    /// not use it before <see cref="Loaded"/>.
+    /// </summary>
+    public sealed record Loading(IReadOnlyList<Change> Changes) : WatchEvent(default(WatchCursor));
+
+    /// <summary>The initial state is complete: the map has exactly the keys of this revision. Sent once, also if there are no keys.</summary>
+    public sealed record Loaded(WatchCursor Cursor, Revision Revision) : WatchEvent(Cursor);
+
     /// <summary>All changes of one revision. Apply them in this order: prefix deletes come before puts.</summary>
     public sealed record Changed(WatchCursor Cursor, Revision Revision, IReadOnlyList<Change> Changes) : WatchEvent(Cursor)
     {
@@ -51,8 +96,8 @@ public abstract record WatchEvent(WatchCursor Cursor)
     }
 
     /// <summary>
-    /// There are no further changes up to the cursor. The first event of a watch, unless it resumes and there are changes; later sent when the cluster
-    /// has new revisions that change nothing in this watch.
+    /// There are no further changes up to the cursor. The first event of a watch, unless it loads the initial state, or resumes and there are changes;
+    /// later sent when the cluster has new revisions that change nothing in this watch.
     /// </summary>
     public sealed record Progress(WatchCursor Cursor) : WatchEvent(Cursor);
 

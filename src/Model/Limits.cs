@@ -89,6 +89,9 @@ public static class Limits
     /// <summary>Budget of the rows of one multi-read, bytes; with one more largest row and headers it fits <see cref="MaxMessageBytes"/>.</summary>
     public const int MaxRowsBytes = 4 * 1024 * 1024;
 
+    /// <summary>Most prefixes of one watch.</summary>
+    public const int MaxWatchPrefixes = 32;
+
     /// <summary>Most keys of one multi-read.</summary>
     public const int MaxKeysPerRead = 10_000;
 

@@ -127,7 +127,11 @@ internal sealed partial class GrpcService(IApiNode node, AnswerMemory memory, IH
 
     public override async Task Watch(V1.WatchRequest request, IServerStreamWriter<V1.WatchResponse> responseStream, ServerCallContext context)
     {
-        var options = new WatchOptions { Prefix = request.Prefix.Memory, From = Parameters.ReadCursor(request.Cursor), WithAuthors = request.WithAuthors, WithLargeValues = false };
+        var options = new WatchOptions
+        {
+            Prefix = request.Prefix.Memory, Prefixes = Parameters.ReadPrefixes([.. request.Prefixes.Select(static prefix => prefix.Memory)]),
+            From = Parameters.ReadCursor(request.Cursor), WithInitialState = request.WithInitialState, WithAuthors = request.WithAuthors, WithLargeValues = false,
+        };
         var client = await OpenAsync(context, request.Session).ConfigureAwait(false);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, host.ApplicationStopping);
         var cursor = request.Cursor;
@@ -137,11 +141,13 @@ internal sealed partial class GrpcService(IApiNode node, AnswerMemory memory, IH
             {
                 await node.CheckAsync(context.GetHttpContext()).ConfigureAwait(false);
                 var response = told is null ? new V1.WatchResponse { Cursor = cursor, Progress = new() } : Messages.ToResponse(told, request.WithoutLargeValues);
+                response.Selected = request.WithInitialState || request.Prefixes.Count > 0;
                 cursor = response.Cursor;
 
                 // Before its first event, a new watch has no position to tell.
-                if (cursor.Length > 0)
+                if (told is not null || cursor.Length > 0)
                 {
+                    using var share = memory.Take(told);
                     await responseStream.WriteAsync(response, stop.Token).ConfigureAwait(false);
                 }
             }

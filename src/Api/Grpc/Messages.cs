@@ -114,12 +114,19 @@ internal static class Messages
 
     public static V1.WatchResponse ToResponse(WatchEvent told, bool withoutLargeValues)
     {
-        var response = new V1.WatchResponse { Cursor = told.Cursor.ToString() };
+        var response = new V1.WatchResponse { Cursor = told.Cursor == default ? "" : told.Cursor.ToString() };
         switch (told)
         {
             case WatchEvent.Changed changed:
                 response.Changes = new() { Revision = changed.Revision.Value, CommittedAt = ToTime(changed.CommittedAt), Principal = changed.Principal ?? "", OverriddenGuards = changed.OverriddenGuards ?? "" };
                 response.Changes.Changes_.AddRange(changed.Changes.Select(change => ToChange(change, withoutLargeValues)));
+                break;
+            case WatchEvent.Loading loading:
+                response.Loading = new();
+                response.Loading.Changes.AddRange(loading.Changes.Select(change => ToChange(change, withoutLargeValues)));
+                break;
+            case WatchEvent.Loaded loaded:
+                response.Loaded = new() { Revision = loaded.Revision.Value };
                 break;
             case WatchEvent.TooOld old:
                 response.TooOld = new() { Oldest = old.Oldest.Value };
@@ -128,7 +135,7 @@ internal static class Messages
                 response.KeyspaceDeleted = new();
                 break;
             default:
-                response.Progress = new();
+                response.Progress = new() { Revision = told.Cursor.Position.Revision.Value };
                 break;
         }
 

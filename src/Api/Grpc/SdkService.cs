@@ -86,12 +86,16 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             new(request.Keyspace),
             new(
                 request.Requirement.ToRequirement(caller.Principal), request.Prefix.ToPayload(), request.After is null ? null : request.After.ToPosition(), request.MaxBytes,
-                TimeSpan.FromMilliseconds(Math.Clamp(request.MaxWaitMs, 0, 60_000))),
+                TimeSpan.FromMilliseconds(Math.Clamp(request.MaxWaitMs, 0, 60_000)))
+            {
+                MorePrefixes = request.MorePrefixes.ToPayload(),
+            },
             context.CancellationToken).ConfigureAwait(false);
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
         return new()
         {
             Status = (uint)answer.Status, Context = answer.Context.ToWire(), Block = answer.Changes.ToBytes(), To = answer.To.ToWire(), Oldest = answer.Oldest.Value, Problem = answer.Problem ?? "",
+            HasMorePrefixes = answer.HasMorePrefixes,
         };
     }
 

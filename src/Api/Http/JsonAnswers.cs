@@ -142,22 +142,28 @@ internal static class JsonAnswers
     /// <summary>The fields of an event of a watch.</summary>
     public static void Write(Utf8JsonWriter json, WatchEvent told)
     {
-        json.WriteString("cursor", told.Cursor.ToString());
+        if (told.Cursor != default)
+        {
+            json.WriteString("cursor", told.Cursor.ToString());
+        }
+
         switch (told)
         {
             case WatchEvent.Changed changed:
                 json.WriteNumber("revision", changed.Revision.Value);
                 WriteAuthor(json, changed.CommittedAt, changed.Principal);
                 WriteGuards(json, changed.OverriddenGuards);
-                json.WriteStartArray("changes");
-                foreach (var change in changed.Changes)
-                {
-                    json.WriteStartObject();
-                    Write(json, change);
-                    json.WriteEndObject();
-                }
-
-                json.WriteEndArray();
+                Write(json, changed.Changes);
+                break;
+            case WatchEvent.Progress:
+                json.WriteNumber("revision", told.Cursor.Position.Revision.Value);
+                break;
+            case WatchEvent.Loading loading:
+                Write(json, loading.Changes);
+                break;
+            case WatchEvent.Loaded loaded:
+                json.WriteNumber("revision", loaded.Revision.Value);
+                json.WriteBoolean("loaded", true);
                 break;
             case WatchEvent.TooOld old:
                 json.WriteString("end", "TooOld");
@@ -167,6 +173,19 @@ internal static class JsonAnswers
                 json.WriteString("end", "KeyspaceDeleted");
                 break;
         }
+    }
+
+    private static void Write(Utf8JsonWriter json, IReadOnlyList<Change> changes)
+    {
+        json.WriteStartArray("changes");
+        foreach (var change in changes)
+        {
+            json.WriteStartObject();
+            Write(json, change);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
     }
 
     private static void Write(Utf8JsonWriter json, Change change)

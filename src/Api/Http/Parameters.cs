@@ -46,6 +46,21 @@ internal sealed class Parameters(HttpContext context, IReadOnlyList<(string Name
         return [.. query.Where(parameter => parameter.Name == name).Select(parameter => Key.From(parameter.Value))];
     }
 
+    /// <summary>All values of a parameter that may be repeated.</summary>
+    public List<ReadOnlyMemory<byte>> All(string name)
+    {
+        _known.Add(name);
+        return [.. query.Where(parameter => parameter.Name == name).Select(parameter => (ReadOnlyMemory<byte>)parameter.Value)];
+    }
+
+    /// <summary>The prefixes of a watch; an empty one stands for all keys.</summary>
+    public static List<Key> ReadPrefixes(IReadOnlyList<ReadOnlyMemory<byte>> prefixes) => [.. prefixes.Select(prefix => prefix.Length switch
+    {
+        0 => default,
+        > Limits.MaxKeyBytes => throw new BadRequestException($"The prefix has {prefix.Length} bytes; the limit is {Limits.MaxKeyBytes}."),
+        _ => Key.From(prefix.Span),
+    })];
+
     public string? Text(string name) => Bytes(name) is { } bytes ? Encoding.UTF8.GetString(bytes) : null;
 
     /// <summary>A flag: there without a value, or true or false.</summary>

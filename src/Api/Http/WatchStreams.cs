@@ -8,7 +8,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Api;
 
 /// <summary>Watches over HTTP: a line of JSON for each event, or server-sent events for a browser that asks for them.</summary>
-internal sealed class WatchStreams(IApiClients node, IHostApplicationLifetime host, TimeProvider time)
+internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostApplicationLifetime host, TimeProvider time)
 {
     /// <summary>Events that follow at once go out together, up to this much: a client that reads slowly must not fill the memory.</summary>
     private const int MaxUnsentBytes = 64 * 1024;
@@ -17,8 +17,18 @@ internal sealed class WatchStreams(IApiClients node, IHostApplicationLifetime ho
     {
         // Browsers continue by themselves, with this header, and repeat the address with the cursor that they began at.
         var first = parameters.Text("cursor");
-        var cursor = parameters.Header("Last-Event-ID") is { Length: > 0 } last ? last : first;
-        var options = new WatchOptions { Prefix = parameters.Bytes("prefix"), From = Parameters.ReadCursor(cursor), WithAuthors = parameters.Flag("authors"), WithLargeValues = false };
+        var isInitial = parameters.Flag("initial");
+        if (isInitial && !string.IsNullOrEmpty(first))
+        {
+            throw new BadRequestException("A watch cannot both load the initial state and resume after a cursor. Leave out 'initial' or 'cursor'.");
+        }
+
+        var from = Parameters.ReadCursor(parameters.Header("Last-Event-ID") is { Length: > 0 } last ? last : first);
+        var options = new WatchOptions
+        {
+            Prefixes = Parameters.ReadPrefixes(parameters.All("prefix")), From = from, WithInitialState = isInitial && from is null,
+            WithAuthors = parameters.Flag("authors"), WithLargeValues = false,
+        };
         parameters.ThrowIfUnknown();
         var isForBrowsers = HttpRules.WantsEvents(context.Request);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.ApplicationStopping);
@@ -48,6 +58,8 @@ internal sealed class WatchStreams(IApiClients node, IHostApplicationLifetime ho
 
                 await node.CheckAsync(context).ConfigureAwait(false);
 
+                using var share = memory.Take(events.Current);
+
                 // Not before: whoever cannot watch hears it as an error, not as the end of a stream.
                 if (!await StartAsync(context, isForBrowsers).ConfigureAwait(false))
                 {
@@ -55,6 +67,13 @@ internal sealed class WatchStreams(IApiClients node, IHostApplicationLifetime ho
                 }
 
                 unsent += Write(context.Response.BodyWriter, events.Current, isForBrowsers);
+                if (share is not null)
+                {
+                    // Before the next page is read: a client that reads slowly holds one page, which is counted.
+                    await context.Response.BodyWriter.FlushAsync(stop.Token).ConfigureAwait(false);
+                    unsent = 0;
+                }
+
                 next = events.MoveNextAsync().AsTask();
                 if (!next.IsCompleted || unsent >= MaxUnsentBytes)
                 {
@@ -102,7 +121,12 @@ internal sealed class WatchStreams(IApiClients node, IHostApplicationLifetime ho
     private static long Write(IBufferWriter<byte> output, WatchEvent told, bool isForBrowsers)
     {
         long written;
-        if (isForBrowsers)
+        if (isForBrowsers && told.Cursor == default)
+        {
+            // Without an ID: a browser that reconnects during the load starts it again.
+            output.Write("data: "u8);
+        }
+        else if (isForBrowsers)
         {
             output.Write("id: "u8);
             output.Write(System.Text.Encoding.ASCII.GetBytes(told.Cursor.ToString()));

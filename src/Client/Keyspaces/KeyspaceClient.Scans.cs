@@ -127,6 +127,9 @@ internal sealed partial class KeyspaceClient
         return new(Unpack(answer, read), answer.Cursor.Memory, answer.Context.Position);
     }
 
+    /// <summary>The rows of a page, as the changes that make them.</summary>
+    internal List<Change> ToPuts(ScanAnswer answer) => Unpack<Change>(answer, (key, row, at) => new Change.Put(key, ToEntry(key, row, at)));
+
     private static List<TRow> Unpack<TRow>(ScanAnswer answer, RowReader<TRow> read)
     {
         var rows = new List<TRow>();

@@ -278,16 +278,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
     public IAsyncEnumerable<WatchEvent> WatchAsync(WatchOptions? options, CancellationToken cancellation)
     {
         options ??= new();
-        if (options.Prefix.Length > Limits.MaxKeyBytes)
-        {
-            throw new ArgumentException($"The prefix has {options.Prefix.Length} bytes; the limit is {Limits.MaxKeyBytes}.", nameof(options));
-        }
-
-        if (options.From is { Position.Revision.Value: < 0 } or { Position.Log.Value: < 0 })
-        {
-            throw new ArgumentException($"The cursor has position {options.From.Value.Position}; it cannot be negative.", nameof(options));
-        }
-
+        options.ThrowIfUnusable(nameof(options));
         return new KeyspaceWatch(name, this, client, options).RunAsync(cancellation);
     }
 

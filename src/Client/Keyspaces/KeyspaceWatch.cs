@@ -16,20 +16,134 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     /// <summary>Longest list of guards that a writer has overridden.</summary>
     private const int MaxGuardBytes = 1_024;
 
-    public async IAsyncEnumerable<WatchEvent> RunAsync([EnumeratorCancellation] CancellationToken cancellation)
+    /// <summary>Rows of one page of the initial state.</summary>
+    private const int PageRows = 1_000;
+
+    /// <summary>Wait of one request at a node that is behind the one that the initial state was read from.</summary>
+    private static readonly TimeSpan LagWait = TimeSpan.FromMilliseconds(200);
+
+    private readonly WatchPrefixes _prefixes = WatchPrefixes.Of(options.Prefixes.Count == 0 ? [options.Prefix] : [.. options.Prefixes.Select(static prefix => prefix.Memory)]);
+
+    public IAsyncEnumerable<WatchEvent> RunAsync(CancellationToken cancellation) =>
+        options.WithInitialState ? LoadAndFollowAsync(cancellation) : FollowAsync(options.From, options.From is not null, Revision.None, cancellation);
+
+    /// <summary>
+    /// Invariant: each page is of one keyspace and history, at a revision from that of the first page to that of the last. A key that does not change between these
+    /// is right in its page; for any other key the last change decides. So the pages and then all changes up to the last page's revision are exactly that revision.
+    /// </summary>
+    private async IAsyncEnumerable<WatchEvent> LoadAndFollowAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        var isNamed = options.From is null;
-        var isResumed = !isNamed;
-        var cursor = options.From ?? await BeginAsync(cancellation).ConfigureAwait(false);
-        if (isNamed)
+        // This checks the rights to all prefixes, and that the node knows several, before any row is delivered.
+        var first = await BeginAsync(cancellation).ConfigureAwait(false);
+        var last = first;
+        var isFirst = true;
+        for (var i = 0; i < _prefixes.Count; i++)
+        {
+            Payload next = default;
+            do
+            {
+                WatchEvent page;
+                (page, last, next) = await ReadPageAsync(_prefixes[i], next, last, cancellation).ConfigureAwait(false);
+                (first, isFirst) = (isFirst ? last : first, false);
+                if (page is not WatchEvent.Loading loading)
+                {
+                    yield return page with { Cursor = default };
+                    yield break;
+                }
+
+                if (loading.Changes.Count > 0)
+                {
+                    yield return loading;
+                }
+            }
+            while (next.Length > 0);
+        }
+
+        var mark = new WatchEvent.Loaded(last, last.Position.Revision);
+        var isLoaded = first == last;
+        if (isLoaded)
+        {
+            yield return mark;
+        }
+
+        await foreach (var told in FollowAsync(first, isResumed: false, mark.Revision, cancellation).ConfigureAwait(false))
+        {
+            if (isLoaded)
+            {
+                yield return told;
+                continue;
+            }
+
+            if (told is WatchEvent.TooOld or WatchEvent.KeyspaceDeleted)
+            {
+                yield return told with { Cursor = default };
+                yield break;
+            }
+
+            var reached = told.Cursor.Position.Revision;
+            if (told is WatchEvent.Changed changed && reached <= mark.Revision)
+            {
+                yield return new WatchEvent.Loading(changed.Changes);
+            }
+
+            isLoaded = reached >= mark.Revision;
+            if (isLoaded)
+            {
+                yield return mark;
+            }
+
+            if (reached > mark.Revision)
+            {
+                yield return told;
+            }
+        }
+    }
+
+    /// <summary>One page of the initial state, or the event that ends the watch; the position of the page; and the scan's cursor.</summary>
+    /// <param name="least">The page is of this keyspace and history, and not older.</param>
+    private async Task<(WatchEvent Page, WatchCursor At, Payload Next)> ReadPageAsync(
+        ReadOnlyMemory<byte> prefix, Payload after, WatchCursor least, CancellationToken cancellation)
+    {
+        // Not a scan of the keyspace client: that continues in a restored hub, and in a new keyspace of the same name.
+        var requirement = client.SessionState.Require(ReadOptions.Session) with { Cluster = least.Cluster, AtLeast = least.Position };
+        var request = new ScanRequest(requirement, new(prefix), default, default, PageRows, after);
+        var answer = await TryAgainAsync(
+            () => client.Requests.ReadAsync(node => node.ScanAsync(least.Keyspace, request), static answer => answer.Status.IsFinal(), client.Requests.Begin(), cancellation),
+            answer => TroubleOf(answer.Status, answer.Context, answer.Problem),
+            cancellation).ConfigureAwait(false);
+        if (answer.Status != ReadStatus.Ok)
+        {
+            var refused = ReadErrorMapper.ToException(answer.Status, answer.Context, answer.Problem, name.Value);
+            return answer.Status is ReadStatus.KeyspaceNotFound or ReadStatus.KeyspaceNotHeld
+                ? (await EndAsync(least, refused, cancellation).ConfigureAwait(false), least, default)
+                : throw refused;
+        }
+
+        var at = least with { Position = answer.Context.Position };
+        client.SessionState.Learn(answer.Context, at.Position);
+        var rows = keyspace.ToPuts(answer);
+        var end = options.WithLargeValues ? await LoadValuesAsync(rows, at, cancellation).ConfigureAwait(false) : null;
+        return (end ?? new WatchEvent.Loading(rows), at, answer.Cursor);
+    }
+
+    /// <param name="from">Null to start now.</param>
+    /// <param name="isResumed">True if the cursor is the caller's.</param>
+    /// <param name="known">A revision that exists: up to it, no request waits for changes.</param>
+    private async IAsyncEnumerable<WatchEvent> FollowAsync(WatchCursor? from, bool isResumed, Revision known, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var isNamed = !isResumed;
+        var cursor = from ?? await BeginAsync(cancellation).ConfigureAwait(false);
+        if (from is null)
         {
             yield return new WatchEvent.Progress(cursor);
         }
 
-        while (true)
+        for (var isLagging = false; ;)
         {
             // Who resumes hears at once whether there is anything, also of a cluster where nothing changes.
-            var answer = await AskAsync(cursor.Keyspace, cursor.Cluster, cursor.Position, isResumed ? TimeSpan.Zero : MaxWait, cancellation).ConfigureAwait(false);
+            var wait = isResumed ? TimeSpan.Zero : cursor.Position.Revision >= known ? MaxWait : isLagging ? LagWait : TimeSpan.Zero;
+            var answer = await AskAsync(cursor.Keyspace, cursor.Cluster, cursor.Position, wait, cancellation).ConfigureAwait(false);
+            isLagging = answer.To.Revision <= cursor.Position.Revision;
             switch (answer.Status)
             {
                 case ReadStatus.TooOld:
@@ -88,7 +202,15 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
         // Into a copy: the answer has more revisions, whose values must not all be in memory.
         Change[] changes = [.. changed.Changes];
-        for (var i = 0; i < changes.Length; i++)
+        var before = changed.Cursor with { Position = changed.Cursor.Position with { Revision = new(changed.Revision.Value - 1) } };
+        return await LoadValuesAsync(changes, before, cancellation).ConfigureAwait(false) ?? changed with { Changes = changes };
+    }
+
+    /// <summary>Fills in the large values. Returns null, or the last event if one is no longer there.</summary>
+    /// <param name="before">The cursor of that event.</param>
+    private async ValueTask<WatchEvent?> LoadValuesAsync(IList<Change> changes, WatchCursor before, CancellationToken cancellation)
+    {
+        for (var i = 0; i < changes.Count; i++)
         {
             if (changes[i] is not Change.Put { Entry.IsLeftOut: true } put)
             {
@@ -101,24 +223,23 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             }
             catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.TooOld or QuicksilverErrorCode.KeyspaceNotFound)
             {
-                return await EndAsync(changed, e, cancellation).ConfigureAwait(false);
+                return await EndAsync(before, e, cancellation).ConfigureAwait(false);
             }
         }
 
-        return changed with { Changes = changes };
+        return null;
     }
 
-    /// <summary>What a watch ends with where a large value is gone. Throws where that is not the reason, but who reads has no right to it any more.</summary>
-    private async Task<WatchEvent> EndAsync(WatchEvent.Changed changed, QuicksilverException gone, CancellationToken cancellation)
+    /// <summary>What a watch ends with if a large value or the keyspace is gone. Throws where that is not the reason, but who reads has no right to it any more.</summary>
+    private async Task<WatchEvent> EndAsync(WatchCursor before, QuicksilverException gone, CancellationToken cancellation)
     {
         // Only a watch knows its keyspace by what it was: for other reads one that was deleted, replaced or is for others now is all the same.
-        var before = changed.Cursor with { Position = changed.Cursor.Position with { Revision = new(changed.Revision.Value - 1) } };
         var answer = await AskAsync(before.Keyspace, before.Cluster, before.Position, TimeSpan.Zero, cancellation).ConfigureAwait(false);
         return answer.Status switch
         {
             ReadStatus.KeyspaceDeleted => new WatchEvent.KeyspaceDeleted(before),
             ReadStatus.TooOld => new WatchEvent.TooOld(before, answer.Oldest),
-            ReadStatus.Ok => gone.Code == QuicksilverErrorCode.TooOld ? new WatchEvent.TooOld(before, changed.Revision.Next) : throw gone,
+            ReadStatus.Ok => gone.Code == QuicksilverErrorCode.TooOld ? new WatchEvent.TooOld(before, before.Position.Revision.Next.Next) : throw gone,
             _ => throw ReadErrorMapper.ToException(answer.Status, answer.Context, answer.Problem, name.Value),
         };
     }
@@ -155,22 +276,32 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             {
                 var deadline = client.Requests.Begin();
                 var wait = deadline.Left / 2 < maxWait ? deadline.Left / 2 : maxWait;
-                var request = new WatchRequest(requirement, new(options.Prefix), after, Limits.MaxBatchBytes, wait) { WithAuthors = options.WithAuthors };
+                var request = new WatchRequest(requirement, new(_prefixes[0]), after, Limits.MaxBatchBytes, wait) { WithAuthors = options.WithAuthors, MorePrefixes = _prefixes.PackMore() };
                 return client.Requests.ReadAsync(
                     node => node.WatchAsync(id, request),
                     static answer => answer.Status.IsFinal(), deadline, cancellation);
             },
-            answer => answer.Status is ReadStatus.Unavailable or ReadStatus.Overloaded or ReadStatus.NotYet
-                ? ReadErrorMapper.ToException(answer.Status, answer.Context, answer.Problem, name.Value)
-                : null,
+            answer => TroubleOf(answer.Status, answer.Context, answer.Problem),
             cancellation).ConfigureAwait(false);
-        if (answer.Status == ReadStatus.Ok)
+        if (answer.Status != ReadStatus.Ok)
         {
-            client.SessionState.Learn(answer.Context, answer.To);
+            return answer;
         }
 
+        // Every answer: the next one may come from another node, or from the hub.
+        if (_prefixes.Count > 1 && !answer.HasMorePrefixes)
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.InvalidRequest, "The node or its hub has a version that cannot watch several prefixes. Upgrade it, or watch one prefix.");
+        }
+
+        client.SessionState.Learn(answer.Context, answer.To);
         return answer;
     }
+
+    /// <summary>Null unless a retry can help.</summary>
+    private QuicksilverException? TroubleOf(ReadStatus status, AnswerContext context, string? problem) =>
+        status is ReadStatus.Unavailable or ReadStatus.Overloaded or ReadStatus.NotYet ? ReadErrorMapper.ToException(status, context, problem, name.Value) : null;
 
     /// <summary>For as long as it takes: a watch outlives what it asks.</summary>
     private async Task<T> TryAgainAsync<T>(Func<ValueTask<T>> ask, Func<T, QuicksilverException?> problemOf, CancellationToken cancellation)
@@ -214,7 +345,8 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                 throw reader.Malformed($"revision {revision} comes after {last}, in an answer that goes to {answer.To.Revision}");
             }
 
-            var changes = new Change[reader.ReadCount(Limits.MaxMutations, "the number of changes")];
+            // One prefix delete can be a change of each watched prefix.
+            var changes = new Change[reader.ReadCount(Limits.MaxMutations * _prefixes.Count, "the number of changes")];
             for (var i = 0; i < changes.Length; i++)
             {
                 var key = Key.From(ReadBlocks.ReadKey(ref reader));

@@ -82,11 +82,14 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
             new()
             {
                 Requirement = request.Requirement.ToWire(), Keyspace = keyspace.Value, Prefix = request.Prefix.ToBytes(), After = request.After?.ToWire(), MaxBytes = request.MaxBytes,
-                MaxWaitMs = (long)request.MaxWait.TotalMilliseconds,
+                MaxWaitMs = (long)request.MaxWait.TotalMilliseconds, MorePrefixes = request.MorePrefixes.ToBytes(),
             },
             Options(cancellation))).ConfigureAwait(false);
         return new(
-            (ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.To.ToPosition(), new(answer.Oldest), answer.Problem.ToProblem());
+            (ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.To.ToPosition(), new(answer.Oldest), answer.Problem.ToProblem())
+        {
+            HasMorePrefixes = answer.HasMorePrefixes,
+        };
     }
 
     public async ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, Contracts.HistoryRequest request, CancellationToken cancellation)

@@ -18,6 +18,12 @@ public sealed record WatchRequest(
 {
     /// <summary>Also who made each change, and when. Not for principals.</summary>
     [Id(5)] public bool WithAuthors { get; init; }
+
+    /// <summary>
+    /// Keys with one of these prefixes are wanted, too: each as <c>bytes</c>. Builds that do not know it answer for <see cref="Prefix"/> alone, so the caller
+    /// checks <see cref="WatchAnswer.HasMorePrefixes"/>.
+    /// </summary>
+    [Id(6)] public Payload MorePrefixes { get; init; }
 }
 
 /// <param name="Status">Ok also where nothing changed.</param>
@@ -45,4 +51,7 @@ public sealed record WatchAnswer(
     /// <c>bytes</c>, with a space between them.
     /// </summary>
     [Id(7)] public Payload Guards { get; init; }
+
+    /// <summary>True if the request has <see cref="WatchRequest.MorePrefixes"/>, and the answer is for them, too.</summary>
+    [Id(8)] public bool HasMorePrefixes { get; init; }
 }

@@ -7,15 +7,20 @@ namespace Quicksilver.Grains;
 /// <summary>Packs what a record changes into the blocks of answers (<see cref="ReadBlocks"/>).</summary>
 internal static class ChangeBlock
 {
-    /// <summary>Packs the changes of keys with a prefix, in their order. False where there are none, and then nothing is written.</summary>
+    /// <summary>Packs the changes of keys with some prefixes, in their order. False if there are none, and then nothing is written.</summary>
+    /// <param name="prefixes">None starts with another.</param>
     /// <param name="elsewhere">Bytes of large values that the changes refer to are added to it.</param>
-    public static bool TryPackBelow(in RecordView record, ReadOnlySpan<byte> prefix, bool withValues, ByteWriter changes, ref long elsewhere)
+    public static bool TryPackBelow(in RecordView record, ReadOnlySpan<ReadOnlyMemory<byte>> prefixes, bool withValues, ByteWriter changes, ref long elsewhere)
     {
         var wanted = 0;
         var reader = new ByteReader(record.MutationBytes);
         for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
         {
-            wanted += MutationFormat.Read(ref reader).ChangesBelow(prefix) ? 1 : 0;
+            var mutation = MutationFormat.Read(ref reader);
+            foreach (var prefix in prefixes)
+            {
+                wanted += mutation.ChangesBelow(prefix.Span) ? 1 : 0;
+            }
         }
 
         if (wanted == 0)
@@ -29,11 +34,14 @@ internal static class ChangeBlock
         for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
         {
             var mutation = MutationFormat.Read(ref reader);
-            if (mutation.ChangesBelow(prefix))
+            foreach (var prefix in prefixes)
             {
-                // A prefix delete is of the keys that are asked for, and of no others.
-                Pack(record.Header, mutation, mutation.Key.Length >= prefix.Length ? mutation.Key : prefix, withValues, changes);
-                elsewhere += ElsewhereBytes(mutation, withValues);
+                if (mutation.ChangesBelow(prefix.Span))
+                {
+                    // A prefix delete is of the keys that are asked for, and of no others.
+                    Pack(record.Header, mutation, mutation.Key.Length >= prefix.Length ? mutation.Key : prefix.Span, withValues, changes);
+                    elsewhere += ElsewhereBytes(mutation, withValues);
+                }
             }
         }
 

@@ -244,7 +244,7 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
         private bool Take(in RecordView record)
         {
-            if (!(_isPrefix ? ChangeBlock.TryPackBelow(record, request.Key.Span, _withValues, Changes, ref _elsewhere) : ChangeBlock.TryPack(record, request.Key.Span, _withValues, Changes, ref _elsewhere)))
+            if (!(_isPrefix ? ChangeBlock.TryPackBelow(record, [request.Key.Memory], _withValues, Changes, ref _elsewhere) : ChangeBlock.TryPack(record, request.Key.Span, _withValues, Changes, ref _elsewhere)))
             {
                 return false;
             }

@@ -38,9 +38,19 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
             return Refuse(ReadStatus.Invalid, node.Answer(node.Store.Progress), $"The prefix has {request.Prefix.Length} bytes; the limit is {Limits.MaxKeyBytes}.");
         }
 
+        WatchPrefixes prefixes;
+        try
+        {
+            prefixes = WatchPrefixes.Of(request);
+        }
+        catch (MalformedDataException e)
+        {
+            return Refuse(ReadStatus.Invalid, node.Answer(node.Store.Progress), e.Message);
+        }
+
         if (request.After is not { } after)
         {
-            return await reads.AnswerAsync(request.Requirement, view => Judge(view, keyspace, request) ?? Begin(view, keyspace), hub, Refuse, cancellation).ConfigureAwait(false);
+            return await reads.AnswerAsync(request.Requirement, view => Judge(view, keyspace, request, prefixes) ?? Begin(view, keyspace, request), hub, Refuse, cancellation).ConfigureAwait(false);
         }
 
         var start = time.GetTimestamp();
@@ -56,7 +66,8 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
 
             cancellation.ThrowIfCancellationRequested();
             var from = after;
-            var answer = await reads.AnswerAsync(eventual, view => Judge(view, keyspace, request) ?? Read(view, keyspace, request, from), hub, Refuse, cancellation).ConfigureAwait(false);
+            var answer = await reads.AnswerAsync(
+                eventual, view => Judge(view, keyspace, request, prefixes) ?? Read(view, keyspace, request, prefixes, from), hub, Refuse, cancellation).ConfigureAwait(false);
             if (answer.Status == ReadStatus.TooOld && node.Role != NodeRole.Hub && from.Revision.Next < node.Store.Progress.Oldest)
             {
                 // The hub may have what this node has cut, or never had: its log began with a copy.
@@ -81,10 +92,31 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
     }
 
     /// <summary>Each answer anew: a right that is lost ends the watch, before it tells a change that comes with the loss or after it.</summary>
-    private WatchAnswer? Judge(View view, KeyspaceId keyspace, WatchRequest request) =>
-        _access.Judge(view, request.Requirement.OnBehalf, keyspace, request.Prefix, static (who, name, prefix) => who.May(AccessRight.Read, name, prefix.Span)) is { } refusal
-            ? Refuse(refusal.Status, node.Answer(view.Progress), refusal.Problem)
-            : null;
+    private WatchAnswer? Judge(View view, KeyspaceId keyspace, WatchRequest request, WatchPrefixes prefixes)
+    {
+        foreach (var prefix in prefixes.All)
+        {
+            if (_access.Judge(view, request.Requirement.OnBehalf, keyspace, prefix, static (who, name, asked) => who.May(AccessRight.Read, name, asked.Span)) is { } refusal)
+            {
+                return Refuse(refusal.Status, node.Answer(view.Progress), refusal.Problem);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>The revision since which a principal may read all of the prefixes.</summary>
+    private Revision ReadableSince(View view, string principal, KeyspaceId keyspace, WatchPrefixes prefixes, Revision from)
+    {
+        var latest = Revision.None;
+        foreach (var prefix in prefixes.All)
+        {
+            var since = _access.ReadableSince(view, principal, keyspace, prefix.Span, from);
+            latest = since > latest ? since : latest;
+        }
+
+        return latest;
+    }
 
     private async ValueTask<WaitResult> WaitAsync(LogPosition after, TimeSpan wait, CancellationToken bound)
     {
@@ -100,11 +132,11 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
     }
 
     /// <summary>Where a new watch begins: behind everything that this View has.</summary>
-    private WatchAnswer Begin(View view, KeyspaceId keyspace) => Missing(view, keyspace) is { } missing
+    private WatchAnswer Begin(View view, KeyspaceId keyspace, WatchRequest request) => Missing(view, keyspace) is { } missing
         ? Refuse(missing == ReadStatus.KeyspaceDeleted ? ReadStatus.KeyspaceNotFound : missing, node.Answer(view.Progress), null)
-        : Answer(view, default, view.Position);
+        : Answer(view, request, default, view.Position);
 
-    private WatchAnswer Read(View view, KeyspaceId keyspace, WatchRequest request, LogPosition after)
+    private WatchAnswer Read(View view, KeyspaceId keyspace, WatchRequest request, WatchPrefixes prefixes, LogPosition after)
     {
         var position = view.Position;
         if (after.History.Replaces(position.History))
@@ -120,7 +152,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         if (position.Revision <= after.Revision)
         {
             // Nothing new, or a node that is behind the one that was asked before.
-            return Answer(view, default, after);
+            return Answer(view, request, default, after);
         }
 
         if (Missing(view, keyspace) is { } missing)
@@ -146,7 +178,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         var most = Math.Clamp(request.MaxBytes, 1, Limits.MaxBatchBytes);
         using var records = view.OpenChanges(keyspace);
         if (request.Requirement.OnBehalf is { } principal
-            && _access.ReadableSince(view, principal, keyspace, request.Prefix.Span, after.Revision.Next) is var since && after.Revision.Next < since && records.Seek(after.Revision.Next) && records.Record.Header.Revision < since)
+            && ReadableSince(view, principal, keyspace, prefixes, after.Revision.Next) is var since && after.Revision.Next < since && records.Seek(after.Revision.Next) && records.Record.Header.Revision < since)
         {
             // As for the past: it may be what he was not to read. His cursor goes on where the keyspace has not changed in between.
             return Refuse(ReadStatus.TooOld, node.Answer(view.Progress), $"'{principal}' may read this since revision {since}; earlier changes are not shown.") with { Oldest = since };
@@ -154,7 +186,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
 
         for (var more = records.Seek(after.Revision.Next); more; more = records.Next())
         {
-            if (ChangeBlock.TryPackBelow(records.Record, request.Prefix.Span, withValues: true, changes, ref elsewhere) && request is { WithAuthors: true, Requirement.OnBehalf: null })
+            if (ChangeBlock.TryPackBelow(records.Record, prefixes.All, withValues: true, changes, ref elsewhere) && request is { WithAuthors: true, Requirement.OnBehalf: null })
             {
                 authors.WriteVarint(records.Record.Header.LogTime.Value);
                 authors.WriteBytes(records.Record.Principal);
@@ -173,7 +205,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
             }
         }
 
-        return Answer(view, new(changes.WrittenMemory), position with { Revision = to }) with { Authors = new(authors.WrittenMemory), Guards = new(guards.WrittenMemory) };
+        return Answer(view, request, new(changes.WrittenMemory), position with { Revision = to }) with { Authors = new(authors.WrittenMemory), Guards = new(guards.WrittenMemory) };
     }
 
     /// <summary>Why there is no such keyspace here; null where there is.</summary>
@@ -201,8 +233,8 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         return false;
     }
 
-    private WatchAnswer Answer(View view, Payload changes, LogPosition to) =>
-        new(ReadStatus.Ok, node.Answer(view.Progress), changes, to, view.Progress.Oldest, null);
+    private WatchAnswer Answer(View view, WatchRequest request, Payload changes, LogPosition to) =>
+        new(ReadStatus.Ok, node.Answer(view.Progress), changes, to, view.Progress.Oldest, null) { HasMorePrefixes = request.MorePrefixes.Length > 0 };
 
     private static WatchAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) => new(status, context, default, default, default, problem);
 }
