@@ -39,21 +39,27 @@ public static class ApiEndpoints
         return services;
     }
 
-    /// <summary>Only what answers below <c>/v1</c>, for whoever has clients and is no node.</summary>
+    /// <summary>Only what answers below <c>/v1</c> and <c>/flags</c>, for whoever has clients and is no node.</summary>
     internal static IServiceCollection AddHttpApi<TClients>(this IServiceCollection services)
-        where TClients : IApiClients => services.AddSingleton<AnswerMemory>().AddSingleton(provider =>
+        where TClients : IApiClients => services.AddFlagApi<TClients>().AddSingleton<AnswerMemory>().AddSingleton(provider =>
     {
         var clients = provider.GetRequiredService<TClients>();
         var watches = new WatchStreams(clients, provider.GetRequiredService<IHostApplicationLifetime>(), provider.GetRequiredService<TimeProvider>());
         return new HttpApi(clients, watches, provider.GetRequiredService<AnswerMemory>(), provider.GetRequiredService<ILogger<HttpApi>>());
     });
 
-    /// <summary>HTTP below <c>/v1</c>, gRPC, and a page to try it.</summary>
+    private static IServiceCollection AddFlagApi<TClients>(this IServiceCollection services)
+        where TClients : IApiClients => services.AddSingleton<FlagCache>().AddSingleton<FlagEvents>().AddSingleton(provider => new FlagApi(
+            provider.GetRequiredService<TClients>(), provider.GetRequiredService<HttpApi>(), provider.GetRequiredService<FlagCache>(), provider.GetRequiredService<FlagEvents>(),
+            provider.GetRequiredService<AnswerMemory>()));
+
+    /// <summary>HTTP below <c>/v1</c>, OFREP below <c>/flags</c>, gRPC, and a page to try it.</summary>
     public static void MapQuicksilverApi(this WebApplication app)
     {
         var node = app.Services.GetRequiredService<IApiNode>();
         var http = app.Services.GetRequiredService<HttpApi>();
-        app.Use((context, next) => AnswerAsync(context, next, node, http));
+        var flags = app.Services.GetRequiredService<FlagApi>();
+        app.Use((context, next) => AnswerAsync(context, next, node, http, flags));
         app.UseSwaggerUI(options =>
         {
             options.SwaggerEndpoint(Description, "Quicksilver");
@@ -74,7 +80,7 @@ public static class ApiEndpoints
         app.MapGrpcReflectionService();
     }
 
-    private static async Task AnswerAsync(HttpContext context, RequestDelegate next, IApiNode node, HttpApi http)
+    private static async Task AnswerAsync(HttpContext context, RequestDelegate next, IApiNode node, HttpApi http, FlagApi flags)
     {
         var raw = context.Features.Get<IHttpRequestFeature>()!.RawTarget;
         var request = context.Request;
@@ -82,7 +88,11 @@ public static class ApiEndpoints
         // The path has lost its dot segments, which are part of a key.
         var isOfApi = RequestTarget.IsOfApi(raw);
         var isForMonitoring = !isOfApi && HttpRules.IsForMonitoring(request.Path);
-        if (!isForMonitoring && BrowserGuard.ProblemOf(request, node.IsLocal) is { } problem)
+        if (FlagApi.IsFor(raw))
+        {
+            await (BrowserGuard.ProblemOfHost(request, node.IsLocal) is { } host ? http.RefuseAsync(context, host) : flags.HandleAtNodeAsync(context, raw)).ConfigureAwait(false);
+        }
+        else if (!isForMonitoring && BrowserGuard.ProblemOf(request, node.IsLocal) is { } problem)
         {
             await http.RefuseAsync(context, problem).ConfigureAwait(false);
         }

@@ -10,7 +10,11 @@ internal static class BrowserGuard
 {
     /// <summary>Why a request is refused, or null.</summary>
     /// <param name="isLocal">As <see cref="IApiNode.IsLocal"/>.</param>
-    public static string? ProblemOf(HttpRequest request, bool isLocal)
+    public static string? ProblemOf(HttpRequest request, bool isLocal) =>
+        ProblemOfHost(request, isLocal) ?? (!HttpRules.IsRead(request) && IsForeign(request) ? $"Pages of other sites cannot write here.{AdviceForProxies(request)}" : null);
+
+    /// <summary>As <see cref="ProblemOf"/>, for a route that checks the origin itself.</summary>
+    public static string? ProblemOfHost(HttpRequest request, bool isLocal)
     {
         // A page can give its own name the address of this machine, and is the same site then.
         if (isLocal && request.Host.HasValue && !IsOwnName(request.Host.Host))
@@ -19,7 +23,7 @@ internal static class BrowserGuard
                 + "A proxy must send the header 'Host: 127.0.0.1' (nginx: proxy_set_header Host 127.0.0.1).";
         }
 
-        return !HttpRules.IsRead(request) && IsForeign(request) ? $"Pages of other sites cannot write here.{AdviceForProxies(request)}" : null;
+        return null;
     }
 
     /// <summary>Empty, or a sentence with a space in front. Without HTTPS, browsers only name their origin, which is that of the proxy.</summary>

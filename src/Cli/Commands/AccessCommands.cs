@@ -36,6 +36,7 @@ internal static class AccessCommands
     {
         private readonly Option<string[]> _read = Scope("--read", "Read these keys");
         private readonly Option<string[]> _write = Scope("--write", "Put and delete these keys");
+        private readonly Option<string[]> _evaluate = Scope("--evaluate", "Evaluate these flags over OFREP, without reading their definitions");
         private readonly Option<string[]> _manage = new("--manage") { Description = "Create, change and delete these keyspaces; '*' stands for any characters", HelpName = "KEYSPACE" };
         private readonly Option<bool> _operate = new("--operate") { Description = "See the state of nodes, and the names of all keyspaces" };
         private readonly Option<int?> _maxCalls = new("--max-calls") { Description = "Most requests at a time at each node. Default 1,024", Validators = { Checks.AtLeast(1) } };
@@ -54,6 +55,7 @@ internal static class AccessCommands
         {
             command.Options.Add(_read);
             command.Options.Add(_write);
+            command.Options.Add(_evaluate);
             command.Options.Add(_manage);
             command.Options.Add(_operate);
             command.Options.Add(_access);
@@ -79,7 +81,7 @@ internal static class AccessCommands
         public List<AccessGrant> Read(ParseResult parsed)
         {
             var grants = new List<AccessGrant>();
-            foreach (var (option, right) in new[] { (_read, AccessRight.Read), (_write, AccessRight.Write), (_manage, AccessRight.Manage) })
+            foreach (var (option, right) in new[] { (_read, AccessRight.Read), (_write, AccessRight.Write), (_evaluate, AccessRight.Evaluate), (_manage, AccessRight.Manage) })
             {
                 foreach (var scope in parsed.GetValue(option) ?? [])
                 {
@@ -273,7 +275,7 @@ internal static class AccessCommands
         }
 
         // Credentials do not see all keyspaces. A right to manage one is there to create it.
-        var keyspaces = rule.Grants.Where(grant => run.Credentials is null && grant.Right is AccessRight.Read or AccessRight.Write).Select(grant => grant.Pattern).Distinct()
+        var keyspaces = rule.Grants.Where(grant => run.Credentials is null && grant.Right is AccessRight.Read or AccessRight.Write or AccessRight.Evaluate).Select(grant => grant.Pattern).Distinct()
             .Where(name => !name.Contains('*') && name != GuardPolicy.Keyspace.Value && !rule.Grants.Any(grant => grant.Right == AccessRight.Manage && grant.IsFor(name)));
         foreach (var keyspace in keyspaces)
         {

@@ -10,11 +10,11 @@ namespace Quicksilver.Dashboard;
 
 /// <summary>
 /// Answers everything below the dashboard's root: its page, the sign-in, what the page asks for below <c>/api</c>, and the public API of the cluster below
-/// <c>/v1</c>. Whatever is no file of the page needs to be signed in.
+/// <c>/v1</c> and <c>/flags</c>. Whatever is no file of the page needs to be signed in.
 /// </summary>
 internal sealed class DashboardSite(
     DashboardOptions options, SignIn signIn, Page page, OverviewFeed feed, RegionNodes nodes, Everywhere everywhere, Comparison comparison, HubChanges hub, HttpApi http,
-    RefusalLog refusals, IHostApplicationLifetime host)
+    FlagApi flags, RefusalLog refusals, IHostApplicationLifetime host)
 {
     private const string Data = "/v1";
     private const string Api = "/api";
@@ -45,7 +45,7 @@ internal sealed class DashboardSite(
 
         HttpRules.ThrowIfTooLong(raw);
         var path = raw.Split('?')[0];
-        if (path != "/signin" && !RequestTarget.IsBelow(raw, Data) && !RequestTarget.IsBelow(raw, Api))
+        if (path != "/signin" && !RequestTarget.IsBelow(raw, Data) && !RequestTarget.IsBelow(raw, Api) && !FlagApi.IsFor(raw))
         {
             if (await HasMethodAsync(context, "GET").ConfigureAwait(false))
             {
@@ -87,6 +87,13 @@ internal sealed class DashboardSite(
             }
 
             throw Refuse("You are not signed in");
+        }
+
+        if (FlagApi.IsFor(raw))
+        {
+            // An evaluation only reads, although its method is POST.
+            await flags.RouteAsync(context, raw).ConfigureAwait(false);
+            return;
         }
 
         var isRead = Guard.IsRead(request) || (RequestTarget.IsBelow(raw, Data) && HttpApi.IsGetMany(RequestTarget.Parse(raw)));

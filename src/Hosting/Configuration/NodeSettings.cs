@@ -75,6 +75,9 @@ public sealed record NodeSettings
     /// <summary>Replica: go on serving reads where the node stopped because it and its sources have different histories. Default no.</summary>
     public bool ServeWhenDiverged { get; init; }
 
+    /// <summary>Origins whose pages may evaluate flags, such as <c>https://shop.example</c>. Default none.</summary>
+    public IReadOnlyList<string> FlagOrigins { get; init; } = [];
+
     /// <summary>Replica: the keyspaces to hold. Default all.</summary>
     public Subscription Keyspaces { get; init; } = Subscription.All;
 

@@ -34,9 +34,10 @@ public static class SettingsReader
         "Hub:Members", "Hub:RaftLog", "Upstreams", "Membership:Directory", "Membership:Redis", "Membership:RedisFile", "Membership:PostgreSql", "Membership:PostgreSqlFile", "Membership:AzureTable", "Membership:AzureTableFile", "Limits:BlockCacheBytes", "Limits:HotRows", "Limits:MaxQueuedCommands", "Limits:MaxWaiters", "Limits:MaxValueBytes", "Limits:MinFreeDiskBytes",
         "Keyspaces", "Replication:Relays", "Replication:StaleSourceAfter", "Replication:ReturnAfter", "Replication:MaxLag", "Replication:ServeWhenDiverged",
         "Scrub:BytesPerSecond", "Scrub:Every", "Retention:MaxAge", "Retention:MaxBytes", "Retention:MaxHoldBytes", "Retention:Period",
+        "Flags:AllowedOrigins",
     };
 
-    private static readonly HashSet<string> ListKeys = new(StringComparer.OrdinalIgnoreCase) { "Hub:Members", "Upstreams", "Keyspaces" };
+    private static readonly HashSet<string> ListKeys = new(StringComparer.OrdinalIgnoreCase) { "Hub:Members", "Upstreams", "Keyspaces", "Flags:AllowedOrigins" };
 
     /// <summary>The regions of the development cluster take the ports after the hub's.</summary>
     private const int FirstPortMax = 65_533;
@@ -46,6 +47,7 @@ public static class SettingsReader
     private static readonly HashSet<string> DevelopmentKeys = new(StringComparer.OrdinalIgnoreCase)
     {
         "Development:DataDirectory", "Development:GatewayPort", "Development:HttpPort", "Development:SiloPort", "Development:RaftPort", "Development:DashboardPort",
+        "Development:AllowedOrigins",
     };
 
     /// <summary>Every setting that there is, below the section; docs/configuration.md has a row for each.</summary>
@@ -162,6 +164,7 @@ public static class SettingsReader
             Upstreams = role == NodeRole.Replica ? Upstreams(section) : NotAllowed<string>(section, "Upstreams", "a hub node has no upstreams. Remove it."),
             Membership = Membership(section),
             Keyspaces = role == NodeRole.Replica ? Keyspaces(section) : NotAllowed<Subscription>(section, "Keyspaces", "a hub node replicates all keyspaces. Remove it.").FirstOrDefault(Subscription.All),
+            FlagOrigins = Origins(section, "Flags:AllowedOrigins"),
             Relays = (int)Number(section, "Replication:Relays", 1, 1, 64),
             Sources = new()
             {
@@ -367,6 +370,14 @@ public static class SettingsReader
             : throw new ConfigurationException($"{SectionName}:Keyspaces", string.Join(", ", patterns), $"{problem}.");
     }
 
+    /// <summary>As browsers send them: without a default port or a slash.</summary>
+    private static string[] Origins(IConfigurationSection section, string key) =>
+    [
+        .. List(section, key).Select(text => Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Host.Length: > 0, PathAndQuery: "/", UserInfo: "", Fragment: "" }
+            ? url.GetLeftPart(UriPartial.Authority)
+            : throw new ConfigurationException($"{SectionName}:{key}", text, "write each origin as SCHEME://HOST[:PORT], without a path or '*'.")),
+    ];
+
     private static T[] NotAllowed<T>(IConfigurationSection section, string key, string fix) =>
         List(section, key) is { Count: > 0 } list ? throw new ConfigurationException($"{SectionName}:{key}", string.Join(", ", list), fix) : [];
 
@@ -445,6 +456,7 @@ public static class SettingsReader
             Ports = new(gateway, silo, http),
             HubMembers = [new(NodeId.Parse("hub-0"), new(IPAddress.Loopback, raft))],
             HotRows = DevelopmentHotRows,
+            FlagOrigins = Origins(section, "Development:AllowedOrigins"),
         };
         return
         [
@@ -458,6 +470,7 @@ public static class SettingsReader
                 Ports = new(gateway + 1 + i, silo + 1 + i, http + 1 + i),
                 Upstreams = [hub.GatewayText],
                 HotRows = DevelopmentHotRows,
+                FlagOrigins = hub.FlagOrigins,
             }),
         ];
     }

@@ -10,7 +10,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>Gives the API the SDK over this node, in this process: answers, retries and errors are the same in every language.</summary>
-internal sealed class ApiNode : IApiNode, IAsyncDisposable
+internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
 {
     /// <summary>Calls in one process cost nothing that merging them could save.</summary>
     private readonly QuicksilverClientOptions _options;
@@ -102,6 +102,47 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
 
         using var view = _engines.Node.Store.AcquireView();
         return (principal, _access.Find(view, principal)?.Lines ?? []);
+    }
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> AllowedOrigins => _settings.FlagOrigins;
+
+    /// <inheritdoc/>
+    async ValueTask<FlagCaller> IFlagAccess.AdmitAsync(HttpContext request, string keyspace, bool isStream, string? ticket)
+    {
+        ValueTask<string?> AuthenticateAsync() =>
+            ticket is null ? ReadPrincipalAsync(request) : new(FlagTickets.FindPrincipal(ticket, keyspace, _access.Current(), request.Request.IsHttps));
+
+        var principal = await AuthenticateAsync().ConfigureAwait(false);
+        if (principal is not null)
+        {
+            request.Response.RegisterForDispose(_limits.Take(isStream ? $"{principal} (event streams)" : principal, _access.Current()?.FindRule(principal), 0));
+        }
+
+        var secret = StaticSecret.KeyOf(request.Request.Headers.Authorization.ToString().Split(' ')[^1]);
+        return new(new QuicksilverClient(_link, _options, _time), async () => FindFlagRights(await AuthenticateAsync().ConfigureAwait(false), keyspace))
+        {
+            HasEvents = principal is null || secret is not null, Ticket = principal is null || secret is null ? null : FlagTickets.Create(principal, secret, keyspace),
+        };
+    }
+
+    private FlagRights FindFlagRights(string? principal, string keyspace)
+    {
+        if (principal is null)
+        {
+            return FlagRights.All;
+        }
+
+        using var view = _engines.Node.Store.AcquireView();
+        if (_access.Admit(view, principal, out var who) is { } refusal)
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.NotYet, $"{refusal.Problem}.");
+        }
+
+        return who.ForFlags(keyspace) is { IsEmpty: false } flags ? new(flags, who.For(AccessRight.Read, keyspace))
+            : who.Sees(keyspace) ? throw new QuicksilverException(
+                QuicksilverErrorCode.AccessDenied, $"'{principal}' may not evaluate flags of keyspace '{Names.Shown(keyspace)}'. Give it the right with qs access set --evaluate.")
+            : throw FlagApi.NoKeyspace(keyspace);
     }
 
     /// <summary>Whether who asks over HTTP may see figures of the node.</summary>

@@ -23,6 +23,9 @@ internal enum AccessRight
 
     /// <summary>Read and change the policies.</summary>
     Access = 5,
+
+    /// <summary>Evaluate flags, without reading their definitions. From feature level 4 on.</summary>
+    Evaluate = 6,
 }
 
 /// <summary>A right for some keyspaces and keys.</summary>
@@ -174,6 +177,7 @@ internal sealed record AccessRule
                 "read" => AccessRight.Read,
                 "write" => AccessRight.Write,
                 "manage" => AccessRight.Manage,
+                "evaluate" => AccessRight.Evaluate,
                 _ => AccessRight.Unspecified,
             };
             if (right == AccessRight.Unspecified || !AccessGrant.TryParse(right, value, out var grant))
@@ -224,6 +228,7 @@ internal sealed record AccessRule
         AccessRight.Write => "write",
         AccessRight.Manage => "manage",
         AccessRight.Operate => "operate",
+        AccessRight.Evaluate => "evaluate",
         _ => "access",
     };
 }

@@ -66,7 +66,8 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     /// <summary>Why these mutations must not be made, or null: what cannot be read would take somebody's rights without a word.</summary>
     /// <param name="checksPrincipals">Whether a role must not become too large for a principal who has it. His last rights would not count.</param>
     /// <param name="takesRevocations">Whether <see cref="RevocationRows"/> may be put.</param>
-    public string? ProblemOf(ReadOnlySpan<byte> mutations, bool checksPrincipals, bool takesRevocations = false)
+    /// <param name="takesEvaluate">Whether all members know <see cref="AccessRight.Evaluate"/>. Earlier builds reject a row with it.</param>
+    public string? ProblemOf(ReadOnlySpan<byte> mutations, bool checksPrincipals, bool takesRevocations = false, bool takesEvaluate = false)
     {
         var next = IRowPolicy<AccessPolicy>.WithMutations(this, mutations);
         if (next._rows.Count > MaxRows)
@@ -102,6 +103,11 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
             if (!AccessRule.TryParse(mutation.Value, out var rule, out var problem))
             {
                 return $"The policy of {name} is invalid: {problem}.";
+            }
+
+            if (!takesEvaluate && rule.Grants.Any(grant => grant.Right == AccessRight.Evaluate))
+            {
+                return "The hub does not know the right to evaluate flags yet. Run qs hub upgrade.";
             }
 
             foreach (var key in rule.Keys)

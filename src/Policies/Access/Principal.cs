@@ -38,6 +38,11 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, bool isGuards
         ? May(AccessRight.Access) ? AccessScope.All : default
         : new([.. grants.Where(grant => Covers(grant, right, keyspace)).Select(grant => grant.Prefix)]);
 
+    /// <summary>The flags of a keyspace that it may evaluate: also those that it may read.</summary>
+    public AccessScope ForFlags(string keyspace) => keyspace == AccessPolicy.Keyspace.Value
+        ? For(AccessRight.Read, keyspace)
+        : new([.. grants.Where(grant => grant.Right is AccessRight.Read or AccessRight.Evaluate && grant.IsFor(keyspace)).Select(grant => grant.Prefix)]);
+
     /// <summary>For all keys from one on, up to another.</summary>
     /// <param name="to">The first key that is not among them; empty for no end.</param>
     public bool MayRead(string keyspace, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
@@ -69,6 +74,37 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, bool isGuards
 internal readonly struct AccessScope(ReadOnlyMemory<byte>[] prefixes)
 {
     public static readonly AccessScope All = new([default]);
+
+    public bool IsEmpty => prefixes is null or [];
+
+    /// <summary>Its prefixes in order, without those that another one covers.</summary>
+    public List<ReadOnlyMemory<byte>> Disjoint()
+    {
+        var found = new List<ReadOnlyMemory<byte>>();
+        foreach (var prefix in (prefixes ?? []).Order(Comparer<ReadOnlyMemory<byte>>.Create(static (one, other) => one.Span.SequenceCompareTo(other.Span))))
+        {
+            if (found.Count == 0 || !prefix.Span.StartsWith(found[^1].Span))
+            {
+                found.Add(prefix);
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Whether it has some of the keys with a prefix.</summary>
+    public bool Overlaps(ReadOnlySpan<byte> other)
+    {
+        foreach (var prefix in prefixes ?? [])
+        {
+            if (prefix.Span.StartsWith(other))
+            {
+                return true;
+            }
+        }
+
+        return Include(other);
+    }
 
     /// <summary>For one key, or all keys with a prefix.</summary>
     public bool Include(ReadOnlySpan<byte> key)

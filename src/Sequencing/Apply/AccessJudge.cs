@@ -11,6 +11,9 @@ internal sealed class AccessJudge(ApplyBatch batch)
     /// <summary>From this level on, the policies may have revoked certificates.</summary>
     private const int RevocationsFeatureLevel = 4;
 
+    /// <summary>From this level on, the policies may have the right to evaluate flags.</summary>
+    private const int EvaluateFeatureLevel = 4;
+
     public StagedPolicy<AccessPolicy> Policies { get; } = new(batch);
 
     /// <summary>Null where the principal may do this; else the outcome that refuses it.</summary>
@@ -51,6 +54,7 @@ internal sealed class AccessJudge(ApplyBatch batch)
     public string? ProblemOf(in CommandView command, KeyspaceState keyspace) =>
         keyspace.Name == AccessPolicy.Keyspace
             ? Policies.Current.ProblemOf(
-                command.MutationBytes, batch.FeatureLevel >= EntryApplier.StrictFeatureLevel, takesRevocations: batch.FeatureLevel >= RevocationsFeatureLevel)
+                command.MutationBytes, batch.FeatureLevel >= EntryApplier.StrictFeatureLevel, takesRevocations: batch.FeatureLevel >= RevocationsFeatureLevel,
+                takesEvaluate: batch.FeatureLevel >= EvaluateFeatureLevel)
             : null;
 }

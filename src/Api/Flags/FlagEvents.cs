@@ -1,0 +1,65 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Hosting;
+using Quicksilver.Client;
+using Quicksilver.Model;
+using Quicksilver.Policies;
+
+namespace Quicksilver.Api;
+
+/// <summary>OFREP's server-sent events. They tell a provider to evaluate again, and contain no name or value of a flag.</summary>
+internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider time)
+{
+    /// <summary>A provider with a stream does not poll, and a time window opens without a write.</summary>
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(1);
+
+    public async Task RunAsync(HttpContext context, FlagCaller caller, string keyspace)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.ApplicationStopping);
+        var response = context.Response;
+        var watch = caller.Client.Keyspace(keyspace).WatchAsync(new() { WithLargeValues = false }, stop.Token);
+        long? told = null;
+        try
+        {
+            await foreach (var next in Pulse.OfAsync(watch, time, stop.Token).ConfigureAwait(false))
+            {
+                var rights = await caller.FindRightsAsync().ConfigureAwait(false);
+                if (!response.HasStarted)
+                {
+                    response.ContentType = HttpRules.Events;
+                    response.Headers["X-Accel-Buffering"] = "no";
+                    if (HttpMethods.IsHead(context.Request.Method))
+                    {
+                        return;
+                    }
+                }
+
+                // The first one covers what changed between the provider's evaluation and this request, or while it was disconnected.
+                var isDue = told is not { } last || time.GetElapsedTime(last) >= MaxSilence || Affects(next, rights.Evaluates);
+                told = isDue && (next is not null || told is not null) ? time.GetTimestamp() : told;
+
+                // The provider sends the tag with its evaluation, which may reach a node that lags.
+                await response.WriteAsync(isDue ? $"data: {{\"type\":\"refetchEvaluation\",\"etag\":\"{caller.Client.Session}\"}}\n\n" : ":\n\n", stop.Token).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            if (!response.HasStarted)
+            {
+                throw new QuicksilverException(QuicksilverErrorCode.Unavailable, "The node is shutting down. Use another one.");
+            }
+        }
+    }
+
+    private static bool Affects(WatchEvent? next, AccessScope scope) => next switch
+    {
+        null or WatchEvent.Progress => false,
+        WatchEvent.Changed changed => changed.Changes.Any(change => change switch
+        {
+            Change.Put put => scope.Include(put.Key.Span),
+            Change.Deleted deleted => scope.Include(deleted.Key.Span),
+            Change.PrefixDeleted deleted => scope.Overlaps(deleted.Prefix.Span),
+            _ => true,
+        }),
+        _ => true,
+    };
+}
