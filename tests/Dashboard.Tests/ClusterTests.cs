@@ -44,6 +44,22 @@ public sealed class ClusterTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task A_dashboard_that_only_reads_evaluates_flags_for_those_who_are_signed_in()
+    {
+        const string Flag = "/flags/board-ofrep/ofrep/v1/evaluate/flags/sale";
+        await using var client = Cluster.Connect("hub");
+        await client.Catalog.CreateAsync("board-ofrep", cancellation: Stop);
+        await client.Keyspace("board-ofrep").PutAsync("sale", "on", cancellation: Stop);
+        await using var site = await Site.EnterAsync([Cluster.Gateway("hub")]);
+        using var answer = await site.SendAsync(HttpMethod.Post, Flag, """{"context":{"targetingKey":"ada"}}""");
+        Assert.Equal("{\"key\":\"sale\",\"reason\":\"STATIC\",\"value\":true}\n", await answer.Content.ReadAsStringAsync(Stop));
+        using var foreign = await site.SendAsync(HttpMethod.Post, Flag, "{}", ("Origin", "https://shop.example"));
+        await using var locked = await Site.StartAsync([Cluster.Gateway("hub")]);
+        using var stranger = await locked.SendAsync(HttpMethod.Post, Flag, "{}");
+        Assert.Equal((HttpStatusCode.Forbidden, HttpStatusCode.Unauthorized), (foreign.StatusCode, stranger.StatusCode));
+    }
+
+    [Fact]
     public async Task A_key_is_looked_up_in_every_region_and_nodes_are_compared()
     {
         await using var site = await Site.EnterAsync([Cluster.Gateway("hub")], mayWrite: true);

@@ -55,6 +55,17 @@ public sealed class SettingsReaderTests
     }
 
     [Fact]
+    public void Origins_of_flags_are_read_as_browsers_send_them()
+    {
+        Assert.Equal(["https://shop.example", "http://localhost:3000"], Node(Replica, ("Flags:AllowedOrigins", "https://Shop.example:443/, http://localhost:3000")).FlagOrigins);
+        Assert.All(Read(null, [], ("Development:AllowedOrigins", "http://localhost:3000")).Nodes, node => Assert.Equal(["http://localhost:3000"], node.FlagOrigins));
+        foreach (var wrong in new[] { "*", "shop.example", "localhost:3000", "https://shop.example/cart", "https://*.example" })
+        {
+            AssertRefused("Flags:AllowedOrigins", Hub, ("Flags:AllowedOrigins:0", wrong));
+        }
+    }
+
+    [Fact]
     public void The_value_of_a_setting_that_does_not_exist_is_in_no_message() => Assert.DoesNotContain(
         "secret", Assert.Throws<ConfigurationException>(() => Read("Production", Hub, ("Membership:Postgres", "Password=secret"))).Message, StringComparison.Ordinal);
 

@@ -66,6 +66,8 @@ public sealed partial class AccessTests
             ["put", var keyspace, var keys, .. var conditions] => ("POST", $"/v1/{keyspace}", $$"""{"conditions":[{{string.Join(',', conditions.Select(JsonOf))}}],"mutations":[{{string.Join(',', keys.Split(',').Select(key => $$"""{"put":"{{key}}","value":"value of {{key}}"}"""))}}]}"""),
             ["delete", var keyspace, var key] => ("DELETE", $"/v1/{keyspace}/{key}", null),
             ["delete-prefix", var keyspace, var prefix] => ("POST", $"/v1/{keyspace}", $$"""{"mutations":[{"deletePrefix":"{{prefix}}"}]}"""),
+            ["evaluate", var keyspace, .. var flag] => ("POST", string.Join('/', [$"/flags/{keyspace}/ofrep/v1/evaluate/flags", .. flag]), "{}"),
+            ["flag-events", var keyspace] => ("GET", $"/flags/{keyspace}?watch", null),
             ["list"] => ("GET", "/v1", null),
             ["audit"] => ("GET", "/v1?history", null),
             ["create", var keyspace] => ("PUT", $"/v1/{keyspace}", null),
@@ -84,10 +86,16 @@ public sealed partial class AccessTests
 
         using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Stop);
         using var content = new StreamReader(await response.Content.ReadAsStreamAsync(Stop));
-        var text = words[0] == "watch" ? await content.ReadLineAsync(Stop) : await content.ReadToEndAsync(Stop);
+        var text = words[0] is "watch" or "flag-events" ? await content.ReadLineAsync(Stop) : await content.ReadToEndAsync(Stop);
         if (words[0] == "readiness")
         {
             return Shown(text);
+        }
+
+        if (words[0] == "evaluate" && response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.NotFound)
+        {
+            // The values are not flags: an evaluation that is permitted says so.
+            return (text!.Contains("PARSE_ERROR", StringComparison.Ordinal) ? "" : "!") + text;
         }
 
         var isDone = response.IsSuccessStatusCode || (response.StatusCode == HttpStatusCode.PreconditionFailed && words[0] != "replace") || text!.Contains("KeyNotFound", StringComparison.Ordinal);
@@ -217,7 +225,7 @@ public sealed partial class AccessTests
         public async Task<string> RunAsync(string name, string operation)
         {
             var words = operation.Split(' ');
-            if (!credentials.ContainsKey(name) || words[0] is "get-body" or "replace" or "status" or "metrics" or "live" or "access" or "readiness" or "catalog" or "ping" or "health" || words.Contains("quicksilver.access"))
+            if (!credentials.ContainsKey(name) || words[0] is "evaluate" or "flag-events" or "get-body" or "replace" or "status" or "metrics" or "live" or "access" or "readiness" or "catalog" or "ping" or "health" || words.Contains("quicksilver.access"))
             {
                 return NotAsked;
             }
