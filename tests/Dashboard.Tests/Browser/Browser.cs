@@ -22,6 +22,9 @@ public sealed class Browser : IAsyncDisposable
         return page;
     }
 
+    /// <summary>Opens a page of another application.</summary>
+    internal async Task<BrowserPage> OpenAsync(Uri address) => await BrowserPage.OpenAsync(await _chromium.Value, address, Stop);
+
     /// <summary>Opens a dashboard as somebody who only knows where it is.</summary>
     internal async Task<BrowserPage> VisitAsync(Site site) =>
         await BrowserPage.OpenAsync(await _chromium.Value, new(site.Entry.GetLeftPart(UriPartial.Path)), Stop, allowed: 401);

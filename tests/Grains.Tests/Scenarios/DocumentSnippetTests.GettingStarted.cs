@@ -1,7 +1,8 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
+using Microsoft.FeatureManagement;
 using Quicksilver.Client;
 using Quicksilver.Hosting;
 using Quicksilver.Testing;
@@ -11,6 +12,39 @@ namespace Quicksilver.Grains.Tests.Scenarios;
 /// <content>The application that docs/getting-started.md builds, step by step.</content>
 public sealed partial class DocumentSnippetTests
 {
+    [Fact]
+    public async Task The_web_application_of_the_tutorial_follows_its_setting_and_its_flag()
+    {
+        await using var writer = await ConnectAsync("eu", "flags");
+        await writer.Catalog.CreateAsync("shop", cancellation: Stop);
+        await writer.Keyspace("flags").PutAsync("checkout", "on", cancellation: Stop);
+        await writer.Keyspace("shop").PutAsync("Banner", "Welcome", cancellation: Stop);
+        await Cluster.LevelAsync("eu", Stop);
+        string[] args = ["--urls", "http://127.0.0.1:0", "--Logging:LogLevel:Default=None", $"--ConnectionStrings:quicksilver=http://127.0.0.1:{Cluster.HttpPort("eu")}"];
+
+        // snippet: live setting and flag
+        var builder = WebApplication.CreateBuilder(args);
+        builder.AddQuicksilverConfiguration("shop");
+        builder.AddQuicksilverFeatureManagement("flags");
+
+        var app = builder.Build();
+        app.MapGet("/", async (IConfiguration settings, IFeatureManager flags) =>
+            await flags.IsEnabledAsync("checkout") ? settings["Banner"] : "The shop is closed.");
+        await app.StartAsync(Stop);
+        // end snippet
+
+        await using var running = app;
+        using var browser = new HttpClient { BaseAddress = new(app.Urls.Single()) };
+        Assert.Equal("Welcome", await ReadAsync());
+        await writer.Keyspace("shop").PutAsync("Banner", "Half price today", cancellation: Stop);
+        await Eventually.TrueAsync(async () => await ReadAsync() == "Half price today", "the new banner", Stop);
+        await writer.Keyspace("flags").PutAsync("checkout", "off", cancellation: Stop);
+        await Eventually.TrueAsync(async () => await ReadAsync() == "The shop is closed.", "a closed shop", Stop);
+        await app.StopAsync(Stop);
+
+        Task<string> ReadAsync() => browser.GetStringAsync(new Uri("/", UriKind.Relative), Stop);
+    }
+
     [Fact]
     public async Task The_web_application_of_the_tutorial_reads_a_flag_and_sees_it_change()
     {
@@ -51,8 +85,6 @@ public sealed partial class DocumentSnippetTests
     {
         await using var writer = await ConnectAsync("eu", "flags");
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        var lines = new LineLogger();
-        builder.Services.AddSingleton<ILogger<FlagWatcher>>(lines);
 
         // snippet: replica of the tutorial
         builder.Services.AddQuicksilverReplica(options =>
@@ -64,51 +96,11 @@ public sealed partial class DocumentSnippetTests
         });
         // end snippet
 
-        // snippet: register the watcher
-        builder.Services.AddHostedService<FlagWatcher>();
-        // end snippet
-
         using var host = builder.Build();
         await host.StartAsync(Stop);
-        await Eventually.TrueAsync(
-            async () =>
-            {
-                await writer.Keyspace("flags").PutAsync("checkout", "on", cancellation: Stop);
-                return lines.Last.StartsWith("checkout changed at revision ", StringComparison.Ordinal);
-            },
-            "a line of the watcher", Stop);
+        var put = await writer.Keyspace("flags").PutAsync("checkout", "on", cancellation: Stop);
+        var flags = host.Services.GetRequiredService<IQuicksilverClient>().Keyspace("flags");
+        await Eventually.TrueAsync(async () => (await flags.GetAsync("checkout", cancellation: Stop))?.Revision >= put.Revision, "the change in the replica", Stop);
         await host.StopAsync(Stop);
-    }
-
-    // snippet: watcher of the tutorial
-    public sealed class FlagWatcher(IQuicksilverClient client, ILogger<FlagWatcher> logger) : BackgroundService
-    {
-        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
-        {
-            await foreach (var update in client.Keyspace("flags").WatchAsync(cancellation: stoppingToken))
-            {
-                foreach (var change in update is WatchEvent.Changed changed ? changed.Changes : [])
-                {
-                    if (change is Change.Put put)
-                    {
-                        logger.LogInformation("{Key} changed at revision {Revision}", put.Key, put.Entry.Revision);
-                    }
-                }
-            }
-        }
-    }
-    // end snippet
-
-    private sealed class LineLogger : ILogger<FlagWatcher>
-    {
-        public string Last { get; private set; } = "";
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Last = formatter(state, exception);
     }
 }
