@@ -23,7 +23,7 @@ public sealed class ArrowTests
         ["Replica"] = ["Client", "Contracts", "Storage", "Replication", "Policies", "Model"],
         ["Grains"] = ["Replica", "Contracts", "Storage", "Sequencing", "Replication", "Policies", "Model"],
         ["Hosting"] = ["Api", "Dashboard", "Grains", "Replica", "Client", "Contracts", "Storage", "Sequencing", "Replication", "Policies", "Model"],
-        ["Cli"] = ["Client", "Contracts", "Dashboard", "Policies", "Model"],
+        ["Cli"] = ["Client", "Contracts", "Api", "Dashboard", "Policies", "Model"],
         ["Silo"] = ["Hosting"],
     };
 

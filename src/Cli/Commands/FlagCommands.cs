@@ -134,7 +134,7 @@ internal static class FlagCommands
                 : share is not null && (grouped.Length == 0 || excludes || removes) ? "--percent is the share of a --group that is targeted. For all users, use qs flag percent."
                 : null;
             var ofGroup = problem is null ? PercentOf(share ?? "100") : throw new ArgumentException(problem);
-            return EditAsync(run, place.Of(parsed, run), flag => FlagEdits.Target(flag, named, grouped, removes ? null : !excludes, ofGroup));
+            return EditAsync(run, place.Of(parsed, run), flag => FlagEdits.Target(flag, named, grouped, removes ? null : !excludes, ofGroup), mustExist: removes);
         });
     }
 
@@ -157,7 +157,7 @@ internal static class FlagCommands
             {
                 return new Option[] { value, range, users, groups, isDefault }.Any(option => parsed.GetResult(option) is { Implicit: false })
                     ? throw new ArgumentException("--remove removes the whole variant, and takes no other option.")
-                    : EditAsync(run, place.Of(parsed, run), flag => FlagEdits.RemoveVariant(flag, variant));
+                    : EditAsync(run, place.Of(parsed, run), flag => FlagEdits.RemoveVariant(flag, variant), mustExist: true);
             }
 
             var content = parsed.GetValue(value) is { } text ? FlagEdits.ValueOf(text) : null;
@@ -206,12 +206,17 @@ internal static class FlagCommands
 
     /// <summary>Changes a flag under the condition that it is as it was read, again if another writer was first. A new flag is on.</summary>
     /// <param name="isOn">The state, for an edit that changes nothing else.</param>
-    private static async Task<int> EditAsync(Invocation run, (IKeyspace Keyspace, string Name) place, Action<JsonObject> edit, bool? isOn = null)
+    private static async Task<int> EditAsync(Invocation run, (IKeyspace Keyspace, string Name) place, Action<JsonObject> edit, bool? isOn = null, bool mustExist = false)
     {
         var (keyspace, name) = place;
         for (var attempt = 1; ; attempt++)
         {
             var entry = await keyspace.GetAsync(name, ReadOptions.Linearizable with { WithLargeValues = false }, run.Cancellation);
+            if (entry is null && mustExist)
+            {
+                return NotFound(run, name);
+            }
+
             JsonObject flag;
             string text;
             IReadOnlyList<string> problems;

@@ -180,6 +180,7 @@ public sealed class FlagTests(AgedCluster aged) : IAsyncDisposable
         Assert.Contains("'Microsoft.Targetting' is not one of", (await QsAsync("off typo")).Errors, StringComparison.Ordinal);
         Assert.Contains("Nothing was changed", (await QsAsync("on text", exitCode: 1)).Errors, StringComparison.Ordinal);
         await QsAsync("eval none", exitCode: 3);
+        await QsAsync("target none --user ada --remove", exitCode: 3);
         await QsAsync("percent pay 101", exitCode: 2);
         await QsAsync("target pay", exitCode: 2);
         await QsAsync("variant size big --range 60-50", exitCode: 2);
