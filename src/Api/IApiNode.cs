@@ -32,6 +32,11 @@ public interface IApiClients
     /// <summary>Throws where the sender of a request is nobody, or is nobody any more: his token has expired, or his key was removed.</summary>
     ValueTask CheckAsync(HttpContext request);
 
+    /// <summary>Is told once that an open request is a watch, which has a limit of its own. Throws <see cref="QuicksilverException"/> (Overloaded) for a caller with too many.</summary>
+    void OnWatch(HttpContext request)
+    {
+    }
+
     /// <summary>Hears of a request that its sender had no right to.</summary>
     /// <param name="why">As the sender hears it.</param>
     void OnRefused(HttpContext request, string why);

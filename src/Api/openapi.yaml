@@ -144,8 +144,8 @@ paths:
       parameters:
         - name: prefix
           in: query
-          description: Only keys that start with it
-          schema: { type: string }
+          description: Only keys that start with it. With `watch`, repeat it for up to 32 prefixes.
+          schema: { type: array, maxItems: 32, items: { type: string } }
         - name: start
           in: query
           description: Only keys at or after it
@@ -176,7 +176,11 @@ paths:
           schema: { type: array, items: { type: string } }
         - name: watch
           in: query
-          description: Watches the keys. Use it with `prefix`, `cursor` and `authors` only.
+          description: Watches the keys. Use it with `prefix`, `initial`, `cursor` and `authors` only.
+          schema: { type: boolean }
+        - name: initial
+          in: query
+          description: "With `watch`: start with the existing keys, up to the event with `loaded`. Not with `cursor`; the header `Last-Event-ID` resumes instead."
           schema: { type: boolean }
         - name: authors
           in: query
@@ -556,13 +560,13 @@ components:
       additionalProperties: false
     Event:
       type: object
-      required: [cursor]
       description: |
         All changes of one revision. Without `changes`: there are none up to the cursor. With `end`, the last event: `TooOld`, the next changes are no
-        longer retained, or `KeyspaceDeleted`.
+        longer retained, or `KeyspaceDeleted`. With `initial`, the events before `loaded` have no `cursor`: apply their `changes` in order to an empty map.
       properties:
         cursor: { type: string, description: Pass it to continue after this event }
         revision: { type: integer, format: int64 }
+        loaded: { type: boolean, description: "With `initial`, once: the map is exactly `revision`" }
         committedAt: { type: string, format: date-time, description: "With `authors`: when the hub committed the change" }
         principal: { type: string, description: "With `authors`: who made the change. Missing for a certificate of the cluster" }
         overriddenGuards: { type: string, description: "With `authors`: the guards that the writer has overridden, with a space between them" }

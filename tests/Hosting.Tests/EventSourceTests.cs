@@ -24,7 +24,7 @@ public sealed class EventSourceTests
         var node = new Node(open);
         using var body = new MemoryStream();
         var context = new DefaultHttpContext { Request = { Method = "GET", QueryString = new("?watch"), Headers = { Accept = accept } }, Response = { Body = body } };
-        await new HttpApi(node, new(node, _host, TimeProvider.System), new(), NullLogger<HttpApi>.Instance).HandleAsync(context, "/v1/flags?watch");
+        await new HttpApi(node, new(node, new(), _host, TimeProvider.System), new(), NullLogger<HttpApi>.Instance).HandleAsync(context, "/v1/flags?watch");
         return (context.Response.StatusCode, context.Response.ContentType, context.Response.Headers.RetryAfter.ToString(), Encoding.UTF8.GetString(body.ToArray()));
     }
 

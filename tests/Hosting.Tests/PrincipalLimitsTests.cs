@@ -22,6 +22,28 @@ public sealed class PrincipalLimitsTests
     }
 
     [Fact]
+    public void Watches_have_a_limit_of_their_own_unless_the_principal_has_one_for_all_requests()
+    {
+        var limits = new PrincipalLimits(TimeProvider.System);
+        PrincipalLimits.Admission Watch(string principal, AccessRule? rule = null)
+        {
+            var admission = limits.Take(principal, rule, writes: 0);
+            admission.CountAsWatch();
+            return admission;
+        }
+
+        var watches = Enumerable.Range(0, 8_192).Select(_ => Watch("web")).ToList();
+        using var request = limits.Take("web", null, writes: 0);
+        Assert.Contains("8192 watches", Assert.Throws<QuicksilverException>(request.CountAsWatch).Message, StringComparison.Ordinal);
+        watches[0].Dispose();
+        request.CountAsWatch();
+
+        var rule = new AccessRule { MaxCalls = 1 };
+        using var only = Watch("small", rule);
+        Assert.Throws<QuicksilverException>(() => Watch("small", rule));
+    }
+
+    [Fact]
     public void Each_write_of_a_merged_call_counts()
     {
         var (time, rule) = (new FakeTimeProvider(), new AccessRule { MaxWrites = 10 });

@@ -141,6 +141,13 @@ public sealed class HubStore : IDisposable
         }
     }
 
+    /// <summary>From here on, reads see a history that replaces the one before, as after a restore. Only in memory: apply nothing afterwards.</summary>
+    public void PretendRestore()
+    {
+        var position = Store.Progress.Position;
+        Store.Publish(Store.Progress with { Position = position with { History = position.History.Restored(DateTimeOffset.UnixEpoch.AddYears(50), 1) } });
+    }
+
     public StateHashes Hashes()
     {
         using var view = Store.AcquireView();

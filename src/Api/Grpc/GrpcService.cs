@@ -133,6 +133,7 @@ internal sealed partial class GrpcService(IApiNode node, AnswerMemory memory, IH
             From = Parameters.ReadCursor(request.Cursor), WithInitialState = request.WithInitialState, WithAuthors = request.WithAuthors, WithLargeValues = false,
         };
         var client = await OpenAsync(context, request.Session).ConfigureAwait(false);
+        node.OnWatch(context.GetHttpContext());
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, host.ApplicationStopping);
         var cursor = request.Cursor;
         try

@@ -82,6 +82,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
     public override async Task<ReadResponse> Watch(WatchRequest request, ServerCallContext context)
     {
         var caller = await FindAsync(context).ConfigureAwait(false);
+        node.OnWatch(context.GetHttpContext());
         var answer = await caller.Node.WatchAsync(
             new(request.Keyspace),
             new(

@@ -30,6 +30,7 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
             WithAuthors = parameters.Flag("authors"), WithLargeValues = false,
         };
         parameters.ThrowIfUnknown();
+        node.OnWatch(context);
         var isForBrowsers = HttpRules.WantsEvents(context.Request);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.ApplicationStopping);
         var events = client.Keyspace(keyspace).WatchAsync(options, stop.Token).GetAsyncEnumerator(stop.Token);

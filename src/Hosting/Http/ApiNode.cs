@@ -61,6 +61,9 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
     }
 
     /// <inheritdoc/>
+    public void OnWatch(HttpContext request) => request.Features.Get<PrincipalLimits.Admission>()?.CountAsWatch();
+
+    /// <inheritdoc/>
     public async ValueTask CheckAsync(HttpContext request) => request.Features.Set(new Sender(await ReadPrincipalAsync(request).ConfigureAwait(false)));
 
     /// <inheritdoc/>
@@ -89,6 +92,7 @@ internal sealed class ApiNode : IApiNode, IAsyncDisposable
 
         var admission = _limits.Take(principal, _access.Current()?.FindRule(principal), count);
         request.Response.RegisterForDispose(admission);
+        request.Features.Set(admission);
         return (principal, admission);
     }
 

@@ -9,6 +9,12 @@ internal sealed class PrincipalLimits(TimeProvider time)
     /// <summary>Requests of one principal at a time.</summary>
     private const int DefaultMaxCalls = 1_024;
 
+    /// <summary>
+    /// Watches of one principal beside its requests: all instances of an application share a principal. Fewer than can wait at a node, so that one principal does not
+    /// fill that queue.
+    /// </summary>
+    private const int DefaultMaxWatches = 8_192;
+
     /// <summary>Shortest pause that is asked for, so that the next call can take several writes.</summary>
     private const double MinPauseSeconds = 0.1;
 
@@ -18,6 +24,8 @@ internal sealed class PrincipalLimits(TimeProvider time)
     internal sealed class Usage
     {
         public int Calls { get; set; }
+
+        public int Watches { get; set; }
 
         /// <summary>Writes that the limit has not made up for yet, as of <see cref="At"/>. Those of one second may come at once.</summary>
         public double Writes { get; set; }
@@ -29,9 +37,34 @@ internal sealed class PrincipalLimits(TimeProvider time)
     internal sealed class Admission(Usage usage) : IDisposable
     {
         private Usage? _usage = usage;
+        private bool _isWatch;
+
+        /// <summary>True if the principal has a limit of its own, which counts watches, too.</summary>
+        public bool HasOwnLimit { get; init; }
 
         /// <summary>How many of its writes are within the limit, and the outcome of those behind them; null if all are.</summary>
         public (int Admitted, CommitOutcome Others)? Limited { get; init; }
+
+        /// <summary>Counts the request as a watch from now on. Once, before it is disposed. Throws <see cref="QuicksilverException"/> (Overloaded) if there are too many.</summary>
+        public void CountAsWatch()
+        {
+            if (HasOwnLimit || _usage is not { } counted)
+            {
+                return;
+            }
+
+            lock (counted)
+            {
+                if (counted.Watches >= DefaultMaxWatches)
+                {
+                    throw Refuse($"A principal may have {DefaultMaxWatches} watches at a time at this node", TimeSpan.FromSeconds(1), writes: 0);
+                }
+
+                counted.Calls--;
+                counted.Watches++;
+                _isWatch = true;
+            }
+        }
 
         public void Dispose()
         {
@@ -39,7 +72,8 @@ internal sealed class PrincipalLimits(TimeProvider time)
             {
                 lock (counted)
                 {
-                    counted.Calls--;
+                    counted.Calls -= _isWatch ? 0 : 1;
+                    counted.Watches -= _isWatch ? 1 : 0;
                 }
             }
         }
@@ -61,7 +95,7 @@ internal sealed class PrincipalLimits(TimeProvider time)
 
             var limited = writes > 0 && rule?.MaxWrites is { } maxWrites ? TakeWrites(principal, usage, maxWrites, writes) : null;
             usage.Calls++;
-            return new(usage) { Limited = limited };
+            return new(usage) { Limited = limited, HasOwnLimit = rule?.MaxCalls is not null };
         }
     }
 

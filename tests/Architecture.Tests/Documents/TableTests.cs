@@ -98,6 +98,7 @@ public sealed class TableTests
         TimeSpan time when time.TotalSeconds >= 1 => $"{time.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s",
         TimeSpan time => $"{time.TotalMilliseconds.ToString(CultureInfo.InvariantCulture)} ms",
         Enum member => $"{member}",
+        Model.Key[] { Length: 0 } => "empty",
         _ => throw new NotSupportedException($"{option} is {value}: say here how its table writes that."),
     };
 }

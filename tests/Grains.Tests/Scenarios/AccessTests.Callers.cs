@@ -61,6 +61,7 @@ public sealed partial class AccessTests
             ["history", var keyspace, var key] => ("GET", $"/v1/{keyspace}/{key}?history", null),
             ["scan", var keyspace, .. var bounds] => ("GET", $"/v1/{keyspace}?{string.Join('&', bounds.Select(bound => bound == "keys" ? "keysOnly" : bound))}", null),
             ["watch", var keyspace, .. var prefix] => ("GET", $"/v1/{keyspace}?watch&prefix={prefix.FirstOrDefault()}", null),
+            ["follow", var keyspace, var prefixes] => ("GET", $"/v1/{keyspace}?watch&initial&{string.Join('&', prefixes.Split(',').Select(prefix => $"prefix={prefix}"))}", null),
             ["put" or "put-at-eu", "quicksilver.access", var key] => ("PUT", $"/v1/quicksilver.access/{key}", "read nothing\n"),
             ["put", var keyspace, var key] when !key.Contains(',', StringComparison.Ordinal) => ("PUT", $"/v1/{keyspace}/{key}", $"value of {key}"),
             ["put", var keyspace, var keys, .. var conditions] => ("POST", $"/v1/{keyspace}", $$"""{"conditions":[{{string.Join(',', conditions.Select(JsonOf))}}],"mutations":[{{string.Join(',', keys.Split(',').Select(key => $$"""{"put":"{{key}}","value":"value of {{key}}"}"""))}}]}"""),
@@ -84,7 +85,7 @@ public sealed partial class AccessTests
 
         using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Stop);
         using var content = new StreamReader(await response.Content.ReadAsStreamAsync(Stop));
-        var text = words[0] == "watch" ? await content.ReadLineAsync(Stop) : await content.ReadToEndAsync(Stop);
+        var text = words[0] is "watch" or "follow" ? await content.ReadLineAsync(Stop) : await content.ReadToEndAsync(Stop);
         if (words[0] == "readiness")
         {
             return Shown(text);
@@ -151,6 +152,14 @@ public sealed partial class AccessTests
                         cancellationToken: Stop)).ToString();
                 case ["watch", var keyspace, .. var prefix]:
                     using (var watch = client.Watch(new() { Keyspace = keyspace, Prefix = ByteString.CopyFromUtf8(prefix.FirstOrDefault() ?? "") }, cancellationToken: Stop))
+                    {
+                        await watch.ResponseStream.MoveNext(Stop);
+                        return watch.ResponseStream.Current.ToString();
+                    }
+
+                case ["follow", var keyspace, var prefixes]:
+                    using (var watch = client.Watch(
+                        new() { Keyspace = keyspace, Prefixes = { prefixes.Split(',').Select(ByteString.CopyFromUtf8) }, WithInitialState = true }, cancellationToken: Stop))
                     {
                         await watch.ResponseStream.MoveNext(Stop);
                         return watch.ResponseStream.Current.ToString();
@@ -257,6 +266,9 @@ public sealed partial class AccessTests
                     return $"{await client.Keyspace(keyspace).ScanAsync(new() { Prefix = Bound("prefix"), Start = Bound("start"), End = Bound("end") }, Stop).CountAsync(Stop)} rows";
                 case ["watch", var keyspace, .. var prefix]:
                     return (await client.Keyspace(keyspace).WatchAsync(new() { Prefix = Encoding.UTF8.GetBytes(prefix.FirstOrDefault() ?? "") }, Stop).FirstAsync(Stop)).ToString();
+                case ["follow", var keyspace, var prefixes]:
+                    var follow = new WatchOptions { Prefixes = [.. prefixes.Split(',').Select(prefix => Key.From(prefix))], WithInitialState = true };
+                    return (await client.Keyspace(keyspace).WatchAsync(follow, Stop).FirstAsync(Stop)).ToString();
                 case ["put", var keyspace, var keys, .. var conditions]:
                     return (await client.Keyspace(keyspace).CommitAsync(
                         [.. conditions.Select(condition => condition == "if-absent" ? Model.Condition.Absent("shop/a") : Model.Condition.UnchangedSince(condition.Split('=')[1], new(1_000_000)))],

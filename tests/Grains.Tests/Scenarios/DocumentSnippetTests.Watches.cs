@@ -7,7 +7,7 @@ using Quicksilver.Testing;
 
 namespace Quicksilver.Grains.Tests.Scenarios;
 
-/// <content>Watches: alone, and behind a scan.</content>
+/// <content>Watches: alone, and with the initial state. Typed values.</content>
 public sealed partial class DocumentSnippetTests
 {
     /// <summary>For a watch to end: one that hangs is a failure.</summary>
@@ -95,6 +95,22 @@ public sealed partial class DocumentSnippetTests
         }
     }
 
+    private sealed record Basket(int MaxItems);
+
+    [Fact]
+    public async Task A_typed_value_is_put_updated_and_read()
+    {
+        await using var client = await ConnectAsync("eu", "rules");
+        var (settings, cancellation) = (client.Keyspace("rules"), Stop);
+
+        // snippet: typed values
+        await settings.PutJsonAsync("basket", new Basket(MaxItems: 20), cancellation: cancellation);  // {"maxItems":20}
+        await settings.UpdateJsonAsync<Basket>("basket", old => new((old?.MaxItems ?? 0) + 5), cancellation: cancellation);
+        JsonEntry<Basket>? basket = await settings.GetJsonAsync<Basket>("basket", cancellation: cancellation);
+        // end snippet
+        Assert.Equal(25, basket!.Value!.MaxItems);
+    }
+
     [Fact]
     public async Task What_was_listed_and_then_watched_is_what_is_there()
     {
@@ -137,43 +153,21 @@ public sealed partial class DocumentSnippetTests
         async Task FollowAsync(CancellationToken cancellation)
         {
             // snippet: what is there, and then what changes
-            var rules = client.Keyspace("rules");
-            await using var watch = rules.WatchAsync(cancellation: cancellation).GetAsyncEnumerator(cancellation);
-            await watch.MoveNextAsync();                         // Progress: no later change is missed
             var known = new Dictionary<Key, Entry>();
-            await foreach (var row in rules.ScanAsync(cancellation: cancellation))
+            await foreach (var update in client.Keyspace("rules").WatchAsync(new() { WithInitialState = true }, cancellation))
             {
-                known[row.Key] = row.Entry;                      // as of the start of the watch, or later
-            }
-
-            while (await watch.MoveNextAsync())
-            {
-                if (watch.Current is WatchEvent.Changed changed)
+                switch (update)
                 {
-                    foreach (var change in changed.Changes)
-                    {
-                        switch (change)
-                        {
-                            case Change.Put put when IsOlder(put.Key):
-                                known[put.Key] = put.Entry;
-                                break;
-                            case Change.Deleted deleted when IsOlder(deleted.Key):
-                                known.Remove(deleted.Key);
-                                break;
-                            case Change.PrefixDeleted deleted:
-                                foreach (var key in known.Keys.Where(key => key.Span.StartsWith(deleted.Prefix.Span) && IsOlder(key)).ToList())
-                                {
-                                    known.Remove(key);
-                                }
-
-                                break;
-                        }
-                    }
-
-                    Publish(known);
-
-                    // False if the scan has already returned this change or a later one.
-                    bool IsOlder(Key key) => !known.TryGetValue(key, out var seen) || seen.Revision < changed.Revision;
+                    case WatchEvent.Loading loading:             // a part of the existing keys
+                        loading.Changes.ApplyTo(known);
+                        break;
+                    case WatchEvent.Loaded:                      // known is exactly one revision
+                        Publish(known);
+                        break;
+                    case WatchEvent.Changed changed:             // and stays one
+                        changed.Changes.ApplyTo(known);
+                        Publish(known);
+                        break;
                 }
             }
             // end snippet
