@@ -17,7 +17,7 @@ public sealed class QuicksilverConfigurationOptions : QuicksilverSourceOptions
     {
         ArgumentNullException.ThrowIfNull(section);
         Checks.Add(new(
-            section, typeof(T).Name, root => (section.Length == 0 ? root : root.GetSection(section)).Get(typeof(T)), bound => isValid?.Invoke((T)bound) ?? true));
+            section, typeof(T).Name, root => (section.Length == 0 ? root : root.GetSection(section)).Get<T>(), bound => isValid?.Invoke((T)bound) ?? true));
         return this;
     }
 }

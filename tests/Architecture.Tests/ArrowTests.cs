@@ -11,6 +11,8 @@ public sealed class ArrowTests
     /// <summary>Project -> the projects it may use. Everything else is an arrow that points the wrong way.</summary>
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
+        ["Configuration"] = [],
+        ["FeatureManagement"] = ["Configuration"],
         ["Model"] = [],
         ["Contracts"] = ["Model"],
         ["Policies"] = ["Model"],

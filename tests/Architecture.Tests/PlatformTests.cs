@@ -8,7 +8,8 @@ namespace Quicksilver.Architecture.Tests;
 /// </summary>
 public sealed class PlatformTests
 {
-    private static readonly string Platform = Repository.PathOf("src", "Model", "Platform") + Path.DirectorySeparatorChar;
+    /// <summary>Configuration does not use Model, and has a folder of its own.</summary>
+    private static readonly string[] Platforms = [.. new[] { "Model", "Configuration" }.Select(project => Repository.PathOf("src", project, "Platform") + Path.DirectorySeparatorChar)];
 
     private static readonly Lazy<(string File, string Text)[]> Sources = new(
         () => [.. Directory.EnumerateFiles(Repository.PathOf("src"), "*.cs", SearchOption.AllDirectories).Select(file => (file, File.ReadAllText(file)))]);
@@ -27,7 +28,7 @@ public sealed class PlatformTests
     public void Calls_that_depend_on_the_system_are_in_the_platform_folder(string pattern, string example)
     {
         Assert.Matches(pattern, example);
-        var found = Find(new(pattern)).Where(line => !line.File.StartsWith(Platform, StringComparison.Ordinal)).Select(line => line.Text).ToList();
+        var found = Find(new(pattern)).Where(line => !Platforms.Any(folder => line.File.StartsWith(folder, StringComparison.Ordinal))).Select(line => line.Text).ToList();
         Assert.True(found.Count == 0, $"Use a type of src/Model/Platform, or add one:\n{string.Join('\n', found)}");
     }
 

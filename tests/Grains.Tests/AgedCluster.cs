@@ -24,7 +24,7 @@ public sealed class AgedCluster : IAsyncLifetime
     /// <summary>The value of <c>shop/large</c>, in several parts.</summary>
     public static readonly byte[] Large = [.. Enumerable.Range(0, Limits.MaxValueBytes + 100).Select(i => (byte)(i % 251))];
 
-    private static readonly string[] OldKeyspaces = ["old-undo", "old-deleted", "old-backup", ChangedBeforeJoin];
+    private static readonly string[] OldKeyspaces = ["old-settings", "old-undo", "old-deleted", "old-backup", ChangedBeforeJoin];
 
     private readonly TempDirectory _directory = new();
 

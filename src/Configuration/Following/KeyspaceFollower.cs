@@ -67,7 +67,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
 
         _started.Task.Wait(plan.StartTimeout);
         var (served, outage) = (Volatile.Read(ref _served), _outage);
-        var cause = outage is null ? _problem : Volatile.Read(ref _failures) == 0 ? $"{string.Join(", ", plan.Connection.Endpoints)}: no complete answer yet." : outage;
+        var cause = outage is null ? _problem : Volatile.Read(ref _failures) == 0 ? $"{string.Join<Uri>(", ", plan.Connection.Endpoints)}: no complete answer yet." : outage;
         if (served >= 0 && outage is not null)
         {
             plan.Logger.StartedFromCache(plan.Keyspace, served, cause);

@@ -130,6 +130,7 @@ public sealed class CommandTests
         ["bench/wan.sh --loss 1"] = "Measures for minutes, as root.",
         ["bench/inprocess.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/large.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
+        ["bench/settings.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/sizes.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/tls.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/copies.sh"] = "Measures for minutes, and nothing else may run meanwhile.",

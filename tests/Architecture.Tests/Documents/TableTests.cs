@@ -18,6 +18,7 @@ public sealed class TableTests
     private static readonly Dictionary<string, string> EmptyLists = new()
     {
         ["Gateways"] = QuicksilverClientOptions.DefaultGateway,
+        ["Prefixes"] = "all",
         ["Upstreams"] = "required",
         ["Keyspaces"] = "all",
     };
@@ -26,7 +27,8 @@ public sealed class TableTests
         [("ReadOptions.", new ReadOptions()), ("WriteOptions.", new WriteOptions()), ("ScanOptions.", new ScanOptions()), ("WatchOptions.", new WatchOptions())];
 
     private static readonly Dictionary<string, string>[] Groups =
-        [DefaultsOf([("", new QuicksilverClientOptions())]), DefaultsOf(OfCalls), DefaultsOf([("", new QuicksilverReplicaOptions())])];
+        [DefaultsOf([("", new QuicksilverClientOptions())]), DefaultsOf(OfCalls), DefaultsOf([("", new QuicksilverReplicaOptions())]),
+            DefaultsOf([("", new Configuration.QuicksilverConfigurationOptions())])];
 
     [Fact]
     public void Every_option_of_the_client_is_in_a_table_with_its_default() => Compare(Groups[0]);
@@ -36,6 +38,9 @@ public sealed class TableTests
 
     [Fact]
     public void Every_option_of_a_replica_is_in_a_table_with_its_default() => Compare(Groups[2]);
+
+    [Fact]
+    public void Every_option_of_live_configuration_is_in_a_table_with_its_default() => Compare(Groups[3]);
 
     [Fact]
     public void Every_error_code_is_in_a_table_which_says_whether_it_is_transient()

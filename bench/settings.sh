@@ -1,0 +1,8 @@
+#!/usr/bin/env bash
+# Measures live configuration with 10,000 and 100,000 settings and ten changes a second. $1: seconds for each, by default 120.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+dotnet build bench/Settings/Settings.csproj -c Release --nologo -v quiet -clp:ErrorsOnly
+echo "$(nproc) processors, $(grep -m 1 'model name' /proc/cpuinfo | cut -d: -f2-), $(awk '/MemTotal/ { printf "%d GiB", $2 / 1048576 }' /proc/meminfo)"
+exec artifacts/bin/Settings/release/Quicksilver.Settings "$@"

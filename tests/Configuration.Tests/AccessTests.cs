@@ -1,0 +1,59 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Configuration.Tests;
+
+/// <summary>Goal: credentials and secrets work for as long as the application runs. Method: a secured node, and a clock that jumps.</summary>
+public sealed class AccessTests(SecuredNode node) : IClassFixture<SecuredNode>
+{
+    private sealed class Clock : TimeProvider
+    {
+        public TimeSpan Passed { get; set; }
+
+        public TimeSpan Error { get; set; }
+
+        public override long GetTimestamp() => base.GetTimestamp() + (long)(Passed.TotalSeconds * TimestampFrequency);
+
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Error;
+    }
+
+    [Fact]
+    public async Task Token_is_renewed_and_a_lost_right_keeps_the_state()
+    {
+        await node.PutAsync("shop", ("k", "1"));
+        await File.WriteAllTextAsync(node.PathOf("web.key"), await node.QsAsync("access", "add", "web", "--read", "shop"));
+        await using var proxy = new TcpProxy(node.Port);
+        var clock = new Clock();
+        using var app = new App($"Endpoint=https://{proxy.Address};Credentials={node.PathOf("web.key")}", "shop", options => options.Time = clock);
+
+        // The node rejects a token by this clock, which shows that a new one was made.
+        (clock.Error, clock.Passed) = (TimeSpan.FromHours(-1), KeyspaceFollower.StreamLife);
+        await node.PutAsync("shop", ("k", "2"));
+        await app.IsAsync(HealthStatus.Degraded, "401");
+        clock.Error = default;
+        await app.IsAsync(HealthStatus.Healthy);
+        await app.HasAsync("k", "2");
+
+        await node.QsAsync("access", "set", "web", "--read", "shop/other/");
+        await node.PutAsync("shop", ("k", "3"));
+        await app.IsAsync(HealthStatus.Degraded, "403");
+        Assert.Equal("2", app.Settings["k"]);
+        await node.QsAsync("access", "set", "web", "--read", "shop");
+        await app.HasAsync("k", "3");
+    }
+
+    [Fact]
+    public async Task Static_secret_works_only_with_a_trusted_node()
+    {
+        await node.PutAsync("fixed", ("k", "v"));
+        await node.QsAsync("access", "add", "fixed", "--read", "fixed");
+        var connection = $"Endpoint=https://127.0.0.1:{node.Port};Secret={await node.QsAsync("access", "secret", "add", "fixed")}";
+        using var app = new App($"{connection};Authority={node.PathOf("ca/ca.pem")}", "fixed");
+        Assert.Equal("v", app.Settings["k"]);
+
+        Model.CertificateAuthority.Create(node.PathOf("other"), "prod", TimeProvider.System);
+        using var wary = new App($"{connection};Authority={node.PathOf("other/ca.pem")}", "fixed", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));
+        await wary.IsAsync(HealthStatus.Degraded, "another authority");
+        Assert.DoesNotContain("qss_", wary.Log);
+    }
+}

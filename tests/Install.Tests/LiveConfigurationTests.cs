@@ -1,0 +1,36 @@
+using Quicksilver.Testing;
+
+namespace Quicksilver.Install.Tests;
+
+/// <summary>Goal: five lines give an application live settings and flags. Method: it is built from the packages, for .NET 8 too, and runs on .NET 10.</summary>
+public sealed class LiveConfigurationTests(Installation installation)
+{
+    [Fact]
+    public async Task Setting_and_flag_change_in_a_running_application()
+    {
+        var stop = TestContext.Current.CancellationToken;
+        var folder = Directory.CreateDirectory(installation.Sub("Live")).FullName;
+        foreach (var file in Directory.GetFiles(Repository.PathOf("tests", "Install.Tests", "Programs", "Live")))
+        {
+            File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
+        }
+
+        using var http = new HttpClient { BaseAddress = installation.Http };
+        async Task PutAsync(string path, string value) => (await http.PutAsync($"/v1/{path}", new StringContent(value), stop)).EnsureSuccessStatusCode();
+        await PutAsync("shop", "");
+        await PutAsync("flags", "");
+        await PutAsync("shop/base/Title", "Shop");
+        await installation.DotnetAsync(folder, stop, "build");
+        var output = Path.Combine(folder, "bin", "Debug");
+        Assert.DoesNotContain(Directory.GetFiles(Path.Combine(output, "net8.0")), file => Path.GetFileName(file).StartsWith("Orleans", StringComparison.Ordinal));
+
+        var url = $"http://127.0.0.1:{Ports.Free()}";
+        await using var app = ChildProcess.StartFile(
+            "dotnet", [Path.Combine(output, "net10.0", "Live.dll"), $"--urls={url}", $"--ConnectionStrings:quicksilver={installation.Http}"], directory: folder);
+        await app.WaitForOutputAsync("Application started", stop);
+        Assert.Equal("Shop False", await http.GetStringAsync(url, stop));
+        await PutAsync("shop/prod/Title", "Sale");
+        await PutAsync("flags/checkout", "on");
+        await Eventually.TrueAsync(async () => await http.GetStringAsync(url, stop) == "Sale True", "the new setting and flag", stop);
+    }
+}
