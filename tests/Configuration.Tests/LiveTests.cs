@@ -117,9 +117,29 @@ public sealed class LiveTests(Node node) : IClassFixture<Node>
             () => new App(node.Url, "down", options => (options.CacheFile, options.StartTimeout) = (node.PathOf("corrupted"), TimeSpan.FromMilliseconds(50))));
         Assert.Contains(node.Url, error.Message);
 
+        foreach (var file in Directory.GetFiles(node.PathOf("data"), "*", SearchOption.AllDirectories))
+        {
+            var copy = Path.Combine(node.PathOf("lagging"), Path.GetRelativePath(node.PathOf("data"), file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+
         await node.StartAsync();
         await app.HasAsync("k", "missed");
         await app.IsAsync(HealthStatus.Healthy);
+
+        // A node that lags does not take an application back behind its cache.
+        await node.PutAsync("down", ("k", "newest"));
+        await app.HasAsync("k", "newest");
+        Start().Dispose();
+        await node.StopAsync();
+        await node.StartAsync("lagging");
+        using (var ahead = Start())
+        {
+            await ahead.IsAsync(HealthStatus.Healthy);
+            Assert.Equal("newest", ahead.Settings["k"]);
+        }
+
         await node.StopAsync();
         await node.QsAsync("restore", node.PathOf("backup"), node.PathOf("restored"));
         await node.StartAsync("restored");
@@ -151,7 +171,7 @@ public sealed class LiveTests(Node node) : IClassFixture<Node>
         await node.PutAsync("silent", ("k", "new"));
         await app.UntilAsync(() =>
         {
-            time.Advance(app.Log.Contains("No answer") ? TimeSpan.Zero : KeyspaceFollower.SilenceLimit);
+            time.Advance(app.Log.Contains("No answer") ? TimeSpan.FromMilliseconds(2) : KeyspaceFollower.SilenceLimit);
             return app.Settings["k"] == "new";
         });
     }
