@@ -74,6 +74,11 @@ public sealed partial class NodeHost : IAsyncDisposable
         yield return ("Quicksilver:Ports:Gateway", new(settings.Listening, settings.Ports.Gateway));
         yield return ("Quicksilver:Ports:Silo", new(settings.Listening, settings.Ports.Silo));
         yield return ("Quicksilver:Ports:Http", new(settings.Listening, settings.Ports.Http));
+        if (settings.Consul is { } consul)
+        {
+            yield return ("Quicksilver:Consul:Port", new(settings.Listening, consul.Port));
+        }
+
         if (settings.RaftEndpoint is { } raft)
         {
             yield return ("Quicksilver:Hub:Members", raft);
@@ -176,6 +181,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         logging(builder.Logging);
 
         http.Serve(builder, isNode: true);
+        settings.Consul?.Listen(builder, settings, time);
         builder.Services.AddRoutingCore();
         builder.Services.AddSingleton(time);
         GrpcHealth.AddTo(builder.Services, () => engines.Monitor.NotReady is null, time);
@@ -193,6 +199,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         });
 
         var app = builder.Build();
+        settings.Consul?.Map(app, time);
         app.MapQuicksilverApi();
         app.MapGrpcService<GrpcHealth>();
         app.MapMethods(Health.LivePath, Health.Methods, Health.LiveAsync);

@@ -132,14 +132,14 @@ internal static partial class NodeSecurity
     }
 
     /// <summary>Health can be asked without a certificate, as load balancers do; one that is shown must be of this cluster.</summary>
-    public static void SecureHttp(ListenOptions listener, NodeSettings settings, TimeProvider time)
+    public static void SecureHttp(ListenOptions listener, NodeSettings settings, TimeProvider time, string port = "HTTP")
     {
         if (settings.Transport is not { } transport)
         {
             return;
         }
 
-        var refusals = new Refusals(listener.ApplicationServices, "HTTP", time);
+        var refusals = new Refusals(listener.ApplicationServices, port, time);
         new PlainTextGuard(from => refusals.AddPlain(from, transport), NeedsHttps, time).Guard(listener, () => listener.UseHttps(new TlsHandshakeCallbackOptions
         {
             HandshakeTimeout = PeerStream.HandshakeLimit,

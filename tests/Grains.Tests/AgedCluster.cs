@@ -21,10 +21,13 @@ public sealed class AgedCluster : IAsyncLifetime
     /// <summary>Its keys were deleted by prefix after <see cref="Truncated"/>, before the leader joined the hub.</summary>
     public const string ChangedBeforeJoin = "old-joined";
 
+    /// <summary>What the Consul ports serve; that of region us with linearizable reads.</summary>
+    public const string OfConsul = "old-consul";
+
     /// <summary>The value of <c>shop/large</c>, in several parts.</summary>
     public static readonly byte[] Large = [.. Enumerable.Range(0, Limits.MaxValueBytes + 100).Select(i => (byte)(i % 251))];
 
-    private static readonly string[] OldKeyspaces = ["old-undo", "old-deleted", "old-backup", ChangedBeforeJoin];
+    private static readonly string[] OldKeyspaces = ["old-undo", "old-deleted", "old-backup", ChangedBeforeJoin, OfConsul];
 
     private readonly TempDirectory _directory = new();
 
@@ -36,7 +39,7 @@ public sealed class AgedCluster : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         var stop = CancellationToken.None;
-        Cluster = await LiveCluster.StartAsync(stop, hubs: 3);
+        Cluster = await LiveCluster.StartAsync(stop, hubs: 3, change: settings => LiveCluster.WithConsul(settings, OfConsul, settings.Region.Value == "us"));
         await WriteEachAsync(async keyspace =>
         {
             await keyspace.PutAsync("shop/database", "db1.example", new() { Metadata = "since 2020"u8.ToArray() }, stop);

@@ -78,7 +78,7 @@ public sealed class LiveCluster : IAsyncDisposable
 
     /// <summary>Adds the settings of another node to the region of <paramref name="like"/>; it is not started.</summary>
     public void Add(string node, string like) =>
-        _settings.Add(node, _settings[like] with { NodeId = NodeId.Parse(node), DataDirectory = _directory.Sub(node), Ports = new(Testing.Ports.Free(), Testing.Ports.Free(), Testing.Ports.Free()) });
+        _settings.Add(node, _settings[like] with { Consul = null, NodeId = NodeId.Parse(node), DataDirectory = _directory.Sub(node), Ports = new(Testing.Ports.Free(), Testing.Ports.Free(), Testing.Ports.Free()) });
 
     public IReadOnlyList<string> Hubs { get; }
 
@@ -131,6 +131,12 @@ public sealed class LiveCluster : IAsyncDisposable
     public string Gateway(string node) => _settings[node].GatewayText;
 
     public int HttpPort(string node) => _settings[node].Ports.Http;
+
+    public int ConsulPort(string node) => _settings[node].Consul!.Port;
+
+    /// <summary>The settings with a Consul port for a keyspace.</summary>
+    public static NodeSettings WithConsul(NodeSettings settings, string keyspace, bool isLinearizable = false) =>
+        settings with { Consul = new(Testing.Ports.Free(), KeyspaceName.Parse(keyspace), isLinearizable) };
 
     public async Task StartAsync(string node, CancellationToken stop)
     {

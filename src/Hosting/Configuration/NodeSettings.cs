@@ -45,6 +45,9 @@ public sealed record NodeSettings
     /// <summary>What <see cref="Certificate"/> names, in use. Set by the host, which owns it.</summary>
     internal PeerTransport? Transport { get; init; }
 
+    /// <summary>The port for Consul's KV reads; null, the default, for none.</summary>
+    internal ConsulPort? Consul { get; init; }
+
     /// <summary>Hub only: all members, this one included.</summary>
     public IReadOnlyList<HubMember> HubMembers { get; init; } = [];
 

@@ -31,6 +31,7 @@ public static class SettingsReader
     private static readonly HashSet<string> NodeKeys = new(StringComparer.OrdinalIgnoreCase)
     {
         "Role", "NodeId", "Region", "DataDirectory", "Address", "BindAddress", "AdvertisedGateway", "AllowInsecure", "Security:Certificate", "Security:Key", "Security:Authorities", "Security:Plain", "Ports:Gateway", "Ports:Silo", "Ports:Http",
+        "Consul:Port", "Consul:Keyspace", "Consul:Reads",
         "Hub:Members", "Hub:RaftLog", "Upstreams", "Membership:Directory", "Membership:Redis", "Membership:RedisFile", "Membership:PostgreSql", "Membership:PostgreSqlFile", "Membership:AzureTable", "Membership:AzureTableFile", "Limits:BlockCacheBytes", "Limits:HotRows", "Limits:MaxQueuedCommands", "Limits:MaxWaiters", "Limits:MaxValueBytes", "Limits:MinFreeDiskBytes",
         "Keyspaces", "Replication:Relays", "Replication:StaleSourceAfter", "Replication:ReturnAfter", "Replication:MaxLag", "Replication:ServeWhenDiverged",
         "Scrub:BytesPerSecond", "Scrub:Every", "Retention:MaxAge", "Retention:MaxBytes", "Retention:MaxHoldBytes", "Retention:Period",
@@ -157,6 +158,7 @@ public static class SettingsReader
             Certificate = Certificate(section),
             AllowsPlain = Plain(section),
             Ports = ports,
+            Consul = ConsulPort.Read(section),
             HubMembers = role == NodeRole.Hub ? Members(section, node) : NotAllowed<HubMember>(section, "Hub:Members", "only hub nodes have members. Remove it."),
             RaftLog = role == NodeRole.Hub ? RaftLog(section) : NotAllowed<RaftLogKind>(section, "Hub:RaftLog", "only hub nodes have a Raft log. Remove it.").FirstOrDefault(),
             Upstreams = role == NodeRole.Replica ? Upstreams(section) : NotAllowed<string>(section, "Upstreams", "a hub node has no upstreams. Remove it."),

@@ -35,14 +35,14 @@ internal sealed class HttpPort(NodeSettings settings, TimeProvider time)
             });
             kestrel.Listen(http2.EndPoint, listener => listener.Protocols = HttpProtocols.Http2);
         });
-        server.Services.AddSingleton<IConnectionListenerFactory>(new Side(this, isNode));
+        server.Services.AddSingleton<IConnectionListenerFactory>(new Side(this, settings.Ports.Http, isNode));
         server.Services.AddSingleton<IConnectionListenerFactory>(http2);
     }
 
     /// <summary>The port as one of the two servers asks for it.</summary>
-    private sealed class Side(HttpPort port, bool isNode) : IConnectionListenerFactory, IConnectionListenerFactorySelector
+    private sealed class Side(HttpPort port, int number, bool isNode) : IConnectionListenerFactory, IConnectionListenerFactorySelector
     {
-        public bool CanBind(EndPoint endpoint) => endpoint is IPEndPoint;
+        public bool CanBind(EndPoint endpoint) => endpoint is IPEndPoint address && address.Port == number;
 
         public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) => port.BindAsync(endpoint, isNode, cancellationToken);
     }

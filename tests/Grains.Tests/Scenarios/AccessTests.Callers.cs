@@ -46,6 +46,12 @@ public sealed partial class AccessTests
             return NotAsked;
         }
 
+        if (words is ["consul", var path])
+        {
+            using var answer = await http.GetAsync($"https://127.0.0.1:{_cluster.ConsulPort(node)}/v1/kv/{path}", Stop);
+            return (answer.StatusCode is HttpStatusCode.OK or HttpStatusCode.NotFound ? "" : "!") + await answer.Content.ReadAsStringAsync(Stop);
+        }
+
         var at = $"https://127.0.0.1:{_cluster.HttpPort(PlaceOf(words, node))}";
         if (words[0] is "create" or "drop" && words[1] == "tmp")
         {
@@ -122,6 +128,11 @@ public sealed partial class AccessTests
         if (words[0] is "create" or "drop" && words[1] == "tmp")
         {
             await PrepareAsync(words[0], node);
+        }
+
+        if (words[0] == "consul")
+        {
+            return NotAsked;
         }
 
         var at = PlaceOf(words, node);
@@ -224,6 +235,11 @@ public sealed partial class AccessTests
 
             // Who was removed is refused before anything is asked, and the client tries for a while: one read and one write show it.
             if (name == "rev" && operation is not ("get flags shop/a" or "put flags shop/a"))
+            {
+                return NotAsked;
+            }
+
+            if (words[0] == "consul")
             {
                 return NotAsked;
             }

@@ -54,7 +54,7 @@ public sealed partial class AccessTests : IAsyncDisposable
         _cluster = await LiveCluster.StartAsync(Stop, hubs, proxied: true, change: settings =>
         {
             _authority.IssueNode(settings.NodeId.Value, settings.Region.Value, [], CertificateAuthority.DefaultLife).Dispose();
-            return settings with { Certificate = CertificateFiles.Of(PathOf($"{settings.NodeId}.pem")) };
+            return LiveCluster.WithConsul(settings, "flags") with { Certificate = CertificateFiles.Of(PathOf($"{settings.NodeId}.pem")) };
         }, log: _refusals);
         var options = new QuicksilverClientOptions { Deadline = Eventually.Deadline, Certificate = PathOf("app.pem") };
         foreach (var hub in _cluster.Hubs)

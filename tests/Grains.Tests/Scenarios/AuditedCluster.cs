@@ -30,8 +30,8 @@ public sealed class AuditedCluster : IAsyncLifetime
         authority.IssueApplication("admin", CertificateAuthority.DefaultLife).Dispose();
         Cluster = await LiveCluster.StartAsync(CancellationToken.None, change: settings =>
         {
-            authority.IssueNode(settings.NodeId.Value, settings.Region.Value, [], CertificateAuthority.DefaultLife).Dispose();
-            return settings with { Certificate = CertificateFiles.Of(PathOf($"ca/{settings.NodeId}.pem")) };
+            authority.IssueNode(settings.NodeId.Value, settings.Region.Value, ["127.0.0.1"], CertificateAuthority.DefaultLife).Dispose();
+            return LiveCluster.WithConsul(settings, "routes") with { Certificate = CertificateFiles.Of(PathOf($"ca/{settings.NodeId}.pem")) };
         }, log: _log);
     }
 

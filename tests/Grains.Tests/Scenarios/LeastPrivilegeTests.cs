@@ -102,6 +102,35 @@ public sealed class LeastPrivilegeTests(AuditedCluster secured) : IClassFixture<
     }
 
     [Fact]
+    public async Task The_Consul_port_takes_a_secret_over_TLS_with_its_limit_until_it_is_removed()
+    {
+        await AddAsync("proxy", "--read routes --max-calls 1");
+        var secret = (await AdminAsync("access secret add proxy")).Trim();
+        var token = ("X-Consul-Token", secret);
+        var port = secured.Cluster.ConsulPort("hub");
+        using ConsulClient consul = new(secured.Http("hub"), $"https://127.0.0.1:{port}"), plain = new(port);
+        using ConsulClient admin = new(secured.Http("hub", hasCertificate: true), $"https://127.0.0.1:{port}");
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await admin.GetAsync("a")).Status);
+        await AdminAsync("keyspace create routes");
+        Assert.Contains("needs HTTPS", (await plain.GetAsync("a")).Body, StringComparison.Ordinal);
+        foreach (var answer in new[] { await consul.GetAsync("a"), await consul.GetAsync("a", ("X-Consul-Token", "of-consul")) })
+        {
+            Assert.Equal(HttpStatusCode.Forbidden, answer.Status);
+            Assert.Contains("X-Consul-Token", answer.Body, StringComparison.Ordinal);
+        }
+
+        // One of the two is blocked when the other is rejected.
+        var index = (await admin.GetAsync("a")).Index;
+        Task<ConsulAnswer>[] both = [consul.GetAsync($"a?index={index}", token), consul.GetAsync($"a?index={index}", token)];
+        var first = await Task.WhenAny(both);
+        Assert.Equal(HttpStatusCode.TooManyRequests, (await first).Status);
+        await AdminAsync($"access secret remove proxy {secret[4..12]}");
+        await AdminAsync("put routes a later");
+        Assert.Equal(HttpStatusCode.Forbidden, (await both.Single(query => query != first)).Status);
+        Assert.DoesNotContain(secured.Refusals, line => line.Contains(secret[13..], StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Changes_with_a_certificate_have_its_name_over_every_route()
     {
         await AdminAsync("keyspace create named");

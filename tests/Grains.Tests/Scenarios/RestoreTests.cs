@@ -41,7 +41,7 @@ public sealed class RestoreTests : IDisposable
     [Fact]
     public async Task A_restore_keeps_sessions_voids_tags_fences_the_old_hub_and_archives_dropped_writes()
     {
-        await using var cluster = _cluster = await LiveCluster.StartAsync(Stop);
+        await using var cluster = _cluster = await LiveCluster.StartAsync(Stop, change: settings => LiveCluster.WithConsul(settings, "shop"));
         await using var client = cluster.Connect("eu");
         await client.Catalog.CreateAsync("shop", cancellation: Stop);
         var shop = client.Keyspace("shop");
@@ -51,6 +51,10 @@ public sealed class RestoreTests : IDisposable
         Assert.Equal("\"3\"", lost.Tag);
         await cluster.LevelAsync("eu", Stop);
         await cluster.LevelAsync("us", Stop);
+
+        // The new value gets the revision of the lost one.
+        using var consul = new ConsulClient(cluster.ConsulPort("us"));
+        var followed = consul.FollowAsync("price?raw", (await consul.GetAsync("price?raw")).Index, answer => answer.Body == "new");
 
         var (oldHub, us) = (cluster["hub"].Settings.DataDirectory, cluster["us"].Settings.DataDirectory);
         Assert.Equal(0, (await QsRun.StartAsync("restore", _directory.Sub("backup"), _directory.Sub("new"))).ExitCode);
@@ -68,6 +72,7 @@ public sealed class RestoreTests : IDisposable
         var scan = new ScanOptions { PageSize = 1, Read = ReadOptions.Eventual };
         Assert.Equal(["kept", "lost"], await shop.ScanAsync(scan, Stop).Select(row => row.Entry.Text).ToListAsync(Stop));
         await CheckTagsAsync(lost.Tag, written.Tag);
+        await followed;
         await ReadDroppedWritesAsync(us);
 
         // The old hub comes back at its address, after the region has restarted.

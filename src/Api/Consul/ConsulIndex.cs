@@ -1,0 +1,27 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Api;
+
+/// <summary>
+/// Consul's index: a revision, with a mark of its history in the upper bits. A restored hub gives out revisions again, and a client that got the same number
+/// for other data would keep its old data. The mark is 0 until the first restore.
+/// </summary>
+internal readonly record struct ConsulIndex(ulong Value)
+{
+    private const int RevisionBits = 40;
+
+    /// <summary>Keeps an index below 2^53, which JavaScript reads exactly.</summary>
+    private const ulong MaxMark = (1 << 13) - 1;
+
+    /// <summary>The revision, if the index <see cref="IsOf"/> a history.</summary>
+    public Revision Revision => new((long)(Value & ((1UL << RevisionBits) - 1)));
+
+    /// <summary>True for a number above every index of every history.</summary>
+    public bool IsBeyondAll => Value >> RevisionBits > MaxMark;
+
+    public static ConsulIndex Of(LogPosition position) => new((MarkOf(position.History) << RevisionBits) + (ulong)position.Revision.Value);
+
+    public bool IsOf(HistoryId history) => Value >> RevisionBits == MarkOf(history);
+
+    private static ulong MarkOf(HistoryId history) => history.IsRestored ? 1 + (history.RestoredAt % MaxMark) : 0;
+}

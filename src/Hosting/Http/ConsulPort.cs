@@ -1,0 +1,55 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Quicksilver.Api;
+using Quicksilver.Model;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>The port for Consul's KV reads: its settings, and its place in the node's web server. It serves one keyspace, because Consul's clients cannot name one.</summary>
+/// <param name="IsLinearizable">Whether the hub answers, and not this node.</param>
+internal sealed record ConsulPort(int Port, KeyspaceName Keyspace, bool IsLinearizable = false)
+{
+    /// <summary>Null if the port is off. Throws <see cref="ConfigurationException"/>.</summary>
+    public static ConsulPort? Read(IConfigurationSection section)
+    {
+        const string Name = $"{SettingsReader.SectionName}:Consul";
+        var (port, keyspace, reads) = (section["Consul:Port"], section["Consul:Keyspace"], section["Consul:Reads"]);
+        var isLinearizable = reads?.ToUpperInvariant() switch
+        {
+            null or "LOCAL" => false,
+            "LINEARIZABLE" => true,
+            _ => throw new ConfigurationException($"{Name}:Reads", reads, "use Local or Linearizable."),
+        };
+        if ((port ?? keyspace) is null && !isLinearizable)
+        {
+            return null;
+        }
+
+        if (!ushort.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number == 0)
+        {
+            throw new ConfigurationException($"{Name}:Port", port, "set a port from 1 to 65535, such as 8500, or remove all settings of Consul.");
+        }
+
+        return KeyspaceName.TryParse(keyspace, out var name)
+            ? new(number, name, isLinearizable)
+            : throw new ConfigurationException($"{Name}:Keyspace", keyspace, "set the name of the keyspace that the port serves, such as 'routes'.");
+    }
+
+    /// <summary>Opens the port, secured as the HTTP port is.</summary>
+    public void Listen(WebApplicationBuilder server, NodeSettings settings, TimeProvider time) => server.WebHost.ConfigureKestrel(
+        kestrel => kestrel.Listen(settings.Listening, Port, listener => NodeSecurity.SecureHttp(listener, settings, time, "Consul")));
+
+    /// <summary>Takes all requests of the port. Must come before the other routes, which are not for it.</summary>
+    public void Map(WebApplication app, TimeProvider time)
+    {
+        var services = app.Services;
+        var api = new ConsulApi(
+            Keyspace.Value, IsLinearizable, services.GetRequiredService<IApiNode>(), services.GetRequiredService<HttpApi>(), services.GetRequiredService<AnswerMemory>(),
+            services.GetRequiredService<IHostApplicationLifetime>(), time);
+        app.Use(next => context => context.Connection.LocalPort == Port ? api.HandleAsync(context) : next(context));
+    }
+}
