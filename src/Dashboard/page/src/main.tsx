@@ -7,6 +7,7 @@ import { bytesOf, idOf } from './bytes';
 import { asProblem, LevelMark } from './parts';
 import { AuditPage } from './pages/audit';
 import { ComparePage } from './pages/compare';
+import { FlagsPage } from './pages/flags';
 import { HubPage } from './pages/hub';
 import { KeyPage } from './pages/key';
 import { KeysPage } from './pages/keys';
@@ -32,6 +33,7 @@ function Page() {
         // Empty parts of the address are parts of the key.
         return third === 'key' ? <KeyPage key={route.value.path.join('/')} keyspace={second} id={idOf(bytesOf(rest.join('/')))} />
             : third === 'watch' ? <WatchPage key={second} keyspace={second} />
+            : third === 'flags' ? <FlagsPage key={second} keyspace={second} />
             : <KeysPage key={second} keyspace={second} />;
     }
 

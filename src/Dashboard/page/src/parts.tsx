@@ -74,9 +74,10 @@ export const Fact = ({ name, children, wide = false }: { name: string; children:
     <div class={wide ? 'wide' : undefined}><dt>{name}</dt><dd>{children}</dd></div>
 );
 
-export const Switch = ({ on, label, change }: { on: boolean; label: ComponentChildren; change: (on: boolean) => void }) => (
+/** @param name For a screen reader, if the label does not say what is switched. */
+export const Switch = ({ on, label, name, change }: { on: boolean; label: ComponentChildren; name?: string; change: (on: boolean) => void }) => (
     <label class="switch">
-        <input type="checkbox" role="switch" checked={on} onChange={event => change(event.currentTarget.checked)} />
+        <input type="checkbox" role="switch" aria-label={name} checked={on} onChange={event => change(event.currentTarget.checked)} />
         <span class="track" aria-hidden="true" />
         <span>{label}</span>
     </label>

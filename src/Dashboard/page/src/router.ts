@@ -50,6 +50,7 @@ export const to = {
     node: (region: string, node: string) => `#/regions/${region}/${node}`,
     keys: (keyspace: string, prefix: KeyId = '', separator = '') => withQuery(`#/keyspaces/${keyspace}/keys`, { prefix, sep: separator }),
     key: (keyspace: string, key: KeyId) => `#/keyspaces/${keyspace}/key/${key}`,
+    flags: (keyspace: string, prefix: KeyId = '') => withQuery(`#/keyspaces/${keyspace}/flags`, { prefix }),
     audit: (keyspace = '', principal = '') => withQuery('#/audit', { keyspace: encodeURIComponent(keyspace), principal: encodeURIComponent(principal) }),
     watch: (keyspace: string, prefix: KeyId = '') => withQuery(`#/keyspaces/${keyspace}/watch`, { prefix }),
 };

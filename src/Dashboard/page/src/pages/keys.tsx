@@ -70,6 +70,7 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
                 <select aria-label="Folders" value={chosen} onChange={event => see(prefix, event.currentTarget.value, true)}>
                     {separators.map(([value, name]) => <option key={value} value={value}>{name}</option>)}
                 </select>
+                <a class="button" href={to.flags(keyspace, prefix)}>Flags</a>
                 <a class="button" href={to.audit(keyspace)} aria-label={`Audit of ${keyspace}`}>Audit</a>
                 <a class="button" href={to.watch(keyspace, prefix)}>Watch changes</a>
             </form>
