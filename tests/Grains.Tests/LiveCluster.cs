@@ -78,7 +78,10 @@ public sealed class LiveCluster : IAsyncDisposable
 
     /// <summary>Adds the settings of another node to the region of <paramref name="like"/>; it is not started.</summary>
     public void Add(string node, string like) =>
-        _settings.Add(node, _settings[like] with { Consul = null, NodeId = NodeId.Parse(node), DataDirectory = _directory.Sub(node), Ports = new(Testing.Ports.Free(), Testing.Ports.Free(), Testing.Ports.Free()) });
+        _settings.Add(node, _settings[like] with
+        {
+            NodeId = NodeId.Parse(node), DataDirectory = _directory.Sub(node), Ports = new(Testing.Ports.Free(), Testing.Ports.Free(), Testing.Ports.Free()), Consul = null,
+        });
 
     public IReadOnlyList<string> Hubs { get; }
 

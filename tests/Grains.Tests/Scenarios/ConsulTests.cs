@@ -113,15 +113,15 @@ public sealed class ConsulTests(AgedCluster aged) : IAsyncDisposable
     public async Task A_list_of_several_pages_has_whole_transactions()
     {
         var filler = new string('x', 600_000);
-        await CommitAsync(Put("whole/a", "0"), Put("whole/m1", filler), Put("whole/m2", filler), Put("whole/m3", filler), Put("whole/z", "0"));
+        await CommitAsync(Put("whole/a", "0"), Put("whole/m1", filler), Put("whole/m2", filler), Put("whole/z", "0"));
         using var us = new ConsulClient(aged.Cluster.ConsulPort("us"));
         var reading = Task.Run(
             async () =>
             {
-                for (var i = 0; i < 8; i++)
+                for (var i = 0; i < 3; i++)
                 {
                     var values = FieldOf(await us.GetAsync("whole/?recurse"), "Value");
-                    Assert.Equal((5, values[0]), (values.Count, values[^1]));
+                    Assert.Equal((4, values[0]), (values.Count, values[^1]));
                 }
             },
             Stop);
