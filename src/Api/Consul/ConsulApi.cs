@@ -56,6 +56,7 @@ internal sealed class ConsulApi(string keyspace, bool isLinearizable, IApiNode n
         var mayDiffer = true;
         if (query.Index is { } waited)
         {
+            node.OnWatch(context);
             using var limit = new CancellationTokenSource(query.Wait, time);
             using var over = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, context.RequestAborted, host.ApplicationStopping);
             mayDiffer = await reader.WaitAsync(waited, over.Token, context.RequestAborted).ConfigureAwait(false);
