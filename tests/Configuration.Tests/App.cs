@@ -20,7 +20,7 @@ internal sealed class App : IDisposable
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddInMemoryCollection([new("ConnectionStrings:quicksilver", connection)]);
-        builder.Logging.AddProvider(new Lines(_lines));
+        builder.Logging.AddProvider(new Lines(_lines)).AddFilter("Microsoft.Extensions.Diagnostics", LogLevel.None);
         add(builder);
         _host = builder.Build();
         _host.Start();

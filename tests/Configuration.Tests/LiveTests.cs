@@ -134,9 +134,9 @@ public sealed class LiveTests(Node node) : IClassFixture<Node>
         Start().Dispose();
         await node.StopAsync();
         await node.StartAsync("lagging");
-        using (var ahead = Start())
+        using (var ahead = new App(node.Url, "down", options => (options.CacheFile, options.StartTimeout) = (cache, TimeSpan.Zero)))
         {
-            await ahead.IsAsync(HealthStatus.Healthy);
+            await ahead.IsAsync(HealthStatus.Degraded, "behind the one in use");
             Assert.Equal("newest", ahead.Settings["k"]);
         }
 

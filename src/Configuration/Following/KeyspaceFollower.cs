@@ -257,7 +257,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         if (loading is not null && revision < _revision && !_isForeign)
         {
             // Invariant: never go back within one history. This node lags, or has another history: its answer to the cursor tells which.
-            _needsLoad = false;
+            (_needsLoad, _outage) = (false, $"The node that answers is at revision {revision}, behind the one in use.");
             return false;
         }
 
