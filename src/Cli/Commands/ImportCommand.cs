@@ -18,17 +18,21 @@ internal static class ImportCommand
     private sealed record Plan(string Path, ImportFormat? Format, int Batch, double Rate, byte[] Prefix, bool DeletesMissing, bool IsSure, bool OverridesGuard)
     {
         public string Name => Path == "-" ? "Standard input" : $"'{Path}'";
+
+        /// <summary>What is put before each key of the file. <see cref="Prefix"/> starts with it.</summary>
+        public byte[] Into { get; init; } = [];
     }
 
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var keyspace = ValueCommands.KeyspaceArgument();
         var file = new Argument<string>("file") { Description = "File or pipe to read, also with gzip; '-' for standard input" };
-        var format = new Option<string>("--format") { Description = "ndjson, one record per line; or a document: json, consul or etcd", DefaultValueFactory = _ => "ndjson" };
+        var format = new Option<string>("--format") { Description = "ndjson, one record per line; or the kind of document", DefaultValueFactory = _ => "ndjson" };
         format.AcceptOnlyFromAmong([.. Enum.GetNames<ImportFormat>().Select(name => name.ToLowerInvariant())]);
         var batch = new Option<int>("--batch") { Description = "Records per transaction, 1 to 10,000", DefaultValueFactory = _ => 500, Validators = { Checks.AtLeast(1) } };
         var rate = new Option<double>("--rate") { Description = "Maximum number of records per second; 0 for no limit", DefaultValueFactory = _ => 0, Validators = { Checks.Between(0, 1e9) } };
         var prefix = new Option<string>("--prefix") { Description = "Only records whose key has this prefix", DefaultValueFactory = _ => "" };
+        var into = new Option<string>("--into") { Description = "Put this prefix before each key of the file", DefaultValueFactory = _ => "" };
         var deleteMissing = new Option<bool>("--delete-missing") { Description = "Also delete the keys that the file lacks; only shows the changes without --yes" };
         var yes = new Option<bool>("--yes") { Description = "Confirm --delete-missing" };
         var overrideGuard = ValueCommands.OverrideGuard();
@@ -37,7 +41,7 @@ internal static class ImportCommand
                 "import", "Sets the keys of a file. Safe to repeat: a batch that changes nothing takes no revision",
                 "qs import flags flags.ndjson", "qs import flags shop.ndjson --prefix shop/ --delete-missing")
             {
-                keyspace, file, format, batch, rate, prefix, deleteMissing, yes, overrideGuard,
+                keyspace, file, format, batch, rate, prefix, into, deleteMissing, yes, overrideGuard,
             },
             async (parsed, run) =>
             {
@@ -49,8 +53,8 @@ internal static class ImportCommand
 
                 var asked = parsed.GetResult(format) is { Implicit: false } ? Enum.Parse<ImportFormat>(parsed.GetRequiredValue(format), ignoreCase: true) : (ImportFormat?)null;
                 var plan = new Plan(
-                    parsed.GetRequiredValue(file), asked, size, parsed.GetValue(rate), Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)),
-                    parsed.GetValue(deleteMissing), parsed.GetValue(yes), parsed.GetValue(overrideGuard));
+                    parsed.GetRequiredValue(file), asked, size, parsed.GetValue(rate), Encoding.UTF8.GetBytes(parsed.GetRequiredValue(into) + parsed.GetRequiredValue(prefix)),
+                    parsed.GetValue(deleteMissing), parsed.GetValue(yes), parsed.GetValue(overrideGuard)) { Into = Encoding.UTF8.GetBytes(parsed.GetRequiredValue(into)) };
                 if (plan.IsSure && !plan.DeletesMissing)
                 {
                     throw new ArgumentException("--yes is only for --delete-missing.");
@@ -113,6 +117,7 @@ internal static class ImportCommand
             // Also where it ends early: how far it got is what decides whether to run it again.
             progress.Clear();
             complaints.SayRest();
+            Advise(run, plan, counts, complaints);
             Report(run, importer, counts, complaints.Count);
         }
 
@@ -162,9 +167,13 @@ internal static class ImportCommand
         var reading = records.GetAsyncEnumerator();
         while (await NextAsync(reading, plan, counts, wait))
         {
-            var (number, record, problem) = reading.Current;
+            var (number, record, problem) = RecordReader.Below(plan.Into, reading.Current);
             counts.Last = number;
-            if (record is null)
+            if (record is null && problem is null)
+            {
+                counts.OtherKind++;
+            }
+            else if (record is null)
             {
                 complaints.Add(number, problem!);
             }
@@ -212,6 +221,10 @@ internal static class ImportCommand
         {
             throw new InvalidDataException($"{plan.Name} is not valid JSON, or was truncated, after record {counts.Last}: {e.Message.Split(". ")[0]}.", e);
         }
+        catch (FormatException e)
+        {
+            throw new InvalidDataException($"{plan.Name} cannot be imported: {e.Message} Nothing was imported.", e);
+        }
         catch (DecoderFallbackException e)
         {
             throw new InvalidDataException($"{plan.Name} begins as UTF-16 or UTF-32 text and is invalid after line {counts.Last}.", e);
@@ -219,6 +232,19 @@ internal static class ImportCommand
         catch (InvalidDataException e)
         {
             throw new InvalidDataException($"{plan.Name} cannot be read after line {counts.Last}: {e.Message}", e);
+        }
+    }
+
+    private static void Advise(Invocation run, Plan plan, Counts counts, Complaints complaints)
+    {
+        if (counts.OtherKind > 0)
+        {
+            var (kind, format) = plan.Format == ImportFormat.KvSet ? ("feature flags", "kvsetflags") : ("settings", "kvset");
+            run.Errors.WriteLine(FormattableString.Invariant($"qs: the file also has {counts.OtherKind} {kind}. Import them into another keyspace with --format {format}"));
+        }
+        else if (plan.Format is null && complaints.Count > 0 && Path.GetFileName(plan.Path).Split('.').Contains("env"))
+        {
+            run.Errors.WriteLine("qs: to import lines of NAME=VALUE, add --format env");
         }
     }
 
@@ -250,5 +276,8 @@ internal static class ImportCommand
         public long Expired { get; set; }
 
         public long Outside { get; set; }
+
+        /// <summary>Flags of a KVSet whose settings are imported, or the other way round.</summary>
+        public long OtherKind { get; set; }
     }
 }

@@ -16,6 +16,21 @@ internal enum ImportFormat
 
     /// <summary>What <c>etcdctl get -w json</c> writes.</summary>
     Etcd,
+
+    /// <summary>The nested settings of a .NET application.</summary>
+    AppSettings,
+
+    /// <summary>Lines of <c>NAME=VALUE</c>.</summary>
+    Env,
+
+    /// <summary>The settings of a KVSet, which Azure App Configuration exports.</summary>
+    KvSet,
+
+    /// <summary>The feature flags of a KVSet.</summary>
+    KvSetFlags,
+
+    /// <summary>What <c>wrangler kv bulk put</c> takes.</summary>
+    Workers,
 }
 
 /// <summary>Tells a JSON document from lines of records by its beginning, so that it is refused as a whole and not line by line.</summary>
@@ -57,7 +72,7 @@ internal static class FileShape
         }
 
         // What is no JSON is a bad line, and those behind it may be good.
-        if (ReadFirst(text, out var names) is not { } read)
+        if (ReadFirst(text, out var names, out var isNested) is not { } read)
         {
             return true;
         }
@@ -73,7 +88,7 @@ internal static class FileShape
         {
             // An object that goes on below its first line, or a record of many bytes, whose key may come last.
             var isEtcd = names.Contains("header") || names.Contains("kvs");
-            document = isEtcd || (isLast && (!names.TrueForAll(RecordReader.IsField) || text.Contains((byte)'\n'))) ? Name(names, "object") : null;
+            document = isEtcd || (isLast && (!names.TrueForAll(RecordReader.IsField) || text.Contains((byte)'\n'))) ? Name(names, "object", isNested) : null;
             return isEtcd;
         }
 
@@ -85,16 +100,16 @@ internal static class FileShape
 
         // Lines of objects that are no records, or one object that is the file.
         var behind = text[read..].TrimStart(" \t\r\n"u8);
-        document = behind.IsEmpty ? Name(names, "object") : null;
+        document = behind.IsEmpty ? Name(names, "object", isNested) : null;
         return !behind.IsEmpty || isLast;
     }
 
     /// <summary>
     /// Reads an object, or an array up to the end of its first element. Returns where that ends, 0 where it does not yet, and null where it is no JSON.
     /// </summary>
-    private static int? ReadFirst(ReadOnlySpan<byte> text, out List<string> names)
+    private static int? ReadFirst(ReadOnlySpan<byte> text, out List<string> names, out bool isNested)
     {
-        names = [];
+        (names, isNested) = ([], false);
         var reader = new Utf8JsonReader(text, isFinalBlock: false, new(JsonValues.Lenient));
         var depth = text[0] == '[' ? 1 : 0;
         try
@@ -102,6 +117,7 @@ internal static class FileShape
             reader.Read();
             while (reader.Read())
             {
+                isNested |= reader.CurrentDepth > depth && reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray;
                 if (reader.TokenType == JsonTokenType.PropertyName && reader.CurrentDepth == depth + 1)
                 {
                     names.Add(reader.GetString()!);
@@ -120,8 +136,11 @@ internal static class FileShape
         }
     }
 
-    private static (ImportFormat, string) Name(List<string> names, string what) =>
+    private static (ImportFormat, string) Name(List<string> names, string what, bool isNested = false) =>
         names.Contains("create_revision") || names.Contains("kvs") || names.Contains("header") ? (ImportFormat.Etcd, $"a JSON {what} as etcdctl writes it")
         : (names.Contains("flags") && names.Contains("key")) || (names.Contains("Flags") && names.Contains("Key")) ? (ImportFormat.Consul, $"a JSON {what} as 'consul kv export' writes it")
+        : names.Contains("key") && names.Exists(name => name is "base64" or "expiration" or "expiration_ttl") ? (ImportFormat.Workers, $"a JSON {what} for Workers KV")
+        : isNested && names is ["items"] ? (ImportFormat.KvSet, $"a JSON {what} as Azure App Configuration exports it")
+        : isNested ? (ImportFormat.AppSettings, $"a nested JSON {what}")
         : (ImportFormat.Json, $"a JSON {what}");
 }

@@ -2,12 +2,13 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.Ndjson;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;
 
 /// <summary>One record of a file, or why it is none.</summary>
 /// <param name="Number">Of the line or of the record in a document, from 1.</param>
-/// <param name="Problem">Null where there is a record.</param>
+/// <param name="Problem">Null if there is a record, and for an item of a KVSet that is not of the kind that is imported.</param>
 internal readonly record struct ReadRecord(long Number, ImportRecord? Record, string? Problem);
 
 /// <summary>Reads the records of a file in one of the formats there are.</summary>
@@ -18,8 +19,45 @@ internal static class RecordReader
         ImportFormat.Ndjson => LinesAsync(text, cancellation),
         ImportFormat.Json => ValuesAsync(text, cancellation),
         ImportFormat.Consul => OfArraysAsync(text, "key", ConsulRow, cancellation),
+        ImportFormat.AppSettings => WholeAsync(text, AppSettingsFile.Parse, cancellation),
+        ImportFormat.Env => WholeAsync(text, EnvFile.Parse, cancellation),
+        ImportFormat.KvSet or ImportFormat.KvSetFlags => OfArraysAsync(text, "items", row => ForeignRows.KvSet(row, format == ImportFormat.KvSetFlags), cancellation, needsArray: true),
+        ImportFormat.Workers => OfArraysAsync(text, "", row => ForeignRows.Workers(row, TimeProvider.System.GetUtcNow()), cancellation, needsArray: true),
         _ => OfArraysAsync(text, "kvs", EtcdRow, cancellation),
     };
+
+    /// <summary>The record with a prefix before its key.</summary>
+    public static ReadRecord Below(byte[] prefix, ReadRecord read) => prefix.Length > 0 && read.Record is { Event: not ImportEvent.Progress } record
+        ? Try(read.Number, () => record with { Key = ImportRecord.Of([.. prefix, .. record.Key.Span], []).Key })
+        : read;
+
+    /// <summary>A file of settings is parsed before its first key is written: half of a configuration is worse than none.</summary>
+    private static async IAsyncEnumerable<ReadRecord> WholeAsync(
+        Stream text, Func<string, List<KeyValuePair<string, string>>> parse, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        List<KeyValuePair<string, string>> keys;
+        try
+        {
+            using var all = new MemoryStream();
+            var buffer = new byte[64 * 1024];
+            for (int read; (read = await text.ReadAsync(buffer, cancellation)) > 0;)
+            {
+                all.Write(buffer, 0, all.Length + read > TextFile.MaxBytes ? throw new FormatException($"it is longer than {TextFile.MaxBytes >> 20} MiB.") : read);
+            }
+
+            keys = parse(TextFile.Decode(all.ToArray(), isStrict: true));
+        }
+        catch (JsonException e)
+        {
+            throw new FormatException($"it is {TextFile.Describe(e)}", e);
+        }
+
+        long number = 0;
+        foreach (var (key, value) in keys)
+        {
+            yield return Try(++number, () => ImportRecord.Of(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value)));
+        }
+    }
 
     private static async IAsyncEnumerable<ReadRecord> LinesAsync(Stream text, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -86,7 +124,7 @@ internal static class RecordReader
 
     /// <summary>The objects of all arrays of a document, at its top or in its top-level object below a name.</summary>
     private static async IAsyncEnumerable<ReadRecord> OfArraysAsync(
-        Stream text, string name, Func<JsonElement, ImportRecord> read, [EnumeratorCancellation] CancellationToken cancellation)
+        Stream text, string name, Func<JsonElement, ImportRecord?> read, [EnumeratorCancellation] CancellationToken cancellation, bool needsArray = false)
     {
         var values = new JsonValues(text, ImportRecord.MaxLineBytes);
         long number = 0;
@@ -101,12 +139,13 @@ internal static class RecordReader
             }
             else if (token == JsonTokenType.StartArray)
             {
+                needsArray = false;
                 while (await values.NextValueAsync(cancellation) is { } row)
                 {
                     yield return Try(++number, () =>
                     {
                         ImportRecord.ThrowIfNotText(row.Bytes);
-                        using var document = JsonDocument.Parse(row.Bytes);
+                        using var document = JsonDocument.Parse(row.Bytes, TextFile.JsonOptions);
                         return read(document.RootElement);
                     });
                 }
@@ -116,9 +155,14 @@ internal static class RecordReader
                 yield return new(++number, null, "it is not a JSON object");
             }
         }
+
+        if (needsArray)
+        {
+            throw new FormatException(name.Length == 0 ? "it is not a JSON array." : $"it has no array '{name}'.");
+        }
     }
 
-    private static ReadRecord Try(long number, Func<ImportRecord> read)
+    private static ReadRecord Try(long number, Func<ImportRecord?> read)
     {
         try
         {

@@ -61,11 +61,11 @@ internal sealed record ImportRecord(Key Key, byte[] Value, byte[] Metadata, Date
     }
 
     /// <summary>As <see cref="Parse"/>, for the fields of another store. Throws <see cref="FormatException"/> where they are over a limit.</summary>
-    public static ImportRecord Of(byte[] key, byte[] value)
+    public static ImportRecord Of(byte[] key, byte[] value, byte[]? metadata = null)
     {
         try
         {
-            return new(Mutation.Put(Key.From(key), value).Key, value, [], null);
+            return new(Mutation.Put(Key.From(key), value, metadata).Key, value, metadata ?? [], null);
         }
         catch (ArgumentException e)
         {

@@ -12,7 +12,7 @@ internal static class TextFile
     /// <summary>What stands for bytes that are not valid in the encoding of the file.</summary>
     public const char Undecodable = '\uFFFD';
 
-    private const int MaxBytes = 16 << 20;
+    public const int MaxBytes = 16 << 20;
 
     /// <summary>JSON as .NET's configuration and editors take it.</summary>
     public static JsonDocumentOptions JsonOptions => new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
@@ -22,9 +22,11 @@ internal static class TextFile
     /// <see cref="FormatException"/> without the name of the file.
     /// </summary>
     /// <param name="isStrict">False for a format whose data is ASCII, so that only a comment can be <see cref="Undecodable"/>.</param>
-    public static string Read(string path, bool isStrict)
+    public static string Read(string path, bool isStrict) => Decode(ReadBytes(path), isStrict);
+
+    /// <summary>As <see cref="Read"/>, for the bytes of a file.</summary>
+    public static string Decode(byte[] bytes, bool isStrict)
     {
-        var bytes = ReadBytes(path);
         var (encoding, markBytes) = EncodingOf(bytes) ?? (isStrict ? throw new FormatException("it is binary, not text.") : (null, 0));
         encoding ??= new UTF8Encoding(false, true);
         try

@@ -1,0 +1,86 @@
+using System.Text;
+
+namespace Quicksilver.Model;
+
+/// <summary>Reads a .env file: <c>NAME=VALUE</c>, with comments, <c>export</c> and quotes. Variables in values are not expanded.</summary>
+internal static class EnvFile
+{
+    /// <summary>Of equal names the last counts. Throws <see cref="FormatException"/>; no message has a value.</summary>
+    /// <param name="text">As <see cref="TextFile"/> gives it.</param>
+    public static List<KeyValuePair<string, string>> Parse(string text)
+    {
+        var keys = new OrderedDictionary<string, string>(StringComparer.Ordinal);
+        for (var at = 0; at < text.Length; at = EndOfLine(text, at) + 1)
+        {
+            var line = text.AsSpan(at, EndOfLine(text, at) - at);
+            if (line.TrimStart() is [] or ['#', ..])
+            {
+                continue;
+            }
+
+            var equals = line.IndexOf('=');
+            var name = line[..Math.Max(equals, 0)].Trim();
+            name = name.StartsWith("export ") || name.StartsWith("export\t") ? name["export".Length..].TrimStart() : name;
+            if (name.IsEmpty || !name.ToString().All(c => char.IsLetterOrDigit(c) || c is '_' or '.' or '-' or ':' or '/'))
+            {
+                throw new FormatException($"line {TextFile.LineAt(text, at)} is not NAME=VALUE. A comment starts with #, and a value of several lines needs quotes.");
+            }
+
+            var value = line[(equals + 1)..];
+            if (value.TrimStart() is ['"' or '\'', ..] quoted)
+            {
+                at += line.Length - quoted.Length;
+                keys[name.ToString()] = Quoted(text, ref at);
+            }
+            else
+            {
+                keys[name.ToString()] = WithoutComment(value).Trim().ToString();
+            }
+        }
+
+        return [.. keys];
+    }
+
+    private static int EndOfLine(string text, int at) => text.IndexOf('\n', at) is >= 0 and var end ? end : text.Length;
+
+    /// <summary>Only after a blank: colors, URLs and passwords have # too.</summary>
+    private static ReadOnlySpan<char> WithoutComment(ReadOnlySpan<char> value)
+    {
+        for (var i = 1; i < value.Length; i++)
+        {
+            if (value[i] == '#' && char.IsWhiteSpace(value[i - 1]))
+            {
+                return value[..i];
+            }
+        }
+
+        return value;
+    }
+
+    /// <summary>Moves <paramref name="at"/> from the opening quote to behind the closing one.</summary>
+    private static string Quoted(string text, ref int at)
+    {
+        var (start, quote) = (at, text[at]);
+        var value = new StringBuilder();
+        for (at++; at < text.Length && text[at] != quote; at++)
+        {
+            if (quote == '"' && text.AsSpan(at) is ['\\', 'n' or 'r' or 't' or '"' or '\\' or '$', ..])
+            {
+                value.Append(text[++at] switch { 'n' => '\n', 'r' => '\r', 't' => '\t', var other => other });
+            }
+            else
+            {
+                value.Append(text[at]);
+            }
+        }
+
+        if (at++ == text.Length)
+        {
+            throw new FormatException($"the quote in line {TextFile.LineAt(text, start)} is not closed.");
+        }
+
+        return text.AsSpan(at, EndOfLine(text, at) - at).TrimStart() is [] or ['#', ..]
+            ? value.ToString()
+            : throw new FormatException($"the value that starts in line {TextFile.LineAt(text, start)} has text after its closing quote.");
+    }
+}
