@@ -25,6 +25,7 @@ public sealed class ArrowTests
         ["Hosting"] = ["Api", "Dashboard", "Grains", "Replica", "Client", "Contracts", "Storage", "Sequencing", "Replication", "Policies", "Model"],
         ["Cli"] = ["Client", "Contracts", "Dashboard", "Policies", "Model"],
         ["Silo"] = ["Hosting"],
+        ["TestServer"] = ["Hosting", "Client", "Contracts", "Sequencing", "Model"],
     };
 
     /// <summary>Package assemblies that only these projects may use.</summary>
@@ -110,5 +111,10 @@ public sealed class ArrowTests
         Assert.NotNull(Load("Hosting").GetType($"Quicksilver.Hosting.{type}"));
 
     private static Assembly Load(string project) =>
-        Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, project == "Cli" ? "qs.dll" : $"Quicksilver.Orleans.{project}.dll"));
+        Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, project switch
+        {
+            "Cli" => "qs.dll",
+            "TestServer" => "Quicksilver.Orleans.Testing.dll",
+            _ => $"Quicksilver.Orleans.{project}.dll",
+        }));
 }

@@ -12,7 +12,7 @@ namespace Quicksilver.Install.Tests;
 public sealed partial class InstallTests(Installation installation)
 {
     private static readonly string[] Libraries =
-        ["Api", "Client", "Contracts", "Dashboard", "Grains", "Hosting", "Model", "Policies", "Replica", "Replication", "Sequencing", "Storage"];
+        ["Api", "Client", "Contracts", "Dashboard", "Grains", "Hosting", "Model", "Policies", "Replica", "Replication", "Sequencing", "Storage", "Testing"];
 
     /// <summary>What an application with a replica must not get: a web server, a silo, Raft, and the stores of memberships.</summary>
     private static readonly string[] ServerAssemblies = ["Orleans.Runtime", "DotNext", "Npgsql", "StackExchange.Redis", "OpenTelemetry", "Microsoft.AspNetCore.Hosting"];
