@@ -31,6 +31,9 @@ public static class QuicksilverProcess
         docs/configuration.md lists all settings. The command line tool for a running cluster is qs.
         """;
 
+    /// <summary>Whether the node was installed as a .NET tool, whose user may have no clone.</summary>
+    private static bool IsTool => File.Exists(Path.Combine(AppContext.BaseDirectory, "DotnetToolSettings.xml"));
+
     /// <summary>
     /// Runs until a signal or a failure. Settings come from <c>--config FILE</c> (JSON), the environment (<c>Quicksilver__Role</c>)
     /// and the command line (<c>--Quicksilver:Role=hub</c>), later ones over earlier ones, read once. Returns the exit code.
@@ -39,7 +42,7 @@ public static class QuicksilverProcess
     {
         if (args is ["--help" or "-h" or "-?", ..])
         {
-            await output.WriteLineAsync(Help);
+            await output.WriteLineAsync(IsTool ? Help.Replace("Quicksilver.Orleans.Silo", "quicksilver", StringComparison.Ordinal) : Help);
             return ExitCode.Ok;
         }
 
@@ -245,9 +248,10 @@ public static class QuicksilverProcess
         output.WriteLine();
         output.WriteLine("Try, in another terminal:");
         var hub = settings.Nodes[0].GatewayText;
-        output.WriteLine($"  dotnet run --project src/Cli -- keyspace create flags{(hub == QuicksilverClientOptions.DefaultGateway ? "" : $" --gateway {hub}")}");
-        output.WriteLine($"  dotnet run --project src/Cli -- put flags checkout on --gateway {settings.Nodes[^1].GatewayText}");
-        output.WriteLine($"  dotnet run --project src/Cli -- get flags checkout --gateway {settings.Nodes[1].GatewayText}");
+        var qs = IsTool ? "qs" : "dotnet run --project src/Cli --";
+        output.WriteLine($"  {qs} keyspace create flags{(hub == QuicksilverClientOptions.DefaultGateway ? "" : $" --gateway {hub}")}");
+        output.WriteLine($"  {qs} put flags checkout on --gateway {settings.Nodes[^1].GatewayText}");
+        output.WriteLine($"  {qs} get flags checkout --gateway {settings.Nodes[1].GatewayText}");
         output.WriteLine();
         output.WriteLine("Ctrl-C stops it; the data stays.");
     }

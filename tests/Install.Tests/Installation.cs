@@ -17,6 +17,8 @@ public sealed class Installation : IAsyncLifetime
     private readonly int _gateway = Ports.FreeRange(3);
     private readonly int _http = Ports.FreeRange(3);
     private ChildProcess? _node;
+    private Task<string>? _nodeTool;
+    private object? _gate;
 
     /// <summary>Gateway of the region eu.</summary>
     public string Gateway => $"127.0.0.1:{_gateway + 1}";
@@ -33,16 +35,25 @@ public sealed class Installation : IAsyncLifetime
     {
         var stop = TestContext.Current.CancellationToken;
         Directory.CreateDirectory(Packages);
+        Directory.CreateDirectory(Sub("node-tool"));
 
         // Only the local packages, and what this build was restored with: nothing is downloaded.
         await File.WriteAllTextAsync(
             Sub("nuget.config"),
-            """<configuration><packageSources><clear /><add key="local" value="packages" /></packageSources></configuration>""", stop);
+            """<configuration><packageSources><clear /><add key="local" value="packages" /><add key="tool" value="node-tool" /></packageSources></configuration>""", stop);
         LinkRestoredPackages();
         await DotnetAsync(_folder.Path, stop, "publish", Repository.PathOf("src", "Silo"), "--no-build", "-c", s_configuration, "-o", Node);
         _node = StartCluster(Path.Combine(Node, "Quicksilver.Orleans.Silo"), Sub("data"), _gateway, _http);
-        await DotnetAsync(_folder.Path, stop, "pack", Repository.PathOf("Quicksilver.Orleans.sln"), "--no-build", "-c", s_configuration, "-o", Packages);
+        await DotnetAsync(_folder.Path, stop, "pack", Repository.PathOf("Quicksilver.Orleans.sln"), "--no-build", "-c", s_configuration, "-o", Packages, "-p:PackNodeTool=false");
         await _node.WaitForOutputAsync("Quicksilver development cluster is ready", stop);
+    }
+
+    /// <summary>Packs the node as a tool, once, into a source of this installation; returns the package. For soak tests: it is slow.</summary>
+    public async Task<string> PackNodeToolAsync()
+    {
+        await LazyInitializer.EnsureInitialized(ref _nodeTool, ref _gate, () => DotnetAsync(
+            _folder.Path, CancellationToken.None, "pack", Repository.PathOf("src", "Silo"), "--no-build", "-c", s_configuration, "-o", Sub("node-tool")));
+        return Directory.GetFiles(Sub("node-tool")).Single();
     }
 
     /// <summary>Starts a development cluster: a hub, and the regions eu and us on the next ports.</summary>
