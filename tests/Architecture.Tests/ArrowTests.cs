@@ -25,6 +25,7 @@ public sealed class ArrowTests
         ["Hosting"] = ["Api", "Dashboard", "Grains", "Replica", "Client", "Contracts", "Storage", "Sequencing", "Replication", "Policies", "Model"],
         ["Cli"] = ["Client", "Contracts", "Dashboard", "Policies", "Model"],
         ["Silo"] = ["Hosting"],
+        ["Aspire"] = [],
         ["TestServer"] = ["Hosting", "Client", "Contracts", "Sequencing", "Model"],
     };
 
@@ -114,6 +115,7 @@ public sealed class ArrowTests
         Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, project switch
         {
             "Cli" => "qs.dll",
+            "Aspire" => Repository.PathOf("artifacts", "bin", "Quicksilver.Aspire", new DirectoryInfo(AppContext.BaseDirectory).Name, "Quicksilver.Orleans.Aspire.dll"),
             "TestServer" => "Quicksilver.Orleans.Testing.dll",
             _ => $"Quicksilver.Orleans.{project}.dll",
         }));

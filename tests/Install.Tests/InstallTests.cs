@@ -12,7 +12,7 @@ namespace Quicksilver.Install.Tests;
 public sealed partial class InstallTests(Installation installation)
 {
     private static readonly string[] Libraries =
-        ["Api", "Client", "Contracts", "Dashboard", "Grains", "Hosting", "Model", "Policies", "Replica", "Replication", "Sequencing", "Storage", "Testing"];
+        ["Api", "Aspire", "Client", "Contracts", "Dashboard", "Grains", "Hosting", "Model", "Policies", "Replica", "Replication", "Sequencing", "Storage", "Testing"];
 
     /// <summary>What an application with a replica must not get: a web server, a silo, Raft, and the stores of memberships.</summary>
     private static readonly string[] ServerAssemblies = ["Orleans.Runtime", "DotNext", "Npgsql", "StackExchange.Redis", "OpenTelemetry", "Microsoft.AspNetCore.Hosting"];
@@ -48,7 +48,7 @@ public sealed partial class InstallTests(Installation installation)
             var isSibling = dependencies.ToLookup(dependency => dependency.Id.StartsWith("Quicksilver", StringComparison.Ordinal));
 
             // Siblings use each other's internals, so only those of one version work together.
-            Assert.True(library == "Model" || isSibling[true].Any(), $"{name} needs no sibling");
+            Assert.True(library is "Model" or "Aspire" || isSibling[true].Any(), $"{name} needs no sibling");
             Assert.All(
                 isSibling[true],
                 dependency => Assert.True(

@@ -79,14 +79,18 @@ public sealed class Installation : IAsyncLifetime
     /// A package folder of its own for what is restored here, with links to everything that is restored already but an earlier build of this product:
     /// NuGet takes a package of the same version from there and does not look at a newer one.
     /// </summary>
-    private void LinkRestoredPackages()
+    public void LinkRestoredPackages()
     {
         var restored = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
             ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
         Directory.CreateDirectory(Sub("restored"));
         foreach (var package in Directory.GetDirectories(restored).Where(path => !Path.GetFileName(path).StartsWith("quicksilver", StringComparison.Ordinal)))
         {
-            Directory.CreateSymbolicLink(Sub("restored", Path.GetFileName(package)), package);
+            var link = Sub("restored", Path.GetFileName(package));
+            if (!Path.Exists(link))
+            {
+                Directory.CreateSymbolicLink(link, package);
+            }
         }
     }
 
