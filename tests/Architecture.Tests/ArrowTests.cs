@@ -27,6 +27,8 @@ public sealed class ArrowTests
         ["Hosting"] = ["Api", "Dashboard", "Grains", "Replica", "Client", "Contracts", "Storage", "Sequencing", "Replication", "Policies", "Model"],
         ["Cli"] = ["Client", "Contracts", "Api", "Dashboard", "Policies", "Model"],
         ["Silo"] = ["Hosting"],
+        ["Aspire"] = [],
+        ["TestServer"] = ["Hosting", "Client", "Contracts", "Sequencing", "Model"],
     };
 
     /// <summary>Package assemblies that only these projects may use.</summary>
@@ -112,5 +114,11 @@ public sealed class ArrowTests
         Assert.NotNull(Load("Hosting").GetType($"Quicksilver.Hosting.{type}"));
 
     private static Assembly Load(string project) =>
-        Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, project == "Cli" ? "qs.dll" : $"Quicksilver.Orleans.{project}.dll"));
+        Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, project switch
+        {
+            "Cli" => "qs.dll",
+            "Aspire" => Repository.PathOf("artifacts", "bin", "Quicksilver.Aspire", new DirectoryInfo(AppContext.BaseDirectory).Name, "Quicksilver.Orleans.Aspire.dll"),
+            "TestServer" => "Quicksilver.Orleans.Testing.dll",
+            _ => $"Quicksilver.Orleans.{project}.dll",
+        }));
 }
