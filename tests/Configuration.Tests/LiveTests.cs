@@ -30,6 +30,21 @@ public sealed class LiveTests(Node node) : IClassFixture<Node>
     }
 
     [Fact]
+    public async Task An_imported_appsettings_file_gives_the_settings_that_the_file_gave()
+    {
+        var file = node.PathOf("appsettings.json");
+        await File.WriteAllTextAsync(
+            file, """{ "Shop": { "Title": "Tea", "Price": 12.5, "Hosts": ["a", { "Port": 1 }], "a/b": "x", "c__d": "y", "e.json": "z" }, "Log:Level": "None", /* end */ }""",
+            TestContext.Current.CancellationToken);
+        await node.QsAsync("keyspace", "create", "imported");
+        await node.QsAsync("import", "imported", file, "--format", "appsettings");
+        using var app = new App(node.Url, "imported");
+        var expected = new ConfigurationBuilder().AddJsonFile(file).Build().AsEnumerable().Where(pair => pair.Value is not null).ToList();
+        Assert.Equal(8, expected.Count);
+        Assert.All(expected, pair => Assert.Equal(pair.Value, app.Settings[pair.Key]));
+    }
+
+    [Fact]
     public async Task Keys_become_settings_by_the_fixed_mapping()
     {
         await node.PutAsync(
