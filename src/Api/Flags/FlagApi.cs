@@ -69,7 +69,9 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
         var path = target.Key.AsSpan().TrimStart((byte)'/');
         if (target.Keyspace is not { } keyspace || !path.StartsWith(Evaluate) || path[Evaluate.Length..] is not ([] or [(byte)'/', _, ..]))
         {
-            throw new BadRequestException("There is nothing at this path. Flags are evaluated with POST /flags/KEYSPACE/ofrep/v1/evaluate/flags[/KEY].", StatusCodes.Status404NotFound);
+            throw new BadRequestException(
+                "There is nothing at this path. Keys are at /v1/KEYSPACE/KEY, and flags are evaluated with POST /flags/KEYSPACE/ofrep/v1/evaluate/flags[/KEY].",
+                StatusCodes.Status404NotFound);
         }
 
         return HttpMethods.IsPost(context.Request.Method)

@@ -71,8 +71,10 @@ public sealed class RestoreTests : IDisposable
         Assert.Equal(("lost", lost.Tag), (old.Body, old.Tag));
         var scan = new ScanOptions { PageSize = 1, Read = ReadOptions.Eventual };
         Assert.Equal(["kept", "lost"], await shop.ScanAsync(scan, Stop).Select(row => row.Entry.Text).ToListAsync(Stop));
-        await CheckTagsAsync(lost.Tag, written.Tag);
+
+        // First: the check of the tags writes the key again.
         await followed;
+        await CheckTagsAsync(lost.Tag, written.Tag);
         await ReadDroppedWritesAsync(us);
 
         // The old hub comes back at its address, after the region has restarted.
