@@ -47,6 +47,7 @@ public sealed class BehindMemberTests : IAsyncLifetime
     {
         foreach (var other in _hub.Members.Where(other => other != _behind))
         {
+            await Eventually.TrueAsync(() => other.Store!.Progress.Position.Revision == _last, "a member that has applied the last write", Stop);
             other.Store!.CutLog(_last, Stop);
         }
 
