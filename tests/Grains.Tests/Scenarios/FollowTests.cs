@@ -54,10 +54,12 @@ public sealed class FollowTests(AgedCluster aged) : IDisposable
         };
         await using var replica = new QuicksilverReplica(options, TimeProvider.System, NullLoggerFactory.Instance);
         await replica.StartAsync(Stop);
-        foreach (var keyspace in new[] { client.Keyspace("old-follow"), replica.Keyspace("old-follow") })
+
+        // Each has a key of its own: the replica may get the client's write only after it has loaded.
+        foreach (var (keyspace, counter) in new[] { (client.Keyspace("old-follow"), "new/client"), (replica.Keyspace("old-follow"), "new/replica") })
         {
             var map = new Dictionary<Key, Entry>();
-            var follow = new WatchOptions { WithInitialState = true, Prefixes = ["shop/database", "shop/large", "new/"] };
+            var follow = new WatchOptions { WithInitialState = true, Prefixes = ["shop/database", "shop/large", counter] };
             await using var watch = keyspace.WatchAsync(follow, Stop).GetAsyncEnumerator(Stop);
             while (await watch.MoveNextAsync() && watch.Current is WatchEvent.Loading loading)
             {
@@ -67,7 +69,7 @@ public sealed class FollowTests(AgedCluster aged) : IDisposable
             Assert.IsType<WatchEvent.Loaded>(watch.Current);
             Assert.Equal(("db1.example", false), (map["shop/database"].Text, map.ContainsKey("shop/lease")));
             Assert.True(map["shop/large"].Value.Span.SequenceEqual(AgedCluster.Large));
-            var updated = await keyspace.UpdateJsonAsync<int>("new/count", old => old + 1, cancellation: Stop);
+            var updated = await keyspace.UpdateJsonAsync<int>(counter, old => old + 1, cancellation: Stop);
             while (await watch.MoveNextAsync() && watch.Current is WatchEvent.Progress)
             {
             }
