@@ -4,6 +4,7 @@ using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
 
@@ -35,8 +36,10 @@ internal sealed class NodeRuntime : IAsyncDisposable
     /// <param name="directory">Closed with this, as the store.</param>
     /// <param name="hub">Null on a replica.</param>
     /// <param name="sources">The gateways that a replica may pull from now, best first.</param>
+    /// <param name="region">The links to the other nodes of a replica's region; null for an embedded replica.</param>
     public NodeRuntime(
-        RuntimeSettings settings, DataDirectory directory, NodeStore store, HubRole? hub, Func<IReadOnlyList<string>> sources, TimeProvider time, ILoggerFactory loggers)
+        RuntimeSettings settings, DataDirectory directory, NodeStore store, HubRole? hub, Func<IReadOnlyList<string>> sources, TimeProvider time, ILoggerFactory loggers,
+        IRegionLinks? region = null)
     {
         _settings = settings;
         _directory = directory;
@@ -68,13 +71,19 @@ internal sealed class NodeRuntime : IAsyncDisposable
                 settings.Keyspaces);
         }
 
+        if (_link is not null && region is not null)
+        {
+            Shards = new(store, new RegionValueSources(region, new RegionRouter(Node, _link), () => { }, settings.Patience, time), time, loggers);
+            Node.Values = Shards.Resolver;
+        }
+
         _retainer = new(store, FindHolds, settings.Retention, time, loggers.CreateLogger<LogCompactor>());
 
         // A replica takes a copy while it serves what is whole. A hub member says so, and somebody repairs it.
         _scrubber = new(store, settings.Scrub, (e, again) => _replicator?.Heal(e.Message, again), time, loggers.CreateLogger<Scrubber>());
         Monitor = new(Node, Source, hub?.State, _replicator, _link, replicaClock, settings.MaxLag, settings.ServeWhenDiverged, _scrubber, time)
         {
-            Disk = new(store, () => _retainer.KeptBecause, time),
+            Disk = new(store, () => _retainer.KeptBecause, time), Shards = Shards?.Mover,
         };
         _instruments = new(Node, Monitor, _replicator, _link, Source, _scrubber, time);
         Answers = _link is null ? null : Answer(new RegionRouter(Node, _link));
@@ -93,6 +102,9 @@ internal sealed class NodeRuntime : IAsyncDisposable
 
     /// <summary>How this node takes part in telling of its cluster to the one above.</summary>
     public IReports Reports { get; }
+
+    /// <summary>Null on a hub node and for an embedded replica, which keep every value.</summary>
+    public NodeShards? Shards { get; }
 
     /// <summary>What other nodes pull from; null for an embedded replica.</summary>
     public LogSource? Source { get; }
@@ -124,6 +136,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
     {
         Node = settings.NodeId, BlockCacheBytes = settings.BlockCacheBytes, HotRows = settings.HotRows, MaxWaiters = settings.MaxWaiters,
         MinFreeDiskBytes = settings.MinFreeDiskBytes, HasRaftLog = settings.Role == NodeRole.Hub,
+        Region = settings is { Role: NodeRole.Replica, Gateway.Length: > 0 } ? settings.Region : null, CacheBytes = settings.CacheBytes,
     });
 
     private static Random NewRandom() => new(RandomNumberGenerator.GetInt32(int.MaxValue));
@@ -160,6 +173,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
         _retainer.Start();
         _scrubber.Start();
         _link?.Start();
+        Shards?.Start();
     }
 
     /// <summary>Ends what waits for a change. Reads and writes go on.</summary>
@@ -190,6 +204,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
             await _revocations.DisposeAsync().ConfigureAwait(false);
         }
 
+        await (Shards?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
         await _scrubber.DisposeAsync().ConfigureAwait(false);
         await _retainer.DisposeAsync().ConfigureAwait(false);
         try

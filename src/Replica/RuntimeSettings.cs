@@ -22,6 +22,8 @@ internal sealed record RuntimeSettings(NodeId NodeId, RegionName Region, string 
 
     public int HotRows { get; init; } = 20_000;
 
+    public long CacheBytes { get; init; }
+
     public long? MinFreeDiskBytes { get; init; }
 
     public int MaxWaiters { get; init; }

@@ -25,6 +25,12 @@ public sealed record NodeStoreOptions
     /// <summary>How long data waits for compactions and flushes that do nothing, before the store has failed. Default 10 s.</summary>
     internal TimeSpan StallLimit { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>The region whose shard table this store follows; null for a store that keeps every value: on the hub, and in an application.</summary>
+    internal RegionName? Region { get; init; }
+
+    /// <summary>Most disk space for values of shards that this node does not own, bytes; 0 for none.</summary>
+    internal long CacheBytes { get; init; }
+
     /// <summary>For a test: the free space of the disk, bytes. Null asks the disk.</summary>
     internal Func<long>? FreeBytes { get; init; }
 
@@ -71,6 +77,8 @@ public sealed class NodeStore : IDisposable
         Polls = new(options.MaxPolls);
         Watches = new(options.MaxWatches);
         _view = new(database, progress);
+        Shards = new(options.Region, options.Node);
+        Cache = new(this);
         Waiters.Publish(progress.Position.Revision);
         Polls.Publish(progress.Position.Revision);
         Watches.Publish(progress.Position.Revision);
@@ -105,6 +113,12 @@ public sealed class NodeStore : IDisposable
 
     internal WritePace Pace { get; }
 
+    /// <summary>Which values this node keeps.</summary>
+    internal ShardMaps Shards { get; }
+
+    /// <summary>Values that it does not keep, and has fetched.</summary>
+    internal ValueCache Cache { get; }
+
     /// <summary>Whether the hub was restored after this store got its data.</summary>
     internal HistoryFence Fence { get; }
 
@@ -122,6 +136,13 @@ public sealed class NodeStore : IDisposable
         {
             ClaimIdentity(database, directory, options.Node);
             var progress = ReadProgress(database);
+            if (progress.HasStubs && options.Region is null)
+            {
+                throw new StorageException(
+                    StorageFault.Foreign,
+                    $"The data directory '{directory.Path}' is that of a node in a sharded region, and has only some of the values. A hub node or an embedded replica needs an empty one.");
+            }
+
             var store = new NodeStore(directory, database, progress, options);
             try
             {
@@ -208,6 +229,8 @@ public sealed class NodeStore : IDisposable
                 progress = progress with { Oldest = current.Oldest, OldestChain = current.OldestChain };
             }
 
+            // Stubs may have been written or replaced since the batch began.
+            progress = current.HasStubs ? progress with { HasStubs = true } : progress;
             WriteAndPublish(batch, progress);
             return progress;
         }
@@ -277,6 +300,9 @@ public sealed class NodeStore : IDisposable
             }
 
             Publish(progress);
+
+            // It shares the block cache of the database, and opens again with the new one.
+            Cache.Close();
             return previous;
         }
     }
@@ -329,6 +355,7 @@ public sealed class NodeStore : IDisposable
         if (Interlocked.Exchange(ref _disposed, 1) == 0)
         {
             EndWaits();
+            Cache.Dispose();
             _view.Dispose();
             _database.ReleaseReference();
         }

@@ -56,7 +56,8 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
     {
         var caller = await FindAsync(context).ConfigureAwait(false);
         var answer = await caller.Node.GetManyAsync(
-            ShardOf(request.Keyspace, request.Shard), new(request.Requirement.ToRequirement(caller.Principal), request.Keys.ToPayload()), context.CancellationToken).ConfigureAwait(false);
+            ShardOf(request.Keyspace, request.Shard), new(request.Requirement.ToRequirement(caller.Principal), request.Keys.ToPayload()) { MayDefer = request.MayDefer },
+            context.CancellationToken).ConfigureAwait(false);
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
         return new() { Status = (uint)answer.Status, Context = answer.Context.ToWire(), Block = answer.Rows.ToBytes(), Problem = answer.Problem ?? "" };
     }

@@ -54,13 +54,14 @@ internal sealed partial class KeyspaceClient
     }
 
     private GetBatcher Make(ReadOptions options) => new(
-        (key, deadline, cancellation) => ReadOneAsync(key, options, deadline, cancellation),
+        (key, deadline, cancellation) => ReadOneAsync(key, options, deadline, cancellation, mayDefer: true),
         async (keys, entries, deadline) =>
         {
             // What a session must see is asked when the call is made, so it covers whoever joined.
-            var answer = await ReadRowsAsync(keys, options, deadline, CancellationToken.None).ConfigureAwait(false);
-            return Unpack(answer, keys, AllOf(keys), entries);
-        });
+            var answer = await ReadRowsAsync(keys, options, deadline, CancellationToken.None, mayDefer: true).ConfigureAwait(false);
+            return Unpack(answer, keys, AllOf(keys), entries, mayDefer: true);
+        },
+        (key, deadline, cancellation) => ReadOneAsync(key, options, deadline, cancellation));
 
     private async ValueTask<Entry?> GetAloneAsync(Key key, ReadOptions options, Deadline deadline, CancellationToken cancellation)
     {
@@ -69,10 +70,10 @@ internal sealed partial class KeyspaceClient
     }
 
     /// <summary>Reads a key, without a large value.</summary>
-    private async ValueTask<Entry?> ReadOneAsync(Key key, ReadOptions options, Deadline deadline, CancellationToken cancellation) =>
-        UnpackOne(key, await ReadRowsAsync([key], options, deadline, cancellation).ConfigureAwait(false));
+    private async ValueTask<Entry?> ReadOneAsync(Key key, ReadOptions options, Deadline deadline, CancellationToken cancellation, bool mayDefer = false) =>
+        UnpackOne(key, await ReadRowsAsync([key], options, deadline, cancellation, mayDefer).ConfigureAwait(false), mayDefer);
 
-    private Entry? UnpackOne(Key key, GetManyAnswer answer)
+    private Entry? UnpackOne(Key key, GetManyAnswer answer, bool mayDefer)
     {
         var reader = new ByteReader(answer.Rows.Span);
         if (reader.ReadCount(Limits.MaxKeysPerRead, "the number of rows") != 1)
@@ -84,11 +85,12 @@ internal sealed partial class KeyspaceClient
         {
             RowState.Found => ToEntry(key, row, answer.Context.Position),
             RowState.Absent => null,
+            RowState.Deferred when mayDefer => GetBatcher.Deferred,
             _ => throw reader.Malformed("the only row of an answer is to be asked for again"),
         };
     }
 
-    private ValueTask<GetManyAnswer> ReadRowsAsync(IReadOnlyList<Key> keys, ReadOptions options, Deadline deadline, CancellationToken cancellation) => ReadAsync(
-        (keyspace, node) => node.GetManyAsync(ShardOf(keyspace, keys[0]), new(Require(options, null), ReadBlocks.PackKeys(keys))),
+    private ValueTask<GetManyAnswer> ReadRowsAsync(IReadOnlyList<Key> keys, ReadOptions options, Deadline deadline, CancellationToken cancellation, bool mayDefer) => ReadAsync(
+        (keyspace, node) => node.GetManyAsync(ShardOf(keyspace, keys[0]), new(Require(options, null), ReadBlocks.PackKeys(keys)) { MayDefer = mayDefer }),
         static answer => (answer.Status, answer.Context, answer.Problem), options, deadline, cancellation);
 }

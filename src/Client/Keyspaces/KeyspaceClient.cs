@@ -129,7 +129,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
     }
 
     /// <summary>Puts the rows of an answer in their places, and returns the numbers of those that are to be asked for again.</summary>
-    private List<int> Unpack(GetManyAnswer answer, IReadOnlyList<Key> keys, ArraySegment<int> wanted, Entry?[] entries)
+    private List<int> Unpack(GetManyAnswer answer, IReadOnlyList<Key> keys, ArraySegment<int> wanted, Entry?[] entries, bool mayDefer = false)
     {
         var reader = new ByteReader(answer.Rows.Span);
         if (reader.ReadCount(Limits.MaxKeysPerRead, "the number of rows") != wanted.Count)
@@ -150,6 +150,9 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
                     break;
                 case RowState.AskAgain:
                     again.Add(index);
+                    break;
+                case RowState.Deferred:
+                    entries[index] = mayDefer ? GetBatcher.Deferred : throw reader.Malformed("a row is deferred, which the request did not allow");
                     break;
             }
         }

@@ -60,7 +60,8 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
     public async ValueTask<GetManyAnswer> GetManyAsync(ShardId shard, Contracts.GetManyRequest request, CancellationToken cancellation)
     {
         var answer = await CallAsync(node.GetManyAsync(
-            new() { Requirement = request.Requirement.ToWire(), Keyspace = shard.Keyspace.Value, Shard = shard.Number, Keys = request.Keys.ToBytes() }, Options(cancellation))).ConfigureAwait(false);
+            new() { Requirement = request.Requirement.ToWire(), Keyspace = shard.Keyspace.Value, Shard = shard.Number, Keys = request.Keys.ToBytes(), MayDefer = request.MayDefer },
+            Options(cancellation))).ConfigureAwait(false);
         return new((ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.Problem.ToProblem());
     }
 

@@ -9,9 +9,17 @@ namespace Quicksilver.Client;
 /// </summary>
 /// <param name="one">Reads one key, without a large value.</param>
 /// <param name="many">Reads many into as many places, without large values, and returns which did not fit. An exception is the fate of all.</param>
+/// <param name="deferred">Reads a key for which one of the other two gave <see cref="Deferred"/>, however long its value takes; null if they never do.</param>
 internal sealed class GetBatcher(
-    Func<Key, Deadline, CancellationToken, ValueTask<Entry?>> one, Func<IReadOnlyList<Key>, Entry?[], Deadline, Task<IReadOnlyList<int>>> many)
+    Func<Key, Deadline, CancellationToken, ValueTask<Entry?>> one, Func<IReadOnlyList<Key>, Entry?[], Deadline, Task<IReadOnlyList<int>>> many,
+    Func<Key, Deadline, CancellationToken, ValueTask<Entry?>>? deferred = null)
 {
+    /// <summary>
+    /// Stands for a value that the node has to fetch from another one. It is read outside of the <see cref="MaxCalls"/> calls, so that it holds up no other get,
+    /// and fails none.
+    /// </summary>
+    public static readonly Entry Deferred = new(default, default, default);
+
     /// <summary>Calls on their way at the same time. One is answered while the other is made; more would be smaller.</summary>
     public const int MaxCalls = 2;
 
@@ -119,6 +127,14 @@ internal sealed class GetBatcher(
             }
         }
 
+        return NeedsMore(entry) ? await CompleteAsync(key, entry!, deadline, cancellation).ConfigureAwait(false) : entry;
+    }
+
+    private static bool NeedsMore(Entry? entry) => entry is { IsLeftOut: true } || ReferenceEquals(entry, Deferred);
+
+    private async ValueTask<Entry?> CompleteAsync(Key key, Entry partial, Deadline deadline, CancellationToken cancellation)
+    {
+        var entry = ReferenceEquals(partial, Deferred) ? await deferred!(key, deadline, cancellation).ConfigureAwait(false) : partial;
         return entry is { IsLeftOut: true } ? await entry.LoadAsync(cancellation).ConfigureAwait(false) : entry;
     }
 
@@ -203,12 +219,12 @@ internal sealed class GetBatcher(
         }
     }
 
-    /// <summary>A large value is still to be read, which must hold up no other get.</summary>
-    private static void Answer(Waiting waiting, Entry? entry)
+    /// <summary>A large or deferred value is still to be read, which must hold up no other get.</summary>
+    private void Answer(Waiting waiting, Entry? entry)
     {
-        if (entry is { IsLeftOut: true })
+        if (NeedsMore(entry))
         {
-            _ = LoadAsync(waiting, entry);
+            _ = LoadAsync(waiting, entry!);
         }
         else
         {
@@ -216,11 +232,11 @@ internal sealed class GetBatcher(
         }
     }
 
-    private static async Task LoadAsync(Waiting waiting, Entry entry)
+    private async Task LoadAsync(Waiting waiting, Entry entry)
     {
         try
         {
-            waiting.TrySetResult(await entry.LoadAsync(waiting.Cancellation).ConfigureAwait(false));
+            waiting.TrySetResult(await CompleteAsync(waiting.Key, entry, waiting.Deadline, waiting.Cancellation).ConfigureAwait(false));
         }
         catch (Exception e)
         {

@@ -11,7 +11,7 @@ public enum NodeRole : byte
     /// <summary>Raft member with the full state.</summary>
     Hub = 1,
 
-    /// <summary>Full copy, no vote.</summary>
+    /// <summary>Has every key, and in a region without shards every value; no vote.</summary>
     Replica = 2,
 }
 
@@ -159,6 +159,10 @@ public sealed record NodeStatus(
     /// <summary>Null from older nodes, and if the node cannot measure it.</summary>
     [Id(30)]
     public DiskUsage? Disk { get; init; }
+
+    /// <summary>Null from hub nodes, from embedded replicas, and from builds that do not know shards.</summary>
+    [Id(60)]
+    public ShardStatus? Shards { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

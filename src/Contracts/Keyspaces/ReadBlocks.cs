@@ -15,6 +15,9 @@ public enum RowState : byte
 
     /// <summary>Only in changes: all keys that begin with what stands in place of the key were deleted.</summary>
     PrefixDeleted = 3,
+
+    /// <summary>Only if the request allows it: the value is on another node and did not come at once. Ask for this key alone.</summary>
+    Deferred = 4,
 }
 
 /// <summary>
@@ -130,7 +133,7 @@ public static class ReadBlocks
     private static RowState ReadState(ref ByteReader reader, RowState other)
     {
         var state = (RowState)reader.ReadByte();
-        return state is RowState.Absent or RowState.Found || state == other
+        return state is RowState.Absent or RowState.Found || state == other || (state, other) is (RowState.Deferred, RowState.AskAgain)
             ? state
             : throw reader.Malformed($"row state {(byte)state} is unknown to this version, or has no place here");
     }

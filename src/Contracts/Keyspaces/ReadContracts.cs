@@ -79,6 +79,9 @@ public enum ReadStatus : byte
 
     /// <summary>The principal may not read this.</summary>
     Denied = 12,
+
+    /// <summary>The key exists, but this node does not keep its value, and no owner or upstream has supplied it.</summary>
+    ValueUnavailable = 13,
 }
 
 /// <summary>A multi-read of one keyspace: all keys from one View.</summary>
@@ -86,7 +89,14 @@ public enum ReadStatus : byte
 [GenerateSerializer, Immutable, Alias("qs.GetManyRequest")]
 public sealed record GetManyRequest(
     [property: Id(0)] ReadRequirement Requirement,
-    [property: Id(1)] Payload Keys);
+    [property: Id(1)] Payload Keys)
+{
+    /// <summary>True if the keys are those of several callers: a value that is slow to come from another node is left out, as <see cref="RowState.Deferred"/>.</summary>
+    [Id(2)] internal bool MayDefer { get; init; }
+
+    /// <summary>How many nodes have passed this read on to their upstream, because they lack the values.</summary>
+    [Id(3)] internal byte Hops { get; init; }
+}
 
 /// <param name="Rows">One row per key, in the order of the request; see <see cref="ReadBlocks"/>. Empty unless the status is Ok.</param>
 /// <param name="Problem">For people, where the status is not Ok.</param>

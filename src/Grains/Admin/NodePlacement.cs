@@ -37,7 +37,7 @@ public sealed class NodeDirectory(IClusterMembershipService membership)
     ];
 }
 
-/// <summary>Places a grain on the node whose name is the grain's key. See <see cref="NodeForwarding"/> for nodes that are not silos of this cluster.</summary>
+/// <summary>Places a grain on the node whose name is the grain's key, or follows its last slash. See <see cref="NodeForwarding"/> for nodes that are not silos of this cluster.</summary>
 [GenerateSerializer, Alias("qs.NodePlacement")]
 public sealed class NodePlacement : PlacementStrategy;
 
@@ -50,7 +50,8 @@ public sealed class NodePlacementDirector(NodeDirectory nodes) : IPlacementDirec
 {
     public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
     {
-        var name = target.GrainIdentity.Key.ToString()!;
+        var key = target.GrainIdentity.Key.ToString()!;
+        var name = key[(key.LastIndexOf('/') + 1)..];
         if (NodeId.TryParse(name, out var node))
         {
             if (nodes.Links?.Current(node) is null && nodes.Find(node) is { } silo && context.GetCompatibleSilos(target).Contains(silo))

@@ -112,6 +112,9 @@ public sealed record NodeSettings
     /// </summary>
     public static int DefaultHotRows { get; } = (int)Math.Clamp(MemoryPlan.AvailableBytes >> 14, 20_000, 2_000_000);
 
+    /// <summary>In a sharded region: most disk space for fetched values of shards that the node does not own, bytes; 0 for none. Default 1 GiB.</summary>
+    public long CacheMaxBytes { get; init; } = 1L << 30;
+
     /// <summary>Most commands that wait for the sequencer. Default 65,536.</summary>
     public int MaxQueuedCommands { get; init; } = 65_536;
 
@@ -147,6 +150,7 @@ public sealed record NodeSettings
         Link = Link with { Transport = Transport },
         BlockCacheBytes = BlockCacheBytes,
         HotRows = HotRows,
+        CacheBytes = CacheMaxBytes,
         MinFreeDiskBytes = MinFreeDiskBytes,
         MaxWaiters = MaxWaiters,
         Patience = Patience,

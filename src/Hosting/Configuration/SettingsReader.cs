@@ -35,7 +35,7 @@ public static class SettingsReader
         "Hub:Members", "Hub:RaftLog", "Upstreams", "Membership:Directory", "Membership:Redis", "Membership:RedisFile", "Membership:PostgreSql", "Membership:PostgreSqlFile", "Membership:AzureTable", "Membership:AzureTableFile", "Limits:BlockCacheBytes", "Limits:HotRows", "Limits:MaxQueuedCommands", "Limits:MaxWaiters", "Limits:MaxValueBytes", "Limits:MinFreeDiskBytes",
         "Keyspaces", "Replication:Relays", "Replication:StaleSourceAfter", "Replication:ReturnAfter", "Replication:MaxLag", "Replication:ServeWhenDiverged",
         "Scrub:BytesPerSecond", "Scrub:Every", "Retention:MaxAge", "Retention:MaxBytes", "Retention:MaxHoldBytes", "Retention:Period",
-        "Flags:AllowedOrigins",
+        "Flags:AllowedOrigins", "Cache:MaxBytes",
     };
 
     private static readonly HashSet<string> ListKeys = new(StringComparer.OrdinalIgnoreCase) { "Hub:Members", "Upstreams", "Keyspaces", "Flags:AllowedOrigins" };
@@ -190,6 +190,7 @@ public static class SettingsReader
             MinFreeDiskBytes = section["Limits:MinFreeDiskBytes"] is null ? null : Number(section, "Limits:MinFreeDiskBytes", 0, 0, 1L << 50),
             BlockCacheBytes = Number(section, "Limits:BlockCacheBytes", NodeSettings.DefaultBlockCacheBytes, 8L << 20, 1L << 40),
             HotRows = (int)Number(section, "Limits:HotRows", NodeSettings.DefaultHotRows, 0, 10_000_000),
+            CacheMaxBytes = Number(section, "Cache:MaxBytes", 1L << 30, 0, 1L << 50),
             MaxQueuedCommands = (int)Number(section, "Limits:MaxQueuedCommands", 65_536, 1, 10_000_000),
             MaxWaiters = (int)Number(section, "Limits:MaxWaiters", 10_000, 1, 10_000_000),
             MaxValueBytes = Number(section, "Limits:MaxValueBytes", 25L << 20, Limits.MaxValueBytes, Limits.MaxLargeValueBytes),

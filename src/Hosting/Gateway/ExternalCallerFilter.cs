@@ -7,7 +7,7 @@ namespace Quicksilver.Hosting;
 
 /// <summary>
 /// Lets callers from outside the cluster reach only interfaces marked <see cref="IExternalContract"/>, and the few of the
-/// runtime that every client needs. The other nodes of the hub or region also reach the node service. Defence in depth: network policy and TLS are the boundary.
+/// runtime that every client needs. The other nodes of the hub or region also reach the node service and the copies of shards. Defence in depth: network policy and TLS are the boundary.
 /// </summary>
 internal sealed class ExternalCallerFilter(PeerGate peers) : IIncomingGrainCallFilter
 {
@@ -27,7 +27,7 @@ internal sealed class ExternalCallerFilter(PeerGate peers) : IIncomingGrainCallF
         var external = context.SourceId is { } source && source.IsClient()
             && !source.Key.ToString()!.StartsWith("hosted-", StringComparison.Ordinal);
         if (external && context.InterfaceMethod.DeclaringType is { } type && !IsOpen(type)
-            && !(type == typeof(INodeService) && peers.IsAdmitted(context.SourceId!.Value)))
+            && !((type == typeof(INodeService) || type == typeof(IShardStoreGrain)) && peers.IsAdmitted(context.SourceId!.Value)))
         {
             throw new UnauthorizedAccessException($"{type.Name} cannot be called from outside the cluster.");
         }

@@ -2,6 +2,7 @@ using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Replication;
 
 namespace Quicksilver.Hosting;
@@ -32,6 +33,9 @@ internal sealed class NodeMonitor(
     /// <summary>Null for a status without it.</summary>
     public DiskMeter? Disk { get; init; }
 
+    /// <summary>Null on a node that keeps every value.</summary>
+    public ShardMover? Shards { get; init; }
+
     public NodeStatus Status
     {
         get
@@ -50,7 +54,7 @@ internal sealed class NodeMonitor(
                 Notice = Notice?.Invoke(), SupportedFeatureLevel = state?.SupportedFeatureLevel ?? 0, Condition = condition,
                 ReadsPerSecond = _reads.Of(node.Reads.Total), Scrub = new(scrubber.Passes, scrubber.SincePass, scrubber.Damage?.Message),
                 Copy = replicator?.Copy is { } copy ? new(copy.Source, copy.ReceivedBytes, copy.EstimatedBytes) : null,
-                Disk = Disk?.Measure(),
+                Disk = Disk?.Measure(), Shards = Shards?.Status,
             };
         }
     }

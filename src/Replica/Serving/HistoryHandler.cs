@@ -1,5 +1,6 @@
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
@@ -32,7 +33,7 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
         ValueTask<HistoryAnswer> Forward(IGrainFactory grains, CancellationToken stop) => hub(request, grains, stop);
         var answer = await reads.AnswerAsync(
-            request.Requirement, view => Judge(view, keyspace, request) ?? Read(view, keyspace, request), Forward, Refuse, cancellation).ConfigureAwait(false);
+            request.Requirement, new(keyspace), (view, stubs) => Judge(view, keyspace, request) ?? Read(view, keyspace, request, stubs), Forward, Refuse, cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.TooOld || node.Role == NodeRole.Hub)
         {
             return answer;
@@ -67,7 +68,7 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             : null;
 
     /// <summary>TooOld where the hub may know more.</summary>
-    private HistoryAnswer Read(View view, KeyspaceId keyspace, HistoryRequest request)
+    private HistoryAnswer Read(View view, KeyspaceId keyspace, HistoryRequest request, StubRead? stubs)
     {
         if (WatchHandler.Missing(view, keyspace) is { } missing)
         {
@@ -94,7 +95,7 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             return node.Role == NodeRole.Hub ? Answer(view, new(view, request, default, 0) { Since = default, IsHub = true }, HistoryEnd.Log) : TooOld(view);
         }
 
-        var search = new Search(view, request, from, options.MaxRecords) { Since = since, IsHub = node.Role == NodeRole.Hub };
+        var search = new Search(view, request, from, options.MaxRecords) { Since = since, IsHub = node.Role == NodeRole.Hub, Stubs = stubs };
         return request.Limit == 0 ? Answer(view, search, HistoryEnd.More) : search.Run(keyspace) is { } end ? Answer(view, search, end) : TooOld(view);
     }
 
@@ -136,6 +137,8 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
         public required bool IsHub { get; init; }
 
+        public StubRead? Stubs { get; init; }
+
         public Revision From { get; } = from;
 
         /// <summary>Everything behind this was looked at.</summary>
@@ -175,6 +178,12 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             if (!IsHub && row.Revision >= Since && (request.Flags & HistoryFlags.ValuesOnly) == 0)
             {
                 return null;
+            }
+
+            // Without its value the search is made again.
+            if (_withValues && row.IsStub && !StateReader.Required(Stubs).TryResolve(view, request.Key.Span, ref row))
+            {
+                return HistoryEnd.More;
             }
 
             ChangeBlock.Pack(request.Key.Span, row, _withValues, Changes);

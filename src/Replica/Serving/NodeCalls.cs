@@ -106,10 +106,10 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
         try
         {
             return await reads.AnswerAsync(
-                request.Requirement,
-                view => _access.Judge(view, request.Requirement.OnBehalf, shard.Keyspace, (view, shard.Keyspace, request.Keys), AccessGate.MayReadAll) is { } refusal
+                request.Requirement, new(shard.Keyspace, MayDefer: request.MayDefer, Hops: request.Hops),
+                (view, stubs) => _access.Judge(view, request.Requirement.OnBehalf, shard.Keyspace, (view, shard.Keyspace, request.Keys), AccessGate.MayReadAll) is { } refusal
                     ? Refuse(refusal.Status, node.Answer(view.Progress), refusal.Problem)
-                    : StateReader.GetMany(node, view, shard.Keyspace, request),
+                    : StateReader.GetMany(node, view, shard.Keyspace, request, stubs),
                 (hub, stop) => hub.GetGrain<IShardGrain>(shard.ToGrainKey()).GetMany(request, stop),
                 Refuse, cancellation).ConfigureAwait(false);
         }
@@ -131,13 +131,13 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
         }
 
         return await reads.AnswerAsync(
-            request.Requirement,
-            view => _access.Judge(view, request.Requirement.OnBehalf, keyspace, request, AccessGate.MayScan) is { } refusal
+            request.Requirement, new(keyspace, IsScan: true),
+            (view, stubs) => _access.Judge(view, request.Requirement.OnBehalf, keyspace, request, AccessGate.MayScan) is { } refusal
                 ? Refuse(refusal.Status, node.Answer(view.Progress), refusal.Problem)
                 : request.Cursor.Length == 0
-                ? StateReader.Scan(node, view, keyspace, request, default)
+                ? StateReader.Scan(node, view, keyspace, request, default, stubs)
                 : ScanCursor.TryDecode(view.Progress.Cluster, keyspace, request, out var after)
-                    ? StateReader.Scan(node, view, keyspace, request, after)
+                    ? StateReader.Scan(node, view, keyspace, request, after, stubs)
                     : Refuse(ReadStatus.Invalid, node.Answer(view.Progress), "The cursor does not belong to this scan: it was changed, or comes from another keyspace, range, direction or cluster."),
             (hub, stop) => hub.GetGrain<IKeyspaceGrain>(keyspace.Value).Scan(request, stop),
             Refuse, cancellation).ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
@@ -19,6 +20,9 @@ public sealed record NodeContext(
 
     /// <summary>Keys that were looked up here, and rows that were listed.</summary>
     internal ReadCounter Reads { get; } = new();
+
+    /// <summary>Finds the values behind stubs; null on a node that keeps every value.</summary>
+    internal ValueResolver? Values { get; set; }
 
     /// <summary>What an answer from a View says beside its result.</summary>
     public AnswerContext Answer(StoreProgress progress) => new(progress.Cluster, progress.Position, Clock.Now, null);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
@@ -85,6 +86,39 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
             admission.Status != ReadStatus.Unavailable ? null
                 : requirement.Consistency == ReadConsistency.Linearizable ? "A linearizable read needs the hub, which has no leader or is unreachable."
                 : "This hub node does not have the session's last revision yet, and the hub may have no leader.");
+    }
+
+    /// <summary>As the other overload, for a read of values: those behind stubs are fetched, and the read is made again.</summary>
+    /// <param name="read">Is given null for a View without stubs.</param>
+    internal ValueTask<TAnswer> AnswerAsync<TAnswer>(
+        ReadRequirement requirement,
+        ValueNeed need,
+        Func<View, StubRead?, TAnswer> read,
+        Func<IGrainFactory, CancellationToken, ValueTask<TAnswer>> forward,
+        Func<ReadStatus, AnswerContext, string?, TAnswer> refuse,
+        CancellationToken cancellation)
+        where TAnswer : class
+    {
+        return node.Values is { } values ? ResolveAsync(values) : AnswerAsync(requirement, view => read(view, null), forward, refuse, cancellation);
+
+        async ValueTask<TAnswer> ResolveAsync(ValueResolver resolver)
+        {
+            StubRead? stubs = null;
+            while (true)
+            {
+                var answer = await AnswerAsync(
+                    requirement, view => view.Progress.HasStubs ? (stubs ??= new(resolver, need)).Run(view, read) : read(view, null), forward, refuse, cancellation).ConfigureAwait(false);
+                if (stubs is not { HasMissing: true })
+                {
+                    return answer;
+                }
+
+                if (!await stubs.FetchAsync(cancellation).ConfigureAwait(false))
+                {
+                    return need.MayDefer ? answer : refuse(stubs.Refusal.Status, node.Answer(node.Store.Progress), stubs.Refusal.Problem);
+                }
+            }
+        }
     }
 
     private TAnswer Read<TAnswer>(

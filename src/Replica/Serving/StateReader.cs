@@ -1,5 +1,6 @@
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
@@ -8,13 +9,14 @@ namespace Quicksilver.Grains;
 internal static class StateReader
 {
     /// <summary>Rows of a multi-read; what does not fit the budget is marked to be asked for again, but the first row always fits.</summary>
-    public static GetManyAnswer GetMany(NodeContext node, View view, KeyspaceId keyspace, GetManyRequest request)
+    /// <param name="stubs">Null if the View has none. A row whose value it lacks is marked as deferred.</param>
+    public static GetManyAnswer GetMany(NodeContext node, View view, KeyspaceId keyspace, GetManyRequest request, StubRead? stubs = null)
     {
         var reader = new ByteReader(request.Keys.Span);
         var count = ReadBlocks.ReadKeyCount(ref reader);
         var rows = new ByteWriter(Math.Min(64 * 1024, 64 + (count * 128)));
         rows.WriteVarint(count);
-        var found = 0;
+        var (found, deferredBytes) = (0, 0);
         using var get = MultiGet.Rent();
         for (var left = count; left > 0;)
         {
@@ -26,8 +28,8 @@ internal static class StateReader
 
             left -= get.Count;
             get.Execute(view);
-            found += Pack(get, rows, found > 0);
-            if (rows.Length > Limits.MaxRowsBytes || get.HasPutOff)
+            found += Pack(get, view, stubs, rows, found > 0, ref deferredBytes);
+            if (rows.Length + deferredBytes > Limits.MaxRowsBytes || get.HasPutOff)
             {
                 for (; left > 0; left--)
                 {
@@ -38,7 +40,7 @@ internal static class StateReader
         }
 
         reader.ExpectEnd();
-        node.Reads.Add(count);
+        node.Reads.Add(stubs?.IsFirstRun == false ? 0 : count);
 
         // A row that was found proves its keyspace; only a read that found nothing has to ask whether there is one.
         // Not so on the hub, which keeps the rows of deleted keyspaces, nor on a node with a subscription: one that is being added may have rows already.
@@ -55,7 +57,8 @@ internal static class StateReader
         ? null
         : $"It replicates only {view.Progress.Subscription} (Quicksilver:Keyspaces)";
 
-    private static int Pack(MultiGet get, ByteWriter rows, bool hasRow)
+    /// <param name="deferredBytes">What the rows with missing values will take of the budget.</param>
+    private static int Pack(MultiGet get, View view, StubRead? stubs, ByteWriter rows, bool hasRow, ref int deferredBytes)
     {
         var found = 0;
         for (var i = 0; i < get.Count; i++)
@@ -64,9 +67,15 @@ internal static class StateReader
             {
                 ReadBlocks.WriteWithout(rows, get.IsPutOff(i) ? RowState.AskAgain : RowState.Absent);
             }
-            else if ((hasRow || found > 0) && rows.Length + row.Value.Length + row.Metadata.Length > Limits.MaxRowsBytes)
+            else if ((hasRow || found > 0) && rows.Length + deferredBytes + row.ValueLength + row.Metadata.Length > Limits.MaxRowsBytes)
             {
                 ReadBlocks.WriteWithout(rows, RowState.AskAgain);
+            }
+            else if (row.IsStub && !Required(stubs).TryResolve(view, get.KeyOf(i), ref row))
+            {
+                ReadBlocks.WriteWithout(rows, RowState.Deferred);
+                deferredBytes += row.ValueLength + row.Metadata.Length;
+                found++;
             }
             else
             {
@@ -78,8 +87,11 @@ internal static class StateReader
         return found;
     }
 
+    /// <summary>Throws for a stub in a store that should have none.</summary>
+    public static StubRead Required(StubRead? stubs) => stubs ?? throw new StorageException(StorageFault.Corrupt, "A row is a stub, but this node keeps every value.");
+
     /// <summary>One page of rows. The request's bounds and cursor were checked.</summary>
-    public static ScanAnswer Scan(NodeContext node, View view, KeyspaceId keyspace, ScanRequest request, ReadOnlySpan<byte> after)
+    public static ScanAnswer Scan(NodeContext node, View view, KeyspaceId keyspace, ScanRequest request, ReadOnlySpan<byte> after, StubRead? stubs = null)
     {
         if (view.FindKeyspace(keyspace) is null && keyspace != KeyspaceId.Catalog)
         {
@@ -111,7 +123,29 @@ internal static class StateReader
 
             var whole = walk.Row;
             var row = Asked(request.Flags, whole);
-            if (count == request.Limit || read >= Limits.MaxReadBytes || (count > 0 && rows.Length + row.Stored.Length + row.Metadata.Length + elsewhere + row.ElsewhereBytes > Limits.MaxBatchBytes))
+            var stubBytes = whole.IsStub && (request.Flags & ScanFlags.KeysOnly) == 0 ? whole.ValueLength : 0;
+            var isFull = count == request.Limit || read >= Limits.MaxReadBytes
+                || (count > 0 && rows.Length + row.Stored.Length + stubBytes + row.Metadata.Length + elsewhere + row.ElsewhereBytes > Limits.MaxBatchBytes);
+            if (!isFull && stubBytes > 0)
+            {
+                var lacked = Required(stubs).HasMissing;
+                if (stubs!.TryResolve(view, key, ref whole))
+                {
+                    row = Asked(request.Flags, whole);
+                }
+                else if (stubs.IsImpatient && !lacked && count > 0)
+                {
+                    stubs.ForgetMissing();
+                    isFull = true;
+                }
+                else
+                {
+                    // The page is made again when the values have come.
+                    elsewhere += stubBytes;
+                }
+            }
+
+            if (isFull)
             {
                 cursor = ScanCursor.Encode(view.Progress.Cluster, keyspace, request, last.AsSpan(0, lastLength));
                 break;
@@ -122,22 +156,22 @@ internal static class StateReader
             lastLength = key.Length;
             elsewhere += row.ElsewhereBytes;
             count++;
-            read += key.Length + whole.Value.Length + whole.Metadata.Length;
+            read += key.Length + whole.ValueLength + whole.Metadata.Length;
         }
 
-        node.Reads.Add(count);
+        node.Reads.Add(stubs?.IsFirstRun == false ? 0 : count);
         var block = new ByteWriter(rows.Length + 5);
         block.WriteVarint(count);
         block.WriteRaw(rows.WrittenSpan);
         return new(ReadStatus.Ok, node.Answer(view.Progress), new(block.WrittenMemory), new(cursor), null);
     }
 
-    /// <summary>What of a row the scan asks for.</summary>
+    /// <summary>What of a row the scan asks for; of a stub without the value.</summary>
     private static RowContent Asked(ScanFlags flags, DataRow row)
     {
         var isKeysOnly = (flags & ScanFlags.KeysOnly) != 0;
         var hasMetadata = !isKeysOnly || (flags & ScanFlags.WithMetadata) != 0;
-        return new(row.Revision, row.ExpiresAt, hasMetadata ? row.Metadata : default, isKeysOnly ? default : row.Value, !isKeysOnly && row.IsReference);
+        return new(row.Revision, row.ExpiresAt, hasMetadata ? row.Metadata : default, isKeysOnly || row.IsStub ? default : row.Value, !isKeysOnly && row.IsReference);
     }
 
     /// <summary>What of the range of the scan is left for this page: a cursor bounds it from below, or from above where it goes backwards.</summary>

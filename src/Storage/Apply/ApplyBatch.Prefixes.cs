@@ -37,7 +37,7 @@ public sealed partial class ApplyBatch
                 break;
             }
 
-            var weight = WeightOf(rows.Row.Value.Length);
+            var weight = WeightOf(rows.Row.ValueLength);
             looks -= weight;
             if (looks < 0)
             {

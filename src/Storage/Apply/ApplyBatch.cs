@@ -20,6 +20,7 @@ public sealed partial class ApplyBatch
     private readonly PendingRows _overlay = new();
     private readonly EmptyRanges _empty = new();
     private readonly RowKeeper _keeper;
+    private readonly StubWriter _stubs;
 
     // With their keyspace: rows below them leave the memory when the batch is committed.
     private readonly List<byte[]> _deletedPrefixes = [];
@@ -33,6 +34,7 @@ public sealed partial class ApplyBatch
     {
         _store = store;
         _keeper = new(store);
+        _stubs = new(store);
         _progress = store.Progress;
     }
 
@@ -86,6 +88,7 @@ public sealed partial class ApplyBatch
         _chain = _progress.Chain;
         _logTime = _progress.LogTime;
         _keeper.Begin(_base, KeepsRows);
+        _stubs.Begin(_base);
     }
 
     /// <summary>Gives up what is staged.</summary>
@@ -276,6 +279,7 @@ public sealed partial class ApplyBatch
         _revision = header.Revision;
         _logTime = header.LogTime;
         _touched[header.Keyspace] = state;
+        _stubs.Enter(state);
         Span<byte> revision = stackalloc byte[StorageKeys.RevisionBytes];
         StorageKeys.WriteRevision(revision, header.Revision);
         StorageKeys.WriteKeyspaceLog(_batch.BeginPut(Family(ColumnFamily.KeyspaceLog), StorageKeys.KeyspaceLogBytes), header.Keyspace, header.Sequence);
@@ -308,7 +312,11 @@ public sealed partial class ApplyBatch
                 var expiresAt = mutation.ExpiresAt(header.LogTime);
                 Touch(_batch.BeginPut(data, StorageKeys.KeyspaceBytes + mutation.Key.Length), header, mutation.Key);
                 _empty.Fill(header.Keyspace, mutation.Key);
-                DataRow.Write(_batch.Value(DataRow.SizeOf(expiresAt, mutation.Metadata, mutation.Value)), header.Revision, expiresAt, mutation.Metadata, mutation.Value, mutation.Kind == MutationKind.PutReference);
+                if (!_stubs.TryWrite(_batch, header.Revision, expiresAt, mutation))
+                {
+                    DataRow.Write(_batch.Value(DataRow.SizeOf(expiresAt, mutation.Metadata, mutation.Value)), header.Revision, expiresAt, mutation.Metadata, mutation.Value, mutation.Kind == MutationKind.PutReference);
+                }
+
                 break;
             case MutationKind.Delete:
                 Touch(_batch.Delete(data, StorageKeys.KeyspaceBytes + mutation.Key.Length), header, mutation.Key);
@@ -407,6 +415,7 @@ public sealed partial class ApplyBatch
             Chain = _chain,
             AppliedIndex = appliedIndex ?? _progress.AppliedIndex,
             LogTime = logTime ?? _logTime,
+            HasStubs = _stubs.HasWritten,
         };
         WriteState();
         Base.Database.Hot.TouchPrefixes(_deletedPrefixes, _revision);

@@ -12,6 +12,16 @@ public readonly ref struct DataRow
     private const byte HasMetadata = 1;
     private const byte HasExpiry = 2;
     private const byte HasReference = 4;
+    private const byte HasStub = 8;
+
+    private readonly ReadOnlySpan<byte> _value;
+    private readonly Stub _stub;
+
+    private DataRow(Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, Stub stub)
+    {
+        (Revision, ExpiresAt, IsStub, _stub) = (revision, expiresAt, true, stub);
+        Metadata = metadata;
+    }
 
     private DataRow(Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value, bool isReference)
     {
@@ -19,7 +29,7 @@ public readonly ref struct DataRow
         Revision = revision;
         ExpiresAt = expiresAt;
         Metadata = metadata;
-        Value = value;
+        _value = value;
     }
 
     /// <summary>The revision that last changed the key.</summary>
@@ -30,8 +40,37 @@ public readonly ref struct DataRow
 
     public ReadOnlySpan<byte> Metadata { get; }
 
-    /// <summary>The value, or what refers to it where <see cref="IsReference"/>.</summary>
-    public ReadOnlySpan<byte> Value { get; }
+    /// <summary>The value, or what refers to it where <see cref="IsReference"/>. Throws <see cref="InvalidOperationException"/> where <see cref="IsStub"/>.</summary>
+    public ReadOnlySpan<byte> Value => IsStub ? throw new InvalidOperationException("The row is a stub: this node does not keep its value.") : _value;
+
+    /// <summary>True if the row has only the length and the hash of its value. That happens only on a node of a sharded region.</summary>
+    public bool IsStub { get; }
+
+    /// <summary>The length of <see cref="Value"/>, also for a stub.</summary>
+    internal int ValueLength => IsStub ? _stub.Length : _value.Length;
+
+    /// <summary>Length and hash of <see cref="Value"/>; computed if the row is not a stub.</summary>
+    internal Stub Stub => IsStub ? _stub : Stub.Of(_value);
+
+    /// <summary>The row that this stub stands for.</summary>
+    internal DataRow WithValue(ReadOnlySpan<byte> value) => new(Revision, ExpiresAt, Metadata, value, isReference: false);
+
+    internal DataRow ToStub() => new(Revision, ExpiresAt, Metadata, Stub);
+
+    /// <summary>What <see cref="WriteTo"/> writes.</summary>
+    internal int SizeBytes => IsStub ? SizeOfStub(ExpiresAt, Metadata) : SizeOf(ExpiresAt, Metadata, _value);
+
+    internal void WriteTo(ByteWriter writer)
+    {
+        if (IsStub)
+        {
+            WriteStub(writer, Revision, ExpiresAt, Metadata, _stub);
+        }
+        else
+        {
+            Write(writer, Revision, ExpiresAt, Metadata, _value, IsReference);
+        }
+    }
 
     /// <summary>True for a value in parts: <see cref="Value"/> is a <see cref="ValueReference"/>.</summary>
     public bool IsReference { get; }
@@ -41,8 +80,25 @@ public readonly ref struct DataRow
 
     internal static void Write(ByteWriter writer, Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value, bool isReference = false)
     {
+        WriteHead(writer, revision, expiresAt, metadata, isReference ? HasReference : 0);
+        writer.WriteRaw(value);
+    }
+
+    internal static int SizeOfStub(LogTime expiresAt, ReadOnlySpan<byte> metadata) => SizeOf(expiresAt, metadata, default) + Stub.SizeBytes;
+
+    internal static void WriteStub(ByteWriter writer, Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, Stub stub)
+    {
+        WriteHead(writer, revision, expiresAt, metadata, HasStub);
+        stub.Write(writer);
+    }
+
+    /// <summary>For bytes that were not parsed yet.</summary>
+    internal static bool IsStubRow(ReadOnlySpan<byte> row) => row.Length > 1 && (row[1] & HasStub) != 0;
+
+    private static void WriteHead(ByteWriter writer, Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, int kind)
+    {
         writer.WriteByte(Version);
-        writer.WriteByte((byte)((metadata.IsEmpty ? 0 : HasMetadata) | (expiresAt == LogTime.None ? 0 : HasExpiry) | (isReference ? HasReference : 0)));
+        writer.WriteByte((byte)((metadata.IsEmpty ? 0 : HasMetadata) | (expiresAt == LogTime.None ? 0 : HasExpiry) | kind));
         writer.WritePosition(revision.Value);
         if (expiresAt != LogTime.None)
         {
@@ -54,8 +110,6 @@ public readonly ref struct DataRow
             writer.WriteUInt16((ushort)metadata.Length);
             writer.WriteRaw(metadata);
         }
-
-        writer.WriteRaw(value);
     }
 
     /// <summary>Reads a row; damage is <see cref="StorageFault.Corrupt"/>, never a wrong value.</summary>
@@ -66,7 +120,7 @@ public readonly ref struct DataRow
             var reader = new ByteReader(row);
             var version = reader.ReadByte();
             var flags = reader.ReadByte();
-            if (version != Version || (flags & ~(HasMetadata | HasExpiry | HasReference)) != 0)
+            if (version != Version || (flags & ~(HasMetadata | HasExpiry)) is not (0 or HasReference or HasStub))
             {
                 throw reader.Malformed($"a row has version {version} and flags {flags}; this build reads version {Version}");
             }
@@ -78,6 +132,13 @@ public readonly ref struct DataRow
             if ((flags & HasMetadata) != 0)
             {
                 metadata = reader.Take(reader.ReadUInt16());
+            }
+
+            if ((flags & HasStub) != 0)
+            {
+                var stub = Stub.Read(ref reader);
+                reader.ExpectEnd();
+                return new(revision, expiresAt, metadata, stub);
             }
 
             var isReference = (flags & HasReference) != 0;

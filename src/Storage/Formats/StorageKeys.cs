@@ -22,6 +22,9 @@ internal static class StorageKeys
 
     public static ReadOnlySpan<byte> RaftVotes => "V"u8;
 
+    /// <summary>Says for which shard table all rows were checked.</summary>
+    public static ReadOnlySpan<byte> SettledShards => "S"u8;
+
     /// <summary>What the keys of keyspace states begin with, and no other key of <c>meta</c>.</summary>
     public static ReadOnlySpan<byte> KeyspaceStatePrefix => "K"u8;
 

@@ -22,6 +22,9 @@ public sealed record StoreProgress
     /// </summary>
     private const byte RaisedVersion = 4;
 
+    /// <summary>As <see cref="PartialVersion"/>, of a store with stubs: builds that do not know them must not open it.</summary>
+    private const byte StubsVersion = 5;
+
     public static readonly StoreProgress Empty = new();
 
     /// <summary>The cluster the data belongs to; zero until known.</summary>
@@ -62,13 +65,16 @@ public sealed record StoreProgress
     /// <summary>The keyspaces that are here, complete up to <see cref="Position"/>; the log has only their records.</summary>
     public Subscription Subscription { get; init; } = Subscription.All;
 
+    /// <summary>False if no row is a stub.</summary>
+    internal bool HasStubs { get; init; }
+
     /// <summary>For whoever copies the state.</summary>
     internal void Write(ByteWriter writer) => Write(writer, isMember: false);
 
     /// <param name="isMember">True in the store of a hub member.</param>
     internal void Write(ByteWriter writer, bool isMember)
     {
-        writer.WriteByte(!Subscription.IsAll ? PartialVersion : isMember && FeatureLevel > 1 ? RaisedVersion : Version);
+        writer.WriteByte(HasStubs ? StubsVersion : !Subscription.IsAll ? PartialVersion : isMember && FeatureLevel > 1 ? RaisedVersion : Version);
         Cluster.Write(writer.Reserve(ClusterUuid.SizeBytes));
         writer.WriteUInt32((uint)Position.Log.Value);
         Position.History.Write(writer.Reserve(HistoryId.SizeBytes));
@@ -82,7 +88,7 @@ public sealed record StoreProgress
         writer.WriteVarint(FullCopies);
         writer.WritePosition(OperationsFloor.Value);
         OldestChain.Write(writer.Reserve(ChainHash.SizeBytes));
-        if (!Subscription.IsAll)
+        if (HasStubs || !Subscription.IsAll)
         {
             Subscription.Write(writer);
         }
@@ -92,9 +98,9 @@ public sealed record StoreProgress
     {
         var reader = new ByteReader(row);
         var version = reader.ReadByte();
-        if (version is not (FirstVersion or Version or PartialVersion or RaisedVersion))
+        if (version is not (FirstVersion or Version or PartialVersion or RaisedVersion or StubsVersion))
         {
-            throw new StorageException(StorageFault.Foreign, $"The data directory has format version {version}; this build reads up to {RaisedVersion}. Use the build that wrote it.");
+            throw new StorageException(StorageFault.Foreign, $"The data directory has format version {version}; this build reads up to {StubsVersion}. Use the build that wrote it.");
         }
 
         var progress = new StoreProgress
@@ -115,7 +121,8 @@ public sealed record StoreProgress
             OldestChain = version != FirstVersion ? ChainHash.Read(reader.Take(ChainHash.SizeBytes))
                 : progress.Cluster.IsNone ? ChainHash.Empty
                 : FirstChain(progress.Cluster, progress.Position.History),
-            Subscription = version == PartialVersion ? Subscription.Read(ref reader) : Subscription.All,
+            Subscription = version is PartialVersion or StubsVersion ? Subscription.Read(ref reader) : Subscription.All,
+            HasStubs = version == StubsVersion,
         };
         reader.ExpectEnd();
         return progress;

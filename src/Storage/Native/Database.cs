@@ -76,6 +76,9 @@ internal sealed class Database
 
     public IntPtr Handle => _handle;
 
+    /// <summary>RocksDB's cache of table blocks. Options that name it keep it alive.</summary>
+    public IntPtr BlockCache => _cache;
+
     /// <summary>The rows that are read most.</summary>
     public RowCache Hot { get; }
 

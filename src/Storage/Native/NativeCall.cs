@@ -39,9 +39,14 @@ internal static class NativeCall
     }
 
     /// <summary>True where RocksDB left a key out, because the values before it were too large together; frees the text then.</summary>
-    public static unsafe bool IsAborted(IntPtr error)
+    public static bool IsAborted(IntPtr error) => Is(error, "Operation aborted"u8);
+
+    /// <summary>True if RocksDB left a write out, because it would have had to wait; frees the text then.</summary>
+    public static bool IsIncomplete(IntPtr error) => Is(error, "Result incomplete"u8);
+
+    private static unsafe bool Is(IntPtr error, ReadOnlySpan<byte> status)
     {
-        if (error == IntPtr.Zero || !MemoryMarshal.CreateReadOnlySpanFromNullTerminated((byte*)error).StartsWith("Operation aborted"u8))
+        if (error == IntPtr.Zero || !MemoryMarshal.CreateReadOnlySpanFromNullTerminated((byte*)error).StartsWith(status))
         {
             return false;
         }

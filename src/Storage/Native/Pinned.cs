@@ -19,12 +19,14 @@ internal unsafe ref struct Pinned
 
     public ReadOnlySpan<byte> Bytes { get; private set; }
 
-    public static Pinned Get(Database database, IntPtr readOptions, ColumnFamily family, scoped ReadOnlySpan<byte> key)
+    public static Pinned Get(Database database, IntPtr readOptions, ColumnFamily family, scoped ReadOnlySpan<byte> key) =>
+        Get(database.Handle, readOptions, database.Family(family), key);
+
+    public static Pinned Get(IntPtr database, IntPtr readOptions, IntPtr family, scoped ReadOnlySpan<byte> key)
     {
         fixed (byte* k = key)
         {
-            var handle = NativeCall.Api.rocksdb_get_pinned_cf(
-                database.Handle, readOptions, database.Family(family), k, (UIntPtr)key.Length, out var error);
+            var handle = NativeCall.Api.rocksdb_get_pinned_cf(database, readOptions, family, k, (UIntPtr)key.Length, out var error);
             NativeCall.Check(error, "Cannot read from the database");
             return new(handle);
         }

@@ -152,6 +152,9 @@ public sealed unsafe class MultiGet : IDisposable
     /// <inheritdoc cref="IsPutOff"/>
     public bool HasPutOff => _putOff != 0;
 
+    /// <summary>The key that was added as number <paramref name="index"/>, without its keyspace.</summary>
+    internal ReadOnlySpan<byte> KeyOf(int index) => _keys.WrittenSpan[((index == 0 ? 0 : _ends[index - 1]) + StorageKeys.KeyspaceBytes).._ends[index]];
+
     /// <summary>Row of the key that was added as number <paramref name="index"/>; false where the key does not exist, or was put off.</summary>
     public bool TryGetRow(int index, out DataRow row)
     {

@@ -161,7 +161,8 @@ internal sealed class RowCache
     /// <summary>A row that a View at a revision has. It may be kept.</summary>
     public void Offer(ReadOnlySpan<byte> dataKey, ulong hash, ReadOnlySpan<byte> value, Revision at)
     {
-        if (dataKey.Length + value.Length > MaxRowBytes)
+        // A stub can be replaced by its value without a new revision.
+        if (dataKey.Length + value.Length > MaxRowBytes || DataRow.IsStubRow(value))
         {
             return;
         }

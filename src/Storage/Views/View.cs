@@ -79,6 +79,18 @@ public sealed class View : IDisposable
         return new(Pinned.Get(_database, options, ColumnFamily.Data, dataKey));
     }
 
+    /// <summary>Offers a stub of this View, together with its value, to the rows in memory.</summary>
+    internal void OfferResolved(KeyspaceId keyspace, ReadOnlySpan<byte> key, in DataRow row)
+    {
+        if (_database.Hot.IsOn && key.Length + row.SizeBytes <= RowCache.MaxRowBytes)
+        {
+            var dataKey = KeptRows.KeyOf(keyspace, key);
+            var bytes = new ByteWriter(row.SizeBytes);
+            row.WriteTo(bytes);
+            _database.Hot.Offer(dataKey, RowCache.HashOf(dataKey), bytes.WrittenSpan, Position.Revision);
+        }
+    }
+
     /// <summary>Rows of one keyspace in key order.</summary>
     public RowCursor OpenRows(KeyspaceId keyspace) => new(this, keyspace, default, default, default);
 

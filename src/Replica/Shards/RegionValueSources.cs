@@ -1,0 +1,66 @@
+using Quicksilver.Contracts;
+using Quicksilver.Grains;
+using Quicksilver.Model;
+
+namespace Quicksilver.Replica;
+
+/// <summary>The links to the other nodes of a region.</summary>
+internal interface IRegionLinks
+{
+    /// <summary>Opens the link to a node, or keeps it open. Does not wait.</summary>
+    void Keep(NodeId node);
+
+    /// <summary>The grains of a node, and a token that is cancelled when the link is lost; null if an attempt to connect fails.</summary>
+    ValueTask<(IGrainFactory Grains, CancellationToken Lost)?> ConnectAsync(NodeId node);
+}
+
+/// <summary>Asks owners over the links of the region, and the upstream over the link of replication.</summary>
+/// <param name="patience">As <see cref="Hosting.RuntimeSettings.Patience"/>.</param>
+internal sealed class RegionValueSources(IRegionLinks links, IHubReader upstream, Action onBehind, TimeSpan? patience, TimeProvider time) : IValueSources
+{
+    // Together with the wait for a revision they fit into the time that a caller waits for an answer.
+    private static readonly TimeSpan OwnerLimit = TimeSpan.FromSeconds(1), UpstreamLimit = TimeSpan.FromSeconds(2);
+
+    public async ValueTask<FetchAnswer?> AskOwnerAsync(ShardCopy copy, FetchRequest request)
+    {
+        try
+        {
+            if (await links.ConnectAsync(copy.Node).ConfigureAwait(false) is not var (grains, lost))
+            {
+                return null;
+            }
+
+            var call = grains.GetGrain<IShardStoreGrain>(copy.ToString()).Fetch(request).AsTask();
+            await ((Task)call).WaitAsync(patience ?? OwnerLimit, time, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (call.IsCompletedSuccessfully)
+            {
+                return await call.ConfigureAwait(false);
+            }
+
+            _ = call.ContinueWith(static late => late.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+            return null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // A link that has just closed, or a node of an older build. The next source is asked.
+            return null;
+        }
+    }
+
+    public async ValueTask<GetManyAnswer?> AskUpstreamAsync(KeyspaceId keyspace, GetManyRequest request)
+    {
+        using var limit = new CancellationTokenSource(patience ?? UpstreamLimit, time);
+        return await upstream.ForwardAsync((grains, stop) => grains.GetGrain<IShardGrain>(new ShardId(keyspace, 0).ToGrainKey()).GetMany(request, stop), limit.Token)
+            .ConfigureAwait(false);
+    }
+
+    public void KeepLinks(IEnumerable<NodeId> owners)
+    {
+        foreach (var owner in owners)
+        {
+            links.Keep(owner);
+        }
+    }
+
+    public void OnBehind() => onBehind();
+}

@@ -1,0 +1,200 @@
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+using Quicksilver.Storage;
+using Quicksilver.Storage.Native;
+
+namespace Quicksilver.Replica;
+
+/// <summary>What one step of the <see cref="ShardMover"/> has done.</summary>
+internal enum MoveResult
+{
+    /// <summary>Nothing is to do until the table changes.</summary>
+    Idle = 0,
+
+    /// <summary>There is more to do at once.</summary>
+    Working = 1,
+
+    /// <summary>A pass has ended with stubs left. The next one should wait a little.</summary>
+    Blocked = 2,
+}
+
+/// <summary>
+/// Makes the rows of a node agree with the shard table: it fetches the values that the node is to keep, and replaces the others by stubs. It keeps no state
+/// that a restart could lose: a pass that was interrupted begins again. One thread takes the steps (<see cref="ShardDriver"/>); any may read the status.
+/// </summary>
+internal sealed class ShardMover(ValueResolver resolver)
+{
+    private readonly NodeStore _store = resolver.Store;
+    private volatile Known _known = new(null, null, [], IsSettled: false);
+    private volatile string? _problem;
+    private ShardPass? _pass;
+    private HashSet<int> _left = [];
+    private long _leftValues;
+    private long _movedBytes;
+    private double _progress;
+    private ulong _estimatedRows;
+    private int _rechecks;
+
+    // A process that ended between dropping values and compacting has left their space in use.
+    private bool _mayHaveGarbage = resolver.Store.Progress.HasStubs;
+
+    /// <param name="Incomplete">The slots in which the node may lack values that it is to keep.</param>
+    private sealed record Known(ShardGoal? Goal, ShardMap? Map, HashSet<int> Incomplete, bool IsSettled);
+
+    /// <summary>About the most that one step reads or fetches.</summary>
+    public int StepBytes { get; init; } = Limits.MaxBatchBytes;
+
+    /// <summary>Why the last pass did not settle; null if it did.</summary>
+    public string? Problem => _problem;
+
+    public ShardStatus Status
+    {
+        get
+        {
+            var (map, goal, _) = Look();
+            var (known, layout) = (_known, map.Table.Current);
+            ushort[] owned = [.. layout.ShardsOf(map.Node).Select(shard => (ushort)shard)];
+            var incomplete = Suspected(known, map, goal);
+            return new(
+                map.Revision, layout.ShardCount, layout.ShardCount == 0 ? 0 : layout.Owners.Min(owners => owners.Count), owned,
+                Array.FindAll(owned, shard => IsComplete(incomplete, layout, shard)), known.Goal == goal && known.IsSettled)
+            {
+                IsMoving = map.Table.Next is not null, IsCacheOnly = layout.IsCacheOnly, Progress = known.Goal == goal ? Volatile.Read(ref _progress) : 0,
+                MovedBytes = Volatile.Read(ref _movedBytes), CacheBytes = _store.Cache.Bytes, CacheMaxBytes = _store.Cache.MaxBytes, Values = resolver.Counts.Sources,
+                Problem = _problem ?? (_store.Cache.Problem is { } cache ? $"it cannot use its cache: {cache}" : null),
+            };
+        }
+    }
+
+    public bool IsComplete(ShardLayout layout, int shard) => IsComplete(_known.Incomplete, layout, shard);
+
+    private static bool IsComplete(HashSet<int> incomplete, ShardLayout layout, int shard) => !incomplete.Any(slot => layout.ShardOf(new((ushort)slot)) == shard);
+
+    /// <summary>A stub was found where a value should be: all rows are checked again.</summary>
+    public void Recheck() => Interlocked.Increment(ref _rechecks);
+
+    private (ShardMap Map, ShardGoal Goal, bool HasStubs) Look()
+    {
+        using var view = _store.AcquireView();
+        var map = _store.Shards.Of(view);
+        return (map, ShardGoal.Of(view, map), view.Progress.HasStubs);
+    }
+
+    /// <summary>Before a pass has told: a slot is complete if it was so under the table before, and no rows have come by a snapshot since.</summary>
+    private HashSet<int> Suspected(Known known, ShardMap map, ShardGoal goal)
+    {
+        if (known.Goal == goal)
+        {
+            return known.Incomplete;
+        }
+
+        var before = known.Goal is { } last && (last with { Table = goal.Table }) == goal ? known.Map : null;
+        return !_store.Progress.HasStubs || ShardPass.IsSettled(_store, goal)
+            ? []
+            : [.. Enumerable.Range(0, Limits.SlotCount).Where(slot => map.Keeps(slot) && (before?.Keeps(slot) != true || known.Incomplete.Contains(slot)))];
+    }
+
+    /// <summary>Throws <see cref="StorageException"/>.</summary>
+    public async ValueTask<MoveResult> StepAsync(CancellationToken cancellation)
+    {
+        var (map, goal, hasStubs) = Look();
+        var isRecheck = Interlocked.Exchange(ref _rechecks, 0) > 0;
+        if (_known.Goal != goal || (isRecheck && _known.IsSettled))
+        {
+            // Without a table and without stubs there is nothing to write, so the store stays as older builds know it.
+            var isSettled = map.Problem is null && ((map.Revision == Revision.None && !hasStubs) || (!isRecheck && ShardPass.IsSettled(_store, goal)));
+            (_known, _pass) = (new(goal, map, Suspected(_known, map, goal), isSettled), null);
+            _mayHaveGarbage &= !isSettled;
+            _problem = map.Problem is null ? null : $"it cannot read the shard table of its region: {map.Problem}. Upgrade the node, or write the table with 'qs region shard set'";
+            Volatile.Write(ref _progress, isSettled ? 1 : 0);
+        }
+
+        if (_known.IsSettled || map.Problem is not null)
+        {
+            return MoveResult.Idle;
+        }
+
+        if (_pass is null)
+        {
+            (_pass, _left, _leftValues) = (new(_store, map, goal), [], 0);
+        }
+
+        var pass = _pass;
+        var (rows, position) = Walk(pass);
+        if (rows is null)
+        {
+            _pass = null;
+            return End(pass, map, cancellation);
+        }
+
+        await MoveAsync(pass, rows, position, cancellation).ConfigureAwait(false);
+        return MoveResult.Working;
+    }
+
+    private (MisplacedRows? Rows, LogPosition Position) Walk(ShardPass pass)
+    {
+        using var view = _store.AcquireView();
+        _estimatedRows = pass.Rows == 0 ? view.Database.Property(ColumnFamily.Data, "rocksdb.estimate-num-keys") : _estimatedRows;
+        Volatile.Write(ref _progress, Math.Min(0.99, pass.Rows / Math.Max(1.0, _estimatedRows)));
+        return (pass.Step(view, StepBytes), view.Position);
+    }
+
+    private async Task MoveAsync(ShardPass pass, MisplacedRows rows, LogPosition position, CancellationToken cancellation)
+    {
+        if (rows.ToFill.Count + rows.ToStub.Count == 0)
+        {
+            return;
+        }
+
+        var fetch = new ValueFetch(rows.Keyspace, rows.ToFill, position);
+        if (rows.ToFill.Count > 0 && _store.Disk.Room == DiskRoom.Enough)
+        {
+            await resolver.FetchAsync(fetch).WaitAsync(cancellation).ConfigureAwait(false);
+
+            // A node that is cut off may have the only copy in its cache.
+            foreach (var i in fetch.Missing())
+            {
+                fetch.Values[i] = _store.Cache.Find(rows.Keyspace, rows.ToFill[i].Key.Span, rows.ToFill[i].Stub);
+            }
+        }
+
+        var left = pass.Write(rows, fetch.Values);
+        Interlocked.Add(ref _movedBytes, fetch.Values.Sum(value => value?.Length ?? 0));
+        _leftValues += left.Count;
+        _left.UnionWith(left.Select(wanted => (int)SlotId.Of(rows.Keyspace, wanted.Key.Span).Value));
+        if (!_left.IsSubsetOf(_known.Incomplete))
+        {
+            _known = _known with { Incomplete = [.. _known.Incomplete, .. _left] };
+        }
+    }
+
+    private MoveResult End(ShardPass pass, ShardMap map, CancellationToken cancellation)
+    {
+        _known = _known with { Incomplete = _left };
+        if (pass.DroppedBytes > 0 || _mayHaveGarbage)
+        {
+            pass.Compact(cancellation);
+            _mayHaveGarbage = false;
+        }
+
+        if (_leftValues > 0)
+        {
+            _problem = _store.Disk.Room != DiskRoom.Enough
+                ? $"it has no room for {_leftValues} values that it is to keep. Free disk space, or give the region more owners"
+                : $"it lacks {_leftValues} values that it is to keep, and neither another owner nor the upstream supplies them. It goes on trying";
+            return MoveResult.Blocked;
+        }
+
+        if (pass.TrySettle())
+        {
+            (_known, _problem) = (_known with { IsSettled = true }, null);
+            Volatile.Write(ref _progress, 1);
+            if (map.KeepsAll)
+            {
+                _store.Cache.Delete();
+            }
+        }
+
+        return MoveResult.Working;
+    }
+}

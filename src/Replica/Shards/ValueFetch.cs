@@ -1,0 +1,86 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Replica;
+
+/// <summary>Where a value came from.</summary>
+internal enum ValueSource
+{
+    Cache = 0,
+    Owner = 1,
+    Log = 2,
+    Upstream = 3,
+
+    /// <summary>No source had it.</summary>
+    Nobody = 4,
+}
+
+/// <summary>The values that one read or one step of a move needs, and those that have come. Safe for concurrent use.</summary>
+/// <param name="position">Of the View whose stubs these are.</param>
+internal sealed class ValueFetch(KeyspaceId keyspace, IReadOnlyList<WantedValue> wanted, LogPosition position)
+{
+    private readonly Lock _gate = new();
+    private Revision _ahead;
+
+    public KeyspaceId Keyspace => keyspace;
+
+    public IReadOnlyList<WantedValue> Wanted => wanted;
+
+    public LogPosition Position => position;
+
+    /// <summary>In the order of <see cref="Wanted"/>; null for one that has not come. Invariant: each matches its stub.</summary>
+    public byte[]?[] Values { get; } = new byte[wanted.Count][];
+
+    /// <summary>As <see cref="Contracts.GetManyRequest.Hops"/>, of the read that needs the values.</summary>
+    public byte Hops { get; init; }
+
+    /// <summary>Is told of each value that comes, with its number.</summary>
+    public Action<ValueFetch, int, ValueSource>? OnValue { get; init; }
+
+    /// <summary>True if the upstream was not asked, because too many values wait for it.</summary>
+    public bool IsOverloaded { get; set; }
+
+    /// <summary>The lowest revision of the sources that lacked a value and are ahead of <see cref="Position"/>; none if no such source has answered.</summary>
+    public Revision Ahead
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _ahead;
+            }
+        }
+    }
+
+    /// <summary>The numbers of the values that have not come.</summary>
+    public List<int> Missing() => [.. Enumerable.Range(0, wanted.Count).Where(IsMissing)];
+
+    public bool IsMissing(int number) => Volatile.Read(ref Values[number]) is null;
+
+    /// <summary>Takes bytes if they match the stub.</summary>
+    public bool TryTake(int number, byte[] value, ValueSource source)
+    {
+        if (!wanted[number].Stub.Matches(value))
+        {
+            return false;
+        }
+
+        if (Interlocked.CompareExchange(ref Values[number], value, null) is null)
+        {
+            OnValue?.Invoke(this, number, source);
+        }
+
+        return true;
+    }
+
+    /// <summary>A source at this position did not have a value. Positions of two histories are not compared.</summary>
+    public void OnLacked(LogPosition source)
+    {
+        lock (_gate)
+        {
+            if (source.History == position.History && source.Revision > position.Revision && (_ahead == Revision.None || source.Revision < _ahead))
+            {
+                _ahead = source.Revision;
+            }
+        }
+    }
+}
