@@ -6,23 +6,17 @@ using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;
 
-/// <summary>Lets <see cref="SourceSelector"/> decide for the link of a replica. Safe for concurrent use: the replica says at any time what it hears.</summary>
+/// <summary>Lets <see cref="UpstreamChooser"/> decide for the link of a replica. Safe for concurrent use: the replica says at any time what it hears.</summary>
 internal sealed class UpstreamPolicy(
     NodeId self, Func<IReadOnlyList<string>> candidates, HistoryFence fence, Func<ClusterUuid> cluster, SourceSelector choice, TimeProvider time)
     : GatewayPolicy(candidates, time)
 {
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
-
-    /// <summary>How long another source is watched while the current one is in trouble: an election ends within it.</summary>
-    private static readonly TimeSpan WatchFor = TimeSpan.FromSeconds(5);
-
     private readonly Lock _gate = new();
-    private readonly SourcePulse _pulse = new();
+    private readonly UpstreamChooser _chooser = new(self, choice);
     private TimeSpan _connectedAt;
     private LinkSession? _session;
-    private bool _looksInTrouble;
 
     /// <summary>True for the gateway of a node that pulls from this one.</summary>
     public Func<string, bool> IsDownstream { get; init; } = static _ => false;
@@ -33,37 +27,29 @@ internal sealed class UpstreamPolicy(
 
     public TimeSpan ConnectedFor => Locked(() => Now - _connectedAt);
 
-    public int Others => Locked(() => choice.Others);
+    public int Others => Locked(() => _chooser.Others);
 
     /// <inheritdoc/>
-    public override TimeSpan? Period => Locked(() => IsWatched) ? Tick : TimeSpan.FromSeconds(1);
-
-    /// <summary>Under the lock. The age of a replica says nothing so soon, and without another source there is nothing to choose.</summary>
-    private bool IsWatched => _session?.Hello.Role == NodeRole.Hub && choice.Others > 0;
+    public override TimeSpan? Period => Locked(() => _chooser.Period);
 
     /// <inheritdoc/>
-    public override IReadOnlyList<string> Order() => Locked(() =>
-    {
-        choice.SetCandidates(Gateways);
-        return choice.Order(Now);
-    }).Where(gateway => !IsDownstream(gateway)).ToList();
+    public override IReadOnlyList<string> Order() => Locked(() => _chooser.Order(Gateways, IsDownstream, Now));
 
     /// <inheritdoc/>
     public override void OnFailed(string gateway) => OnLeft(gateway, SourceFault.Failing);
 
     /// <summary>The replica gave a source up.</summary>
-    public void OnLeft(string gateway, SourceFault fault) => Locked(() => choice.OnLeft(gateway, fault, Now));
+    public void OnLeft(string gateway, SourceFault fault) => Locked(() => _chooser.OnLeft(gateway, fault, Now));
 
     /// <inheritdoc/>
     public override void OnConnected(LinkSession session, bool isReturn) => Locked(() =>
     {
         (_connectedAt, _session) = (Now, session);
-        _pulse.OnUp(Now);
-        choice.OnUp(session.Gateway, Now);
+        _chooser.OnConnected(session.Gateway, session.Hello.Role == NodeRole.Hub, Now);
     });
 
     /// <inheritdoc/>
-    public override void OnLost() => Locked(() => choice.OnLost(Now));
+    public override void OnLost() => Locked(() => _chooser.OnLost(Now));
 
     /// <summary>A source said how far it is.</summary>
     public void OnHeard(string gateway, TimeSpan? age, LogPosition position)
@@ -71,11 +57,7 @@ internal sealed class UpstreamPolicy(
         // For every page.
         lock (_gate)
         {
-            if (choice.Current == gateway)
-            {
-                choice.OnHeard(age, position, Now);
-                _pulse.OnPage(age, Now);
-            }
+            _chooser.OnHeard(gateway, age, position, Now);
         }
     }
 
@@ -83,21 +65,12 @@ internal sealed class UpstreamPolicy(
     public override IReadOnlyList<string> TakeProbes(bool isFit)
     {
         _ = AskCurrentAsync(isUrgent: false);
-        return Locked(() =>
-        {
-            choice.SetCandidates(Gateways);
-            _looksInTrouble = IsInTrouble;
-            return _looksInTrouble ? choice.NextLooksInTrouble(Now) : choice.NextLook(Now) is { } look ? [look] : [];
-        }).Where(gateway => !IsDownstream(gateway)).ToList();
+        return Locked(() => _chooser.TakeProbes(Gateways, IsDownstream, Now));
     }
 
-    /// <summary>Under the lock.</summary>
-    private bool IsInTrouble => IsWatched && _pulse.Trouble(Now) is not null;
-
-    /// <summary>If nothing is written, pages come only every few seconds: too rarely to tell that a member has lost its leader.</summary>
     private async Task AskCurrentAsync(bool isUrgent)
     {
-        if (Locked(() => IsWatched && _pulse.TryAsk(Now, isUrgent) ? _session : null) is not { } session)
+        if (Locked(() => _chooser.TryAsk(isUrgent, Now) ? _session : null) is not { } session)
         {
             return;
         }
@@ -114,27 +87,18 @@ internal sealed class UpstreamPolicy(
 
         lock (_gate)
         {
-            if (!ReferenceEquals(session, _session))
+            if (ReferenceEquals(session, _session))
             {
-                return;
+                _chooser.OnAsked(seen, Now);
             }
-
-            if (seen is null)
-            {
-                _pulse.OnNoAnswer(Now);
-                return;
-            }
-
-            _pulse.OnAnswer(seen.Age, Now);
-            choice.OnHeard(seen.Age, seen.Position, Now);
         }
     }
 
     /// <inheritdoc/>
     public override async Task<bool> IsBetterAsync(LinkSession other, CancellationToken stop)
     {
-        var until = Now + WatchFor;
-        for (var wasBetter = false; ;)
+        var look = new SourceLook(other.Gateway, other.Hello.Role == NodeRole.Hub, Now);
+        while (true)
         {
             var seen = await Describe(other).WaitOrAbandonAsync(DescribeTimeout, Time, stop).ConfigureAwait(false);
             fence.HearFromUpstream(seen.Cluster, seen.Position.History);
@@ -143,46 +107,18 @@ internal sealed class UpstreamPolicy(
                 return false;
             }
 
-            lock (_gate)
+            if (Locked(() => _chooser.IsBetter(look, seen, cluster(), Now)) is { } isBetter)
             {
-                if (!IsInTrouble || seen.Cluster.IsNone || seen.Cluster != cluster() || seen.Node == self)
-                {
-                    return IsPreferred(other, seen);
-                }
-
-                // Twice in a row, with a question to the current source in between: after an election, members learn of the leader one by one.
-                var isBetter = _pulse.IsWorseThan(seen, self, Now);
-                if (isBetter && wasBetter)
-                {
-                    _pulse.OnLeft(Now);
-                    choice.OnFailover(other.Gateway, Now);
-                    return true;
-                }
-
-                // Only a member is worth waiting for. A replica gets its news seconds later.
-                if (!isBetter && (Now >= until || other.Hello.Role != NodeRole.Hub))
-                {
-                    return IsPreferred(other, seen);
-                }
-
-                wasBetter = isBetter;
+                return isBetter;
             }
 
-            await Task.Delay(Tick, Time, stop).ConfigureAwait(false);
+            await Task.Delay(UpstreamChooser.Tick, Time, stop).ConfigureAwait(false);
             var asked = AskCurrentAsync(isUrgent: true);
-            if (wasBetter)
+            if (look.Patience > TimeSpan.Zero)
             {
-                // It may have a leader again by now. One that is silent still owes the last answer, and is not waited for.
-                await asked.WaitAsync(SourcePulse.AskAfter, Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await asked.WaitAsync(look.Patience, Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
-    }
-
-    /// <summary>Under the lock. Neither an election nor a member without a leader is a reason to fail back.</summary>
-    private bool IsPreferred(LinkSession other, SourceDescription seen)
-    {
-        var isLeaderless = other.Hello.Role == NodeRole.Hub && seen.Age >= SourcePulse.MaxLeaderless;
-        return (choice.IsStale(Now) || !(_looksInTrouble || isLeaderless)) && choice.OnDescribed(other.Gateway, seen, self, cluster(), Now);
     }
 
     private void Locked(Action action)

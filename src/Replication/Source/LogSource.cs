@@ -44,244 +44,60 @@ public sealed class LogSource(
     Func<NodeId, PeerProof?, bool>? isAdmitted = null) : ILogSource, IDisposable
 {
     private readonly CancellationTokenSource _stop = new();
-    private const int MaxGatewayLength = 512;
-
-    /// <summary>Pages that only say that there is nothing for the child do not come more often than this.</summary>
-    private static readonly TimeSpan EmptyPace = TimeSpan.FromMilliseconds(10);
-
-    private readonly Lock _gate = new();
-    private readonly Dictionary<NodeId, PullSession> _sessions = [];
-    private readonly Dictionary<long, PullSession> _byId = [];
-
-    private long _rawBytes;
-    private long _sentBytes;
-
-    // The path as it was last put together, and of what: children are told by reference whether it changed.
-    private (NodeId[] Upstream, NodeId[] Path) _path = ([], [self]);
-
-    // A source that restarts must not give out the numbers of its last life: a late request would take another child's turn.
-    private long _lastSession = time.GetUtcNow().UtcTicks;
+    private readonly PullServer _server = new(self, new StoreFence(store), clock, options, time, upstream, isAdmitted);
+    private readonly NodeStore _store = store;
+    private readonly TimeProvider _time = time;
 
     /// <summary>Where completed backups are recorded; null for nowhere.</summary>
     internal LastBackup? LastBackup { get; init; }
 
     /// <summary>Children with an open session.</summary>
-    public IReadOnlyList<PullChild> Children
-    {
-        get
-        {
-            lock (_gate)
-            {
-                ForgetIdle();
-                return [.. _sessions.Values.Select(session => session.Child)];
-            }
-        }
-    }
+    public IReadOnlyList<PullChild> Children => _server.Children;
 
-    /// <summary>True if the node with this gateway pulls from this one now: it has asked for a page within one long poll and a little more.</summary>
-    internal bool IsPulledBy(string gateway)
-    {
-        lock (_gate)
-        {
-            return _sessions.Values.Any(session => session.Child.Gateway == gateway && time.GetElapsedTime(session.LastSeen) < 2 * options.MaxWait);
-        }
-    }
+    /// <summary>Bytes of records in pages that were sent, before and after compression.</summary>
+    public (long Raw, long Sent) Bytes => _server.Bytes;
 
-    /// <summary>This node, the one it pulls from, and so on.</summary>
-    private NodeId[] Path
-    {
-        get
-        {
-            var above = upstream?.Invoke() ?? [];
-            lock (_gate)
-            {
-                if (!_path.Upstream.AsSpan().SequenceEqual(above))
-                {
-                    _path = (above, [self, .. above]);
-                }
-
-                return _path.Path;
-            }
-        }
-    }
+    /// <inheritdoc cref="PullServer.IsPulledBy"/>
+    internal bool IsPulledBy(string gateway) => _server.IsPulledBy(gateway);
 
     /// <summary>How this source is.</summary>
-    public SourceDescription Describe()
-    {
-        var progress = store.Progress;
-        return new(self, progress.Cluster, progress.Position, progress.Oldest, store.Fence.IsReplaced ? null : clock.Age, Path);
-    }
+    public SourceDescription Describe() => _server.Describe(_store.Progress);
 
     /// <inheritdoc/>
     public ValueTask<SourceDescription> DescribeAsync(CancellationToken cancellation) => new(Describe());
 
-    /// <summary>Bytes of records in pages that were sent, before and after compression.</summary>
-    public (long Raw, long Sent) Bytes => (Interlocked.Read(ref _rawBytes), Interlocked.Read(ref _sentBytes));
-
-    /// <summary>Operators see it in their terminals: nothing but printable ASCII. Empty for a replica that nobody connects to.</summary>
-    private static bool IsGateway(string? text) => text is { Length: <= MaxGatewayLength } && text.All(letter => letter is > ' ' and <= '~');
-
     /// <inheritdoc/>
     public ValueTask<OpenPullAnswer> OpenAsync(OpenPullRequest request, CancellationToken cancellation)
     {
-        using var view = store.AcquireView();
-        var progress = view.Progress;
-        if (!NodeId.TryParse(request.Child.Value, out _) || !RegionName.TryParse(request.Region.Value, out _) || !IsGateway(request.Gateway)
-            || !Subscription.TryCreate(request.Keyspaces, out var subscription, out _))
-        {
-            return new(new OpenPullAnswer(OpenPullStatus.Unavailable, 0, progress.Cluster, progress.Position, progress.Oldest, clock.Now, [self], default));
-        }
-
-        if (isAdmitted?.Invoke(request.Child, request.Proof) == false)
-        {
-            return new(new OpenPullAnswer(OpenPullStatus.Refused, 0, progress.Cluster, default, default, default, [self], default));
-        }
-
-        var path = Path;
-        var (status, chain) = progress.Subscription.Covers(subscription) ? Judge(view, request, path) : (OpenPullStatus.NotHeld, null);
-
-        // A caller without a gateway is an application or a backup, and must not stop a hub. Nodes of older builds name only their position.
-        if (request.Gateway.Length > 0)
-        {
-            store.Fence.Hear(request.Cluster, request.Newest.IsNone ? request.Position.History : request.Newest);
-        }
-
-        if (store.Fence.IsReplaced && status is not (OpenPullStatus.Self or OpenPullStatus.Cycle or OpenPullStatus.OtherCluster))
-        {
-            var newest = store.Fence.Tell(progress);
-            return new(new OpenPullAnswer(OpenPullStatus.Unavailable, 0, progress.Cluster, newest, progress.Oldest, clock.Now, path, default));
-        }
-
-        long session = 0;
-        if (request.IsBackedUp)
-        {
-            if (status is OpenPullStatus.Open or OpenPullStatus.TooOld && clock.Age is { } lag)
-            {
-                LastBackup?.Record(progress.Position.History, lag);
-            }
-        }
-        else if (status == OpenPullStatus.Open)
-        {
-            lock (_gate)
-            {
-                ForgetIdle();
-                if (_sessions.Count >= options.MaxChildren && !_sessions.ContainsKey(request.Child))
-                {
-                    status = OpenPullStatus.Unavailable;
-                }
-                else
-                {
-                    session = ++_lastSession;
-                    var child = new PullChild(request.Child, request.Region, request.Gateway, request.Position.Revision);
-                    if (_sessions.TryGetValue(request.Child, out var before))
-                    {
-                        _byId.Remove(before.Id);
-                    }
-
-                    _byId[session] = _sessions[request.Child] = new(
-                        session, child, request.Position.Revision.Next, chain, progress.FullCopies, subscription, options.FarRecords, path, request.Accepts,
-                        time.GetTimestamp());
-                }
-            }
-        }
-
-        return new(new OpenPullAnswer(status, session, progress.Cluster, progress.Position, progress.Oldest, clock.Now, path, chain ?? default));
-    }
-
-    /// <summary>With the chain at the child's position; null where this source holds some keyspaces only, and does not know it.</summary>
-    private (OpenPullStatus Status, ChainHash? Chain) Judge(View view, OpenPullRequest request, NodeId[] path)
-    {
-        var progress = view.Progress;
-        if (request.Child == self)
-        {
-            return (OpenPullStatus.Self, null);
-        }
-
-        if (path.Contains(request.Child))
-        {
-            return (OpenPullStatus.Cycle, null);
-        }
-
-        if (progress.Cluster.IsNone)
-        {
-            return (OpenPullStatus.Unavailable, null);
-        }
-
-        if (!request.Cluster.IsNone && request.Cluster != progress.Cluster)
-        {
-            return (OpenPullStatus.OtherCluster, null);
-        }
-
-        if (request.Cluster.IsNone)
-        {
-            return progress.Oldest > Revision.None.Next
-                ? (OpenPullStatus.TooOld, null)
-                : (OpenPullStatus.Open, StoreProgress.FirstChain(progress.Cluster, progress.Position.History));
-        }
-
-        if (request.Position.History != progress.Position.History || request.Position.Log != progress.Position.Log)
-        {
-            return (OpenPullStatus.Diverged, request.Position.Revision <= progress.Position.Revision ? view.FindChain(request.Position.Revision) : null);
-        }
-
-        if (request.Position.Revision > progress.Position.Revision)
-        {
-            return (OpenPullStatus.SourceBehind, null);
-        }
-
-        if (request.Position.Revision.Next < progress.Oldest)
-        {
-            return (OpenPullStatus.TooOld, null);
-        }
-
-        if (view.FindChain(request.Position.Revision) is not { } chain)
-        {
-            // Of a whole log it should be there, and a child must not take a copy of what is damaged. A log with gaps need not have it: the
-            // chains of the keyspaces tell, with the next record of each.
-            return (progress.Subscription.IsAll ? OpenPullStatus.Unavailable : OpenPullStatus.Open, null);
-        }
-
-        return (chain == request.Chain ? OpenPullStatus.Open : OpenPullStatus.Diverged, chain);
+        using var view = _store.AcquireView();
+        return new(_server.Open(new ViewLog(view), request, LastBackup));
     }
 
     /// <inheritdoc/>
     public async ValueTask<LogPage> NextAsync(NextPageRequest request, CancellationToken cancellation)
     {
-        // The wait counts from here: a request that spent it waiting for its turn must not wait again, or an idle session would
-        // run into the caller's time-out.
-        var arrived = time.GetTimestamp();
-        var session = Find(request.Session);
-        if (session is null || !await session.EnterAsync(request.Number, options.MaxWait + TimeSpan.FromSeconds(1), time, cancellation).ConfigureAwait(false))
+        var arrived = _time.GetTimestamp();
+        if (_server.Find(request) is not { } session || !await EnterAsync(session, request.Number, cancellation).ConfigureAwait(false))
         {
-            return Header(PageStatus.SessionLost, store.Progress, default);
+            return _server.Lost(_store.Progress);
         }
 
         var answered = false;
         try
         {
-            session.Touch(request.Applied, time.GetTimestamp());
-            var wait = (request.MaxWait < options.MaxWait ? request.MaxWait : options.MaxWait) - time.GetElapsedTime(arrived);
+            var wait = _server.BeginTurn(session, request, arrived);
             using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stop.Token);
-            await store.Polls.WaitAsync(session.Cursor, wait, time, bound.Token).ConfigureAwait(false);
-            var pace = session.WasEmpty && request.Pace < EmptyPace ? EmptyPace : request.Pace;
-            var pause = (pace < options.MaxPace ? pace : options.MaxPace) - time.GetElapsedTime(session.SentAt);
-            if (pause > TimeSpan.Zero && store.Progress.Position.Revision.Value - session.Cursor.Value < options.PaceRecords)
+            await _store.Polls.WaitAsync(session.Cursor, wait, _time, bound.Token).ConfigureAwait(false);
+            var pause = _server.Pause(session, request, _store.Progress.Position.Revision);
+            if (pause > TimeSpan.Zero)
             {
-                await Task.Delay(pause, time, bound.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(pause, _time, bound.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             // Off the caller's scheduler: the page comes from disk.
-            var page = await Task.Run(() => ReadPage(session, Math.Clamp(request.MaxBytes, 1, options.MaxPageBytes)), cancellation).ConfigureAwait(false);
+            var page = await Task.Run(() => ReadPage(session, request), cancellation).ConfigureAwait(false);
             answered = page.Status == PageStatus.Ok;
-            if (answered)
-            {
-                Interlocked.Add(ref _rawBytes, page.Records.Length);
-                page = session.Compression?.Compress(page) ?? page;
-                Interlocked.Add(ref _sentBytes, page.Records.Length);
-            }
-
-            session.SentAt = time.GetTimestamp();
-            return page with { Path = session.TellPath(Path) };
+            return _server.Pack(session, page);
         }
         finally
         {
@@ -289,78 +105,36 @@ public sealed class LogSource(
         }
     }
 
-    /// <summary>Ends all long polls, so that a node that stops is not held up by them.</summary>
-    public void Stop() => _stop.Cancel();
-
-    private LogPage ReadPage(PullSession session, int maxBytes)
+    /// <summary>Waits for the turn of a request. False if it gets none: then the child must open again.</summary>
+    private async ValueTask<bool> EnterAsync(PullSession session, long number, CancellationToken cancellation)
     {
-        using var view = store.AcquireView();
-        var from = session.Cursor;
-        if (session.Copies != view.Progress.FullCopies || store.Fence.IsReplaced)
+        var waiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (session.Enter(number, waiting.SetResult) is { } isEntered)
         {
-            // Another log does not continue the session's chain, and is not damaged for that. Asked again, the child is judged by what is here now.
-            return Header(PageStatus.SessionLost, view.Progress, from);
-        }
-
-        if (!session.IsCoveredBy(view.Progress.Subscription))
-        {
-            // Pages from here on would lack what this node has let go, and nothing in them would show it.
-            return Header(PageStatus.SessionLost, view.Progress, from);
-        }
-
-        if (view.Position.Revision < from)
-        {
-            var empty = Header(PageStatus.Ok, view.Progress, from);
-            return session.Selection is null ? empty : empty.Sealed();
-        }
-
-        if (view.Progress.Oldest > from)
-        {
-            return Header(PageStatus.TooOld, view.Progress, from);
+            return isEntered;
         }
 
         try
         {
-            var records = new ByteWriter(Math.Min(maxBytes, 64 * 1024));
-            if (session.Selection is { } selection)
-            {
-                var known = session.Chain;
-                var end = selection.ReadPage(view, from, ref known, maxBytes, records);
-                session.Move(end, known);
-                session.WasEmpty = records.Length == 0;
-                return (Header(PageStatus.Ok, view.Progress, from) with { To = end, Records = new(records.WrittenMemory), Chain = known ?? default }).Sealed();
-            }
-
-            var chain = session.Chain!.Value;
-            var to = ChangeLog.ReadPage(view, from, ref chain, maxBytes, records);
-            session.Move(to, chain);
-            return Header(PageStatus.Ok, view.Progress, from) with { To = to, Records = new(records.WrittenMemory) };
+            await waiting.Task.WaitAsync(_server.TurnTimeout, _time, cancellation).ConfigureAwait(false);
+            return !session.IsBroken;
         }
-        catch (StorageException e) when (e.Fault is StorageFault.Corrupt or StorageFault.Io)
+        catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
-            return Header(PageStatus.SourceDamaged, view.Progress, from);
+            // The one before it may have handed over the turn at this very moment; nobody would take it then.
+            session.Break();
+            return false;
         }
     }
 
-    private LogPage Header(PageStatus status, StoreProgress progress, Revision from) => new(
-        status, progress.Cluster, progress.Position, progress.Oldest, clock.Now, clock.Age ?? TimeSpan.MaxValue, from, from, default);
-
-    private PullSession? Find(long id)
+    private LogPage ReadPage(PullSession session, NextPageRequest request)
     {
-        lock (_gate)
-        {
-            return _byId.GetValueOrDefault(id);
-        }
+        using var view = _store.AcquireView();
+        return _server.ReadPage(new ViewLog(view), session, request);
     }
 
-    private void ForgetIdle()
-    {
-        foreach (var session in _sessions.Values.Where(session => time.GetElapsedTime(session.LastSeen) > options.SessionIdle).ToList())
-        {
-            _sessions.Remove(session.Child.Node);
-            _byId.Remove(session.Id);
-        }
-    }
+    /// <summary>Ends all long polls, so that a node that stops is not held up by them.</summary>
+    public void Stop() => _stop.Cancel();
 
     public void Dispose()
     {

@@ -14,7 +14,7 @@ internal sealed class PullSession(
     private const int MaxAhead = 64;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<long, TaskCompletionSource> _early = [];
+    private readonly Dictionary<long, Action> _early = [];
     private Subscription? _covering;
     private NodeId[] _toldPath = path;
     private long _turn;
@@ -22,6 +22,11 @@ internal sealed class PullSession(
     private bool _broken;
 
     public long Id { get; } = id;
+
+    /// <summary>The keyspaces that the child wants.</summary>
+    public Subscription Subscription { get; } = subscription;
+
+    public bool IsBroken => Volatile.Read(ref _broken);
 
     public PullChild Child { get; private set; } = child;
 
@@ -59,17 +64,17 @@ internal sealed class PullSession(
             return true;
         }
 
-        _covering = held.Covers(subscription) ? held : null;
+        _covering = held.Covers(Subscription) ? held : null;
         return _covering is not null;
     }
 
     /// <summary>
-    /// Waits for the turn of a request. False where its number was answered already or is far ahead, where the session broke, or
-    /// where the requests before it do not come: then the child must open again.
+    /// True if it is the turn of a request. False if its number was answered already or is far ahead, or if the session is broken. Null if it must
+    /// wait for earlier requests.
     /// </summary>
-    public async ValueTask<bool> EnterAsync(long number, TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
+    /// <param name="resume">Only after null, and once: the request has its turn, unless the session <see cref="IsBroken"/>.</param>
+    public bool? Enter(long number, Action resume)
     {
-        TaskCompletionSource waiting;
         lock (_gate)
         {
             if (_broken || number < _turn || number - _turn > MaxAhead || (number == _turn && _busy))
@@ -83,23 +88,7 @@ internal sealed class PullSession(
                 return true;
             }
 
-            waiting = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            if (!_early.TryAdd(number, waiting))
-            {
-                return false;
-            }
-        }
-
-        try
-        {
-            await waiting.Task.WaitAsync(timeout, time, cancellation).ConfigureAwait(false);
-            return !Volatile.Read(ref _broken);
-        }
-        catch (Exception e) when (e is TimeoutException or OperationCanceledException)
-        {
-            // The one before it may have handed over the turn at this very moment; nobody would take it then.
-            Break();
-            return false;
+            return _early.TryAdd(number, resume) ? null : false;
         }
     }
 
@@ -132,19 +121,20 @@ internal sealed class PullSession(
             return;
         }
 
-        TaskCompletionSource? next;
+        Action? next;
         lock (_gate)
         {
             _turn++;
             _busy = _early.Remove(_turn, out next);
         }
 
-        next?.TrySetResult();
+        next?.Invoke();
     }
 
-    private void Break()
+    /// <summary>No request gets a turn any more.</summary>
+    public void Break()
     {
-        List<TaskCompletionSource> early;
+        List<Action> early;
         lock (_gate)
         {
             _broken = true;
@@ -152,6 +142,6 @@ internal sealed class PullSession(
             _early.Clear();
         }
 
-        early.ForEach(waiting => waiting.TrySetResult());
+        early.ForEach(resume => resume());
     }
 }

@@ -43,7 +43,7 @@ public sealed class ReplicationSimulationTests
             "left: Cycle", "better sources", "egress counted", "keyspaces dropped", "keyspaces created again", "keyspaces let go", "keyspaces added",
             "open: NotHeld", "copies that were not held", "copies of parts begun", "sessions at parts", "positions that a part does not know",
             "parts read by keyspace", "parts cut between records", "pages that only say how far", "pages applied in part",
-            "restarts for other keyspaces when nothing is wrong",
+            "restarts for other keyspaces when nothing is wrong", "pages compressed", "early failovers",
         })
         {
             Assert.True(counts.GetValueOrDefault(what) > 0, $"'{what}' did not happen in {count} histories.");

@@ -81,16 +81,18 @@ internal sealed class SimulatedNode
     {
         IsUp = true;
         _changedAt = _world.Now;
-        Source = new(_world, this);
+
+        // It asks its store for nothing that is asked of it here.
+        _replicaClock = IsHub ? null : new(null!, _time);
+        var disk = new SimulatedDisk(_world, this);
+        Source = new(_world, this, disk);
         Snapshots = new(_world, this);
         Store.Published = Source.Wake;
-        if (!IsHub)
+        if (_replicaClock is not null)
         {
-            // It asks its store for nothing that is asked of it here.
-            _replicaClock = new(null!, _time);
             Upstream = new(_world, this);
-            Replicator = new(_world, this, Upstream, _replicaClock);
-            Upstream.Start(Replicator);
+            Replicator = new(_world, this, disk, Upstream, _replicaClock);
+            Upstream.Connect();
         }
 
         LookAtTheLog();
@@ -155,10 +157,9 @@ internal sealed class SimulatedNode
     /// <summary>How long its disk takes for a step.</summary>
     public TimeSpan DiskTime(double maxMilliseconds) => IsSlow ? _world.Simulator.Between(20, 400) : _world.Simulator.Between(0.05, maxMilliseconds);
 
-    /// <summary>Retention, and what a source forgets with time.</summary>
+    /// <summary>Retention.</summary>
     private void LookAtTheLog() => After(_world.Retention.Period, $"{Id} looks at its log", () =>
     {
-        Source.LoseImpatient();
         if (!Store.Progress.Cluster.IsNone && RetentionPolicy.Decide(_world.Retention, Store, Holds()) is { } cut)
         {
             _world.Verdict.Count(Store.TryCut(cut.Oldest) ? "cuts" : "cuts refused");
@@ -171,7 +172,7 @@ internal sealed class SimulatedNode
     /// <summary>As in NodeEngines: one that pulls has what it copied before.</summary>
     private List<RetentionHold> Holds()
     {
-        var holds = Source.Children.ConvertAll(child => new RetentionHold(child.Node, child.Applied.Next));
+        var holds = Source.Server.Children.Select(child => new RetentionHold(child.Node, child.Applied.Next)).ToList();
         holds.AddRange(Snapshots.Holds.FindAll(copying => !holds.Exists(pulling => pulling.Child == copying.Child)));
         return holds;
     }

@@ -16,8 +16,6 @@ internal sealed class SimulatedSelection(World world, SimulatedStore store, Subs
     private Revision _knownUpTo = new(-1);
     private Revision _lastDrop;
 
-    public Subscription Subscription { get; } = subscription;
-
     /// <summary>Appends the records in [from, result) that are wanted. Throws <see cref="StorageException"/> (Corrupt).</summary>
     /// <param name="chain">Of the log before <paramref name="from"/>, or null where this store does not know it; becomes that before the result.</param>
     public Revision ReadPage(Revision from, ref ChainHash? chain, int maxBytes, ByteWriter destination)
@@ -41,7 +39,7 @@ internal sealed class SimulatedSelection(World world, SimulatedStore store, Subs
         {
             foreach (var (name, id) in store.Names)
             {
-                if (Subscription.Includes(name))
+                if (subscription.Includes(name))
                 {
                     _ids.Add(id);
                 }
@@ -82,7 +80,7 @@ internal sealed class SimulatedSelection(World world, SimulatedStore store, Subs
                     break;
                 case MutationKind.Put or MutationKind.Delete:
                     // A drop comes behind the deletion of the name.
-                    isMatch = Subscription.Includes(KeyspaceName.Parse(Encoding.ASCII.GetString(mutation.Key)));
+                    isMatch = subscription.Includes(KeyspaceName.Parse(Encoding.ASCII.GetString(mutation.Key)));
                     if (isMatch && mutation.Kind == MutationKind.Put)
                     {
                         _ids.Add(CatalogRow.Read(mutation.Value).Id);

@@ -4,302 +4,310 @@ using Quicksilver.Replication;
 namespace Quicksilver.Simulation.Replication;
 
 /// <summary>
-/// The link of one process to its upstream: what UpstreamLink and GatewayLink do, with events in place of awaits. Which source it is says
-/// the real <see cref="SourceSelector"/> over the real <see cref="RelayTopology"/>.
+/// Drives the product's <see cref="UpstreamChooser"/> in one process, over the product's <see cref="RelayTopology"/>: the greetings, connections and
+/// heartbeats of a GatewayLink on virtual time.
 /// </summary>
-internal sealed class SimulatedUpstream
+internal sealed class SimulatedUpstream(World world, SimulatedNode node)
 {
-    private readonly World _world;
-    private readonly SimulatedNode _node;
-    private readonly SourceSelector _choice;
-    private SimulatedReplicator _replicator = null!;
+    private readonly UpstreamChooser _chooser = new(node.Id, new(Tuning.Sources, new Random(world.Random.Next())));
     private TimeSpan _began;
 
-    public SimulatedUpstream(World world, SimulatedNode node)
+    private sealed class Link(SimulatedUpstream upstream, World world, Connection connection) : IPullLink
     {
-        _world = world;
-        _node = node;
-        _choice = new(Tuning.Sources, new Random(world.Random.Next()));
+        public string Gateway => connection.Target.Id.Value;
+
+        public void Heard(TimeSpan? age, LogPosition position) => upstream._chooser.OnHeard(Gateway, age, position, world.Now);
+
+        public void Leave(SourceFault fault, string why) => upstream.Leave(connection, fault, why);
     }
 
     /// <summary>The link that is up, or null.</summary>
     public Connection? Current { get; private set; }
 
-    /// <summary>How many sources there are beside the one that is linked.</summary>
-    public int Others => _choice.Others;
+    public int Others => _chooser.Others;
 
-    public void Start(SimulatedReplicator replicator)
+    private IReadOnlyList<string> Candidates =>
+        RelayTopology.Of(node.Id, world.NeighboursOf(node), node.Upstreams, world.Relays, node.Store.Progress.Cluster.IsNone);
+
+    public IPullLink LinkOf(Connection connection) => new Link(this, world, connection);
+
+    public void Connect()
     {
-        _replicator = replicator;
-        Choose();
-        Watch();
+        _began = world.Now;
+        Dial([.. _chooser.Order(Candidates, node.Source.Server.IsPulledBy, world.Now)], connection =>
+        {
+            if (connection is null)
+            {
+                ConnectLater();
+            }
+            else
+            {
+                Hold(connection);
+            }
+        });
     }
 
-    private List<string> Candidates() =>
-        [.. RelayTopology.Of(_node.Id, _world.NeighboursOf(_node), _node.Upstreams, _world.Relays, _node.Store.Progress.Cluster.IsNone)];
+    private void ConnectLater() =>
+        node.After(world.Now - _began < Tuning.RetryPeriod ? Tuning.RetryPeriod : TimeSpan.Zero, $"{node.Id} looks for a source", Connect);
 
-    /// <summary>Asks all that may be tried at once, and takes the first in order of preference that answers.</summary>
-    private void Choose()
+    /// <summary>Returns what takes the result of a call. It is reported once while this process lives, as the default if the time is over.</summary>
+    private Action<T?> Within<T>(TimeSpan timeout, string what, Action<T?> report)
     {
-        _began = _world.Now;
-        _choice.SetCandidates(Candidates());
-        var order = _choice.Order(_world.Now);
-        if (order.Count == 0)
-        {
-            _world.Verdict.Count("no source may be tried");
-            ChooseLater();
-            return;
-        }
+        var (isOver, life) = (false, node.Life);
+        node.After(timeout, $"{node.Id} has waited for {what}", () => End(default));
+        return End;
 
-        var answers = new bool?[order.Count];
-        var isOver = false;
-        for (var i = 0; i < order.Count; i++)
+        void End(T? result)
         {
-            var number = i;
-            Probe(_world.Find(order[number]), isThere =>
+            if (!isOver && node.Life == life)
+            {
+                isOver = true;
+                report(result);
+            }
+        }
+    }
+
+    /// <summary>Greets all at once, and connects to the first in their order that answers. Removes that one from the list, or all if none answers.</summary>
+    private void Dial(List<string> gateways, Action<Connection?> report)
+    {
+        var answers = new bool?[gateways.Count];
+        var isOver = false;
+        foreach (var (number, gateway) in gateways.Index().ToList())
+        {
+            Greet(world.Find(gateway), isThere =>
             {
                 answers[number] = isThere;
                 Decide();
             });
         }
 
+        Decide();
+
         void Decide()
         {
-            if (isOver)
+            var first = Array.FindIndex(answers, isThere => isThere != false);
+            if (isOver || (first >= 0 && answers[first] is null))
             {
                 return;
             }
 
-            for (var i = 0; i < answers.Length; i++)
-            {
-                if (answers[i] is not { } isThere)
-                {
-                    return;
-                }
-
-                if (isThere)
-                {
-                    isOver = true;
-                    Connect(_world.Find(order[i]));
-                    return;
-                }
-            }
-
             isOver = true;
-            ChooseLater();
+            if (first < 0)
+            {
+                gateways.Clear();
+                report(null);
+                return;
+            }
+
+            var target = world.Find(gateways[first]);
+            gateways.RemoveAt(first);
+            Open(target, report);
         }
     }
 
-    private void ChooseLater()
+    /// <summary>Says hello, and once more in case that is lost.</summary>
+    private void Greet(SimulatedNode target, Action<bool> report)
     {
-        var left = Tuning.RetryPeriod - (_world.Now - _began);
-        _node.After(left > TimeSpan.Zero ? left : TimeSpan.Zero, $"{_node.Id} looks for a source", Choose);
-    }
-
-    /// <summary>Says hello, and once more while there is no answer. Reports once, later.</summary>
-    private void Probe(SimulatedNode target, Action<bool> report)
-    {
-        var isOver = false;
-        var ended = _node.WhileAlive(() => End(false));
-        var greeted = _node.WhileAlive(() => End(true));
+        var end = Within(Tuning.ProbeTimeout, "a hello", report);
         Ask();
-        _node.After(Tuning.ProbeAgainPeriod, $"{_node.Id} asks again", () =>
+        node.After(Tuning.ProbeAgainPeriod, $"{node.Id} asks again", Ask);
+
+        void Ask() => world.Network.Send(node, target, $"{node.Id} greets {target.Id}", () =>
         {
-            if (!isOver)
-            {
-                Ask();
-            }
+            var isUp = target.IsUp;
+            world.Network.Send(target, node, $"{target.Id} answers {node.Id}", () => end(isUp));
         });
-        _node.After(Tuning.ProbeTimeout, $"{_node.Id} has waited for a hello", () => End(false));
-
-        void Ask() => _world.Network.Send(_node, target, $"{_node.Id} greets {target.Id}", () =>
-            _world.Network.Send(target, _node, $"{target.Id} answers {_node.Id}", target.IsUp ? greeted : ended));
-
-        void End(bool isThere)
-        {
-            if (!isOver)
-            {
-                isOver = true;
-                report(isThere);
-            }
-        }
     }
 
-    private void Connect(SimulatedNode target)
+    private void Open(SimulatedNode target, Action<Connection?> report)
     {
-        var isOver = false;
-        var life = target.Life;
-        var connected = _node.WhileAlive(() =>
+        var end = Within<Connection>(Tuning.ConnectTimeout, "a connection", connection =>
         {
-            if (!isOver)
+            if (connection is null)
             {
-                isOver = true;
-                Hold(target, life);
+                _chooser.OnLeft(target.Id.Value, SourceFault.Failing, world.Now);
             }
+
+            report(connection);
         });
-        _world.Network.Send(_node, target, $"{_node.Id} connects to {target.Id}", () =>
+        world.Network.Send(node, target, $"{node.Id} connects to {target.Id}", () =>
         {
             if (target.IsUp)
             {
-                life = target.Life;
-                _world.Network.Send(target, _node, $"{_node.Id} is connected to {target.Id}", connected);
-            }
-        });
-        _node.After(Tuning.ConnectTimeout, $"{_node.Id} has waited for a connection", () =>
-        {
-            if (!isOver)
-            {
-                isOver = true;
-                ChooseLater();
+                var connection = new Connection(world, node, target, target.Life, reset => Lose(reset));
+                world.Network.Send(target, node, $"{node.Id} is connected to {target.Id}", () => end(connection));
             }
         });
     }
 
-    private void Hold(SimulatedNode target, int life)
+    private void Hold(Connection connection)
     {
-        var connection = new Connection(_world, _node, target, life, Lose);
-        Current = connection;
-        _choice.OnUp(target.Id.Value, _world.Now);
-        _world.Checks.Linked(_node, target);
-        _replicator.OnConnected(connection);
+        (Current, _began) = (connection, world.Now);
+        _chooser.OnConnected(connection.Target.Id.Value, connection.Target.IsHub, world.Now);
+        world.Checks.Linked(node, connection.Target);
+        node.Replicator!.OnConnected(connection);
         Beat(connection, 0);
+        Watch(connection);
     }
 
-    private void Beat(Connection connection, int misses) => _node.After(Tuning.HeartbeatPeriod, $"{_node.Id} beats", () =>
+    private void Beat(Connection connection, int misses) => After(connection, Tuning.HeartbeatPeriod, "beats", () =>
     {
-        if (connection.IsLost)
+        connection.Expire();
+        var end = Within<bool>(Tuning.HeartbeatTimeout, "a beat", isAnswered =>
+        {
+            if (isAnswered || misses + 1 < Tuning.MissesBeforeLost)
+            {
+                Beat(connection, isAnswered ? 0 : misses + 1);
+                return;
+            }
+
+            world.Verdict.Count("links lost in silence", connection.IsLost ? 0 : 1);
+            Lose(connection);
+        });
+        connection.Call<bool>("ping", Tuning.CallTimeout, (_, answer) => answer(true), end, _ => end(false));
+    });
+
+    /// <summary>Runs something later, if the link is still up.</summary>
+    private void After(Connection connection, TimeSpan delay, string what, Action run) => node.After(delay, $"{node.Id} {what}", () =>
+    {
+        if (!connection.IsLost)
+        {
+            run();
+        }
+    });
+
+    private void Watch(Connection current) => After(current, _chooser.Period, "watches", () =>
+    {
+        Ask(current, isUrgent: false, () => { });
+        var probes = _chooser.TakeProbes(Candidates, node.Source.Server.IsPulledBy, world.Now);
+        Search(current, world.Plant == Plant.NeverLooks ? [] : [.. probes]);
+    });
+
+    private void Ask(Connection current, bool isUrgent, Action done)
+    {
+        if (!_chooser.TryAsk(isUrgent, world.Now))
+        {
+            done();
+            return;
+        }
+
+        Describe(current, seen =>
+        {
+            if (Current == current)
+            {
+                _chooser.OnAsked(seen, world.Now);
+            }
+
+            done();
+        });
+    }
+
+    private static void Describe(Connection connection, Action<SourceDescription?> report) =>
+        connection.Call<SourceDescription>("describe", Tuning.CallTimeout, (source, answer) => answer(source.Source.Describe()), report, _ => report(null));
+
+    /// <summary>Looks at one after the other, until one is better than the current source.</summary>
+    private void Search(Connection current, List<string> left)
+    {
+        if (left.Count == 0 || current.IsLost)
+        {
+            Watch(current);
+            return;
+        }
+
+        Dial(left, other =>
+        {
+            if (other is null)
+            {
+                Search(current, left);
+            }
+            else
+            {
+                Look(current, other, new(other.Target.Id.Value, other.Target.IsHub, world.Now), () => Search(current, left));
+            }
+        });
+    }
+
+    private void Look(Connection current, Connection other, SourceLook look, Action next) => Describe(other, Within<SourceDescription>(Tuning.LookTimeout, "a look", seen =>
+    {
+        if (current.IsLost)
         {
             return;
         }
 
-        connection.Expire();
-        var isOver = false;
-        connection.Call<bool>("ping", Tuning.CallTimeout, (_, answer) => answer(true), _ => End(0), _ => End(misses + 1));
-        _node.After(Tuning.HeartbeatTimeout, $"{_node.Id} has waited for a beat", () => End(misses + 1));
-
-        void End(int missed)
+        if (seen is null)
         {
-            if (isOver || connection.IsLost)
-            {
-                return;
-            }
-
-            isOver = true;
-            if (missed >= Tuning.MissesBeforeLost)
-            {
-                _world.Verdict.Count("links lost in silence");
-                Lose(connection);
-            }
-            else
-            {
-                Beat(connection, missed);
-            }
+            _chooser.OnLeft(look.Gateway, SourceFault.Failing, world.Now);
         }
-    });
+
+        switch (seen is null ? false : _chooser.IsBetter(look, seen, node.Store.Progress.Cluster, world.Now))
+        {
+            case true:
+                world.Verdict.Count(look.WasBetter ? "early failovers" : "better sources");
+                world.Simulator.Note($"{node.Id} leaves {current.Target.Id} for {look.Gateway}, which is better");
+                Close(current);
+                Hold(other);
+                break;
+            case false:
+                next();
+                break;
+            default:
+                After(current, UpstreamChooser.Tick, "looks again", () =>
+                {
+                    var asked = Within<bool>(look.Patience, "its source", _ => Look(current, other, look, next));
+                    Ask(current, isUrgent: true, () => asked(true));
+                });
+                break;
+        }
+    }));
+
+    private void Leave(Connection connection, SourceFault fault, string why)
+    {
+        world.Verdict.Count($"left: {fault}");
+        world.Simulator.Note($"{node.Id} leaves {connection.Target.Id}: {why}");
+        _chooser.OnLeft(connection.Target.Id.Value, fault, world.Now);
+        node.After(TimeSpan.Zero, $"{node.Id} drops its link", () => Lose(connection, isDropped: true));
+    }
 
     /// <summary>The process of a node has ended. Who is linked to it hears of it, if the way is open.</summary>
     public void OnEnded(SimulatedNode other)
     {
         if (Current is { } connection && connection.Target == other)
         {
-            _world.Network.Send(other, _node, $"{_node.Id} loses {other.Id}", _node.WhileAlive(() => Lose(connection)));
+            world.Network.Send(other, node, $"{node.Id} loses {other.Id}", () => Lose(connection));
         }
     }
 
-    private void Lose(Connection connection)
+    private void Lose(Connection connection, bool isDropped = false)
     {
-        if (connection.IsLost)
+        if (connection != Current)
         {
             return;
         }
 
+        _chooser.OnLost(world.Now);
+        if (!isDropped && world.Now - _began < Tuning.MinLife)
+        {
+            _chooser.OnLeft(connection.Target.Id.Value, SourceFault.Failing, world.Now);
+        }
+
+        Close(connection);
+        ConnectLater();
+    }
+
+    private void Close(Connection connection)
+    {
         connection.Lose();
         Current = null;
-        _choice.OnLost(_world.Now);
-        _world.Checks.Unlinked(_node, connection.Target);
+        world.Checks.Unlinked(node, connection.Target);
 
         // Who hears of it first is a matter of threads.
-        if (_world.Simulator.Chance(0.5))
+        if (world.Simulator.Chance(0.5))
         {
             connection.FailCalls();
-            _replicator.OnLost(connection);
-        }
-        else
-        {
-            _replicator.OnLost(connection);
-            connection.FailCalls();
         }
 
-        ChooseLater();
-    }
-
-    /// <summary>Gives up a link, where it is not lost already: its source is avoided for a while.</summary>
-    public void Leave(Connection connection, SourceFault fault, string why)
-    {
-        _world.Verdict.Count($"left: {fault}");
-        _world.Simulator.Note($"{_node.Id} leaves {connection.Target.Id}: {why}");
-        _choice.OnLeft(connection.Target.Id.Value, fault, _world.Now);
-        Drop(connection);
-    }
-
-    private void Drop(Connection connection) => _node.After(TimeSpan.Zero, $"{_node.Id} drops its link", () => Lose(connection));
-
-    public void Heard(Connection connection, TimeSpan? age, LogPosition position)
-    {
-        if (_choice.Current == connection.Target.Id.Value)
-        {
-            _choice.OnHeard(age, position, _world.Now);
-        }
-    }
-
-    /// <summary>Looks at others from time to time, and leaves the current source for one that was seen to be better.</summary>
-    private void Watch() => _node.After(Tuning.WatchPeriod, $"{_node.Id} watches", () =>
-    {
-        _choice.SetCandidates(Candidates());
-        if (_choice.NextLook(_world.Now) is { } look && Current is { } current && _world.Plant != Plant.NeverLooks)
-        {
-            Look(_world.Find(look), current);
-        }
-        else
-        {
-            Watch();
-        }
-    });
-
-    private void Look(SimulatedNode other, Connection current)
-    {
-        var isOver = false;
-        SourceDescription? seen = null;
-        var ended = _node.WhileAlive(End);
-        _world.Network.Send(_node, other, $"{_node.Id} looks at {other.Id}", () =>
-        {
-            var description = other.IsUp ? other.Source.Describe() : null;
-            _world.Network.Send(other, _node, $"{_node.Id} sees {other.Id}", () =>
-            {
-                seen = description;
-                ended();
-            });
-        });
-        _node.After(Tuning.LookTimeout, $"{_node.Id} has looked", End);
-
-        void End()
-        {
-            if (isOver)
-            {
-                return;
-            }
-
-            isOver = true;
-            if (_choice.Current == current.Target.Id.Value
-                && _choice.OnDescribed(other.Id.Value, seen, _node.Id, _node.Store.Progress.Cluster, _world.Now))
-            {
-                _world.Verdict.Count("better sources");
-                _world.Simulator.Note($"{_node.Id} leaves {current.Target.Id} for {other.Id}, which is better");
-                Drop(current);
-            }
-
-            Watch();
-        }
+        node.Replicator!.OnLost(connection);
+        connection.FailCalls();
     }
 
     /// <summary>The process ends.</summary>
@@ -308,7 +316,7 @@ internal sealed class SimulatedUpstream
         if (Current is { } connection)
         {
             connection.Abandon();
-            _world.Checks.Unlinked(_node, connection.Target);
+            world.Checks.Unlinked(node, connection.Target);
             Current = null;
         }
     }

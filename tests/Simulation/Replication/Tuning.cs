@@ -12,6 +12,9 @@ internal static class Tuning
     {
         PageBytes = 4 * 1024, MaxBytesInFlight = 32 * 1024, MaxWindow = 8, MaxWait = TimeSpan.FromSeconds(1), MaxRecordsToBegin = 150,
         MaxBackoff = TimeSpan.FromSeconds(1),
+
+        // Only on the longest links: compression costs more time than all the rest of a page.
+        CompressFrom = TimeSpan.FromMilliseconds(120),
     };
 
     public static readonly LogSourceOptions Source = new()
@@ -21,9 +24,6 @@ internal static class Tuning
 
     /// <summary>Records that a source looks at for one page of a part.</summary>
     public const int MaxScanned = 40;
-
-    /// <summary>Pages of a part that only say that there is nothing do not come more often than this.</summary>
-    public static readonly TimeSpan EmptyPace = TimeSpan.FromMilliseconds(10);
 
     public static readonly SnapshotSourceOptions Snapshots = new()
     {
@@ -51,7 +51,7 @@ internal static class Tuning
     public static readonly TimeSpan RetryPeriod = TimeSpan.FromMilliseconds(250);
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     public static readonly TimeSpan LookTimeout = TimeSpan.FromSeconds(2);
-    public static readonly TimeSpan WatchPeriod = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan MinLife = TimeSpan.FromMilliseconds(700);
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>How long the membership table names a node that is gone.</summary>

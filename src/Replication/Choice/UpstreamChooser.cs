@@ -1,0 +1,146 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Replication;
+
+/// <summary>Another source that is compared with the current one, over one or more of its descriptions.</summary>
+internal sealed class SourceLook(string gateway, bool isHub, TimeSpan began)
+{
+    public string Gateway => gateway;
+
+    public bool IsHub => isHub;
+
+    public TimeSpan Began => began;
+
+    /// <summary>It was better at its last description.</summary>
+    public bool WasBetter { get; set; }
+
+    /// <summary>
+    /// How long the next description waits for the answer of the current source, which may have a leader again by now. One that is silent still owes
+    /// the last answer, and is not waited for.
+    /// </summary>
+    public TimeSpan Patience => WasBetter ? SourcePulse.AskAfter : TimeSpan.Zero;
+}
+
+/// <summary>
+/// All that the link of a replica decides: joins the preferences of <see cref="SourceSelector"/> with the early failover of <see cref="SourcePulse"/>.
+/// The link's policy and the simulation make the calls and do the waiting. No clock or sockets; not thread-safe.
+/// </summary>
+internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
+{
+    /// <summary>Between two questions to a source that is watched.</summary>
+    public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>How long another source is watched while the current one is in trouble: an election ends within it.</summary>
+    private static readonly TimeSpan WatchFor = TimeSpan.FromSeconds(5);
+
+    private readonly SourcePulse _pulse = new();
+    private bool _isAtHub;
+    private bool _looksInTrouble;
+
+    public int Others => choice.Others;
+
+    /// <summary>Between two calls of <see cref="TakeProbes"/>.</summary>
+    public TimeSpan Period => IsWatched ? Tick : TimeSpan.FromSeconds(1);
+
+    /// <summary>The age of a replica says nothing so soon, and without another source there is nothing to choose.</summary>
+    private bool IsWatched => _isAtHub && choice.Others > 0;
+
+    /// <summary>The sources to try now, best first.</summary>
+    /// <param name="isDownstream">True for the gateway of a node that pulls from this one.</param>
+    public IReadOnlyList<string> Order(IReadOnlyList<string> candidates, Func<string, bool> isDownstream, TimeSpan now)
+    {
+        choice.SetCandidates(candidates);
+        return [.. choice.Order(now).Where(gateway => !isDownstream(gateway))];
+    }
+
+    /// <summary>A source was given up, or could not be used.</summary>
+    public void OnLeft(string gateway, SourceFault fault, TimeSpan now) => choice.OnLeft(gateway, fault, now);
+
+    /// <param name="isHub">The source is a hub member.</param>
+    public void OnConnected(string gateway, bool isHub, TimeSpan now)
+    {
+        _isAtHub = isHub;
+        _pulse.OnUp(now);
+        choice.OnUp(gateway, now);
+    }
+
+    public void OnLost(TimeSpan now) => choice.OnLost(now);
+
+    /// <summary>A page of a source said how far it is.</summary>
+    public void OnHeard(string gateway, TimeSpan? age, LogPosition position, TimeSpan now)
+    {
+        if (choice.Current == gateway)
+        {
+            choice.OnHeard(age, position, now);
+            _pulse.OnPage(age, now);
+        }
+    }
+
+    /// <summary>
+    /// True if the current source is to be asked for its description; <see cref="OnAsked"/> follows unless another source is linked by then. If nothing
+    /// is written, pages come only every few seconds: too rarely to tell that a member has lost its leader.
+    /// </summary>
+    public bool TryAsk(bool isUrgent, TimeSpan now) => IsWatched && _pulse.TryAsk(now, isUrgent);
+
+    /// <param name="seen">Null if the call failed.</param>
+    public void OnAsked(SourceDescription? seen, TimeSpan now)
+    {
+        if (seen is null)
+        {
+            _pulse.OnNoAnswer(now);
+            return;
+        }
+
+        _pulse.OnAnswer(seen.Age, now);
+        choice.OnHeard(seen.Age, seen.Position, now);
+    }
+
+    /// <summary>The sources that may be better than the current one and are to be looked at now, best first.</summary>
+    public IReadOnlyList<string> TakeProbes(IReadOnlyList<string> candidates, Func<string, bool> isDownstream, TimeSpan now)
+    {
+        choice.SetCandidates(candidates);
+        _looksInTrouble = IsInTrouble(now);
+        IReadOnlyList<string> probes = _looksInTrouble ? choice.NextLooksInTrouble(now) : choice.NextLook(now) is { } look ? [look] : [];
+        return [.. probes.Where(gateway => !isDownstream(gateway))];
+    }
+
+    /// <summary>
+    /// True if the link is to move to the source that was described. Null if that is still open: then, after a <see cref="Tick"/>, the current source
+    /// is asked urgently, and the other one described again.
+    /// </summary>
+    /// <param name="cluster">That of this replica's data.</param>
+    public bool? IsBetter(SourceLook look, SourceDescription seen, ClusterUuid cluster, TimeSpan now)
+    {
+        if (!IsInTrouble(now) || seen.Cluster.IsNone || seen.Cluster != cluster || seen.Node == self)
+        {
+            return IsPreferred(look, seen, cluster, now);
+        }
+
+        // Twice in a row, with a question to the current source in between: after an election, members learn of the leader one by one.
+        var isBetter = _pulse.IsWorseThan(seen, self, now);
+        if (isBetter && look.WasBetter)
+        {
+            _pulse.OnLeft(now);
+            choice.OnFailover(look.Gateway, now);
+            return true;
+        }
+
+        // Only a member is worth waiting for. A replica gets its news seconds later.
+        if (!isBetter && (now >= look.Began + WatchFor || !look.IsHub))
+        {
+            return IsPreferred(look, seen, cluster, now);
+        }
+
+        look.WasBetter = isBetter;
+        return null;
+    }
+
+    private bool IsInTrouble(TimeSpan now) => IsWatched && _pulse.Trouble(now) is not null;
+
+    /// <summary>Neither an election nor a member without a leader is a reason to fail back.</summary>
+    private bool IsPreferred(SourceLook look, SourceDescription seen, ClusterUuid cluster, TimeSpan now)
+    {
+        var isLeaderless = look.IsHub && seen.Age >= SourcePulse.MaxLeaderless;
+        return (choice.IsStale(now) || !(_looksInTrouble || isLeaderless)) && choice.OnDescribed(look.Gateway, seen, self, cluster, now);
+    }
+}
