@@ -204,7 +204,11 @@ internal sealed class NodeRuntime : IAsyncDisposable
             await _revocations.DisposeAsync().ConfigureAwait(false);
         }
 
-        await (Shards?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+        if (Shards is not null)
+        {
+            await Shards.DisposeAsync().ConfigureAwait(false);
+        }
+
         await _scrubber.DisposeAsync().ConfigureAwait(false);
         await _retainer.DisposeAsync().ConfigureAwait(false);
         try

@@ -54,26 +54,26 @@ internal sealed partial class KeyspaceClient
     }
 
     private GetBatcher Make(ReadOptions options) => new(
-        (key, deadline, cancellation) => ReadOneAsync(key, options, deadline, cancellation, mayDefer: true),
+        (key, deadline, cancellation) => ReadOneAsync(key, options, mayDefer: true, deadline, cancellation),
         async (keys, entries, deadline) =>
         {
             // What a session must see is asked when the call is made, so it covers whoever joined.
-            var answer = await ReadRowsAsync(keys, options, deadline, CancellationToken.None, mayDefer: true).ConfigureAwait(false);
+            var answer = await ReadRowsAsync(keys, options, mayDefer: true, deadline, CancellationToken.None).ConfigureAwait(false);
             return Unpack(answer, keys, AllOf(keys), entries, mayDefer: true);
         },
-        (key, deadline, cancellation) => ReadOneAsync(key, options, deadline, cancellation));
+        (key, deadline, cancellation) => ReadOneAsync(key, options, mayDefer: false, deadline, cancellation));
 
     private async ValueTask<Entry?> GetAloneAsync(Key key, ReadOptions options, Deadline deadline, CancellationToken cancellation)
     {
-        var entry = await ReadOneAsync(key, options, deadline, cancellation).ConfigureAwait(false);
+        var entry = await ReadOneAsync(key, options, mayDefer: false, deadline, cancellation).ConfigureAwait(false);
         return entry is { IsLeftOut: true } && options.WithLargeValues ? await entry.LoadAsync(cancellation).ConfigureAwait(false) : entry;
     }
 
     /// <summary>Reads a key, without a large value.</summary>
-    private async ValueTask<Entry?> ReadOneAsync(Key key, ReadOptions options, Deadline deadline, CancellationToken cancellation, bool mayDefer = false) =>
-        UnpackOne(key, await ReadRowsAsync([key], options, deadline, cancellation, mayDefer).ConfigureAwait(false), mayDefer);
+    private async ValueTask<Entry?> ReadOneAsync(Key key, ReadOptions options, bool mayDefer, Deadline deadline, CancellationToken cancellation) =>
+        UnpackOne(key, await ReadRowsAsync([key], options, mayDefer, deadline, cancellation).ConfigureAwait(false), mayDefer);
 
-    private Entry? UnpackOne(Key key, GetManyAnswer answer, bool mayDefer)
+    private Entry? UnpackOne(Key key, GetManyAnswer answer, bool mayDefer = false)
     {
         var reader = new ByteReader(answer.Rows.Span);
         if (reader.ReadCount(Limits.MaxKeysPerRead, "the number of rows") != 1)
@@ -90,7 +90,7 @@ internal sealed partial class KeyspaceClient
         };
     }
 
-    private ValueTask<GetManyAnswer> ReadRowsAsync(IReadOnlyList<Key> keys, ReadOptions options, Deadline deadline, CancellationToken cancellation, bool mayDefer) => ReadAsync(
+    private ValueTask<GetManyAnswer> ReadRowsAsync(IReadOnlyList<Key> keys, ReadOptions options, bool mayDefer, Deadline deadline, CancellationToken cancellation) => ReadAsync(
         (keyspace, node) => node.GetManyAsync(ShardOf(keyspace, keys[0]), new(Require(options, null), ReadBlocks.PackKeys(keys)) { MayDefer = mayDefer }),
         static answer => (answer.Status, answer.Context, answer.Problem), options, deadline, cancellation);
 }

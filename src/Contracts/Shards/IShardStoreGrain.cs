@@ -1,3 +1,4 @@
+using Orleans.Concurrency;
 using Quicksilver.Model;
 
 namespace Quicksilver.Contracts;

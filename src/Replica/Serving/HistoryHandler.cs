@@ -32,7 +32,7 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
         }
 
         ValueTask<HistoryAnswer> Forward(IGrainFactory grains, CancellationToken stop) => hub(request, grains, stop);
-        var answer = await reads.AnswerAsync(
+        var answer = await reads.AnswerValuesAsync(
             request.Requirement, new(keyspace), (view, stubs) => Judge(view, keyspace, request) ?? Read(view, keyspace, request, stubs), Forward, Refuse, cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.TooOld || node.Role == NodeRole.Hub)
         {

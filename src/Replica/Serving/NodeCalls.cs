@@ -105,7 +105,7 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
         using var timed = Times?.Begin("get") ?? default;
         try
         {
-            return await reads.AnswerAsync(
+            return await reads.AnswerValuesAsync(
                 request.Requirement, new(shard.Keyspace, MayDefer: request.MayDefer, Hops: request.Hops),
                 (view, stubs) => _access.Judge(view, request.Requirement.OnBehalf, shard.Keyspace, (view, shard.Keyspace, request.Keys), AccessGate.MayReadAll) is { } refusal
                     ? Refuse(refusal.Status, node.Answer(view.Progress), refusal.Problem)
@@ -130,7 +130,7 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
             return Refuse(ReadStatus.Invalid, node.Answer(node.Store.Progress), problem);
         }
 
-        return await reads.AnswerAsync(
+        return await reads.AnswerValuesAsync(
             request.Requirement, new(keyspace, IsScan: true),
             (view, stubs) => _access.Judge(view, request.Requirement.OnBehalf, keyspace, request, AccessGate.MayScan) is { } refusal
                 ? Refuse(refusal.Status, node.Answer(view.Progress), refusal.Problem)

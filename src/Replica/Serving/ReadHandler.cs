@@ -88,9 +88,9 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
                 : "This hub node does not have the session's last revision yet, and the hub may have no leader.");
     }
 
-    /// <summary>As the other overload, for a read of values: those behind stubs are fetched, and the read is made again.</summary>
+    /// <summary>As <see cref="AnswerAsync"/>, for a read of values: those behind stubs are fetched, and the read is made again.</summary>
     /// <param name="read">Is given null for a View without stubs.</param>
-    internal ValueTask<TAnswer> AnswerAsync<TAnswer>(
+    internal ValueTask<TAnswer> AnswerValuesAsync<TAnswer>(
         ReadRequirement requirement,
         ValueNeed need,
         Func<View, StubRead?, TAnswer> read,
