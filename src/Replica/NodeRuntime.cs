@@ -25,6 +25,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
     private readonly DataDirectory _directory;
     private readonly HubRole? _hub;
     private readonly UpstreamLink? _link;
+    private readonly SteeredUpstream? _steered;
     private readonly Replicator? _replicator;
     private readonly LogCompactor _retainer;
     private readonly Scrubber _scrubber;
@@ -45,26 +46,32 @@ internal sealed class NodeRuntime : IAsyncDisposable
         Store = store;
         var replicaClock = hub is null ? new ReplicaLogClock(store, time) : null;
         var clock = hub?.Clock ?? replicaClock!;
+        bool IsDownstream(string gateway) => Source?.IsPulledBy(gateway) == true;
+        var steering = hub is null ? new PullSteering(sources, IsDownstream, time, loggers.CreateLogger<PullSteering>()) : null;
         Node = new(settings.NodeId, settings.Role, settings.Region, settings.Gateway, settings.Upstreams, store, clock)
         {
-            Time = time, MaxValueBytes = settings.Role == NodeRole.Hub ? settings.MaxValueBytes : Limits.MaxLargeValueBytes,
+            Time = time, MaxValueBytes = settings.Role == NodeRole.Hub ? settings.MaxValueBytes : Limits.MaxLargeValueBytes, Steering = steering,
         };
         if (!IsEmbedded)
         {
             Func<NodeId, PeerProof?, bool>? isAdmitted = settings.Link.Transport is { } transport
                 ? new ChildIdentity(transport, time, loggers.CreateLogger<ChildIdentity>()).IsAdmitted
                 : null;
-            Source = new(settings.NodeId, store, clock, new(), time, () => _replicator?.Path ?? [], isAdmitted) { LastBackup = new(directory.Path, time) };
+            Source = new(settings.NodeId, store, clock, new(), time, () => _steered?.PausedPath ?? _replicator?.Path ?? [], isAdmitted)
+            {
+                LastBackup = new(directory.Path, time),
+            };
             Snapshots = new(settings.NodeId, store, hub?.TermOf, new(), time, isAdmitted);
         }
 
         if (replicaClock is not null)
         {
             _link = new(
-                settings.NodeId, settings.Link with { Gateways = settings.Upstreams }, sources, gateway => Source?.IsPulledBy(gateway) == true, store,
+                settings.NodeId, settings.Link with { Gateways = settings.Upstreams }, sources, gateway => IsDownstream(gateway) || steering!.Excludes(gateway), store,
                 settings.Sources, NewRandom(), time, loggers);
+            _steered = new(settings.NodeId, _link, steering!, replicaClock, time);
             _replicator = new(
-                new(settings.NodeId, settings.Region, settings.Gateway), store, _link, replicaClock, new(), NewRandom(), time, loggers.CreateLogger<Replicator>(),
+                new(settings.NodeId, settings.Region, settings.Gateway), store, _steered, replicaClock, new(), NewRandom(), time, loggers.CreateLogger<Replicator>(),
                 settings.Keyspaces);
         }
 
@@ -83,6 +90,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
         // Not in Start: the gateway opens before that.
         _revocations = settings.Link.Transport is { } secured ? new(store, secured, hasPorts: !IsEmbedded, loggers.CreateLogger<RevocationWatch>()) : null;
         _revocations?.Start();
+        _steered?.WhilePaused = _revocations is null ? null : _revocations.AskHubAsync;
     }
 
     public NodeContext Node { get; }
@@ -204,6 +212,9 @@ internal sealed class NodeRuntime : IAsyncDisposable
         }
         finally
         {
+            _steered?.Dispose();
+            Node.Steering?.Dispose();
+
             // Whoever still has a View of the store may read it to the end.
             Source?.Dispose();
             Snapshots?.Dispose();

@@ -25,6 +25,7 @@ public sealed class AccessTests(SharedCluster shared)
                 "/v1/any/key", "/v1/any?watch", "/v1/any?keysOnly",
             }.Select(target => (HttpMethod.Get, target)),
             (HttpMethod.Put, "/v1/any"), (HttpMethod.Put, "/v1/any/key"), (HttpMethod.Post, "/v1/any"), (HttpMethod.Delete, "/v1/any/key"), (HttpMethod.Post, "/api/hub/remove"),
+            (HttpMethod.Post, "/api/replication/pause"),
         ];
         foreach (var (method, target) in requests)
         {
@@ -80,7 +81,7 @@ public sealed class AccessTests(SharedCluster shared)
         foreach (var (method, target) in new[]
         {
             (HttpMethod.Put, "/v1/any"), (HttpMethod.Put, "/v1/any/key"), (HttpMethod.Post, "/v1/any"), (HttpMethod.Delete, "/v1/any?confirm=any"), (HttpMethod.Delete, "/v1/any/key"),
-            (HttpMethod.Post, "/api/hub/remove"),
+            (HttpMethod.Post, "/api/hub/remove"), (HttpMethod.Post, "/api/replication/pause"),
         })
         {
             using var answer = await site.SendAsync(method, target, "{}", Site.Change, ("If-None-Match", "*"));

@@ -49,7 +49,7 @@ public sealed class SerializerTests : IDisposable
         new NextPageRequest(5, 6, new(7), 8, TimeSpan.FromSeconds(3), TimeSpan.FromMilliseconds(4)),
         new LogPage(PageStatus.SourceDamaged, Cluster, Position, new(4), new(99), TimeSpan.MaxValue, new(10), new(20), Bytes),
         new LogPage(PageStatus.Ok, default, default, default, default, default, new(1), new(1), default),
-        new LogPage(PageStatus.Ok, Cluster, Position, new(4), new(99), TimeSpan.Zero, new(10), new(20), Bytes, [Node, Node], PageEncoding.Zstd, 99, Chain, 7),
+        new LogPage(PageStatus.Ok, Cluster, Position, new(4), new(99), TimeSpan.Zero, new(10), new(20), Bytes, [Node, Node], PageEncoding.Zstd, 99, Chain, 7) { IsSourcePaused = true },
         new OpenSnapshotRequest(Node, Region, Cluster, ["flags"], ["routes"], true, new(7), Proof) { Newest = Position.History, WithKeptRows = true }, Proof, new OpenSnapshotAnswer(SnapshotStatus.Ok, 5, Bytes),
         new NextBlockRequest(5, SnapshotSection.Records, Bytes, 8), new NextBlockAnswer(SnapshotStatus.SourceDamaged, Bytes),
         Context, Context with { WriteGateway = null }, new NodeHealth(Context, "lags"), new NodeHealth(Context, null), new CallId(7, 9), new CommitManyRequest(Bytes) { Call = new(7, 9), Cluster = Cluster, OnBehalf = "checkout", History = Position.History, Authors = ["cert:admin", null] },
@@ -76,11 +76,16 @@ public sealed class SerializerTests : IDisposable
         new ClusterStatus(Context, [Status, Status with { Lag = null }], ["silent-0"]) { Starting = [new(Node, "opening")] }, new StartingNode(Node, "opening"),
         new PeerRequest(Node, NodeId.Parse("eu-1"), Cluster, Position.History, Proof), new PeerAnswer(Cluster, Position.History, "problem"),
         new RosterEntry(Node, Region, NodeRole.Replica, "eu:5022", "10.0.0.1:5022", 3, IsRetired: true),
+        Pin, Steering, new SteeringAnswer(Status with { Steering = Steering }, "refusal"),
         Copy, Scrub, Status with { Condition = NodeCondition.Pulling, ReadsPerSecond = 1.5, Copy = Copy, Scrub = Scrub },
         Disk, Status with { Disk = Disk },
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
         new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, new([Bytes], Bytes), [Below]),
     ];
+
+    private static PullOverride Pin => new("ada", DateTimeOffset.UnixEpoch.AddYears(60), "a:1");
+
+    private static SteeringStatus Steering => new("a:1", ["a:1", "b:2"], Pin with { Source = null }, Pin);
 
     private static NodeSample Sample => new(new(7), TimeSpan.FromSeconds(3), 99);
 

@@ -144,6 +144,12 @@ internal static class Diagnosis
             // A replica repairs itself.
             yield return Say(0, $"{node.Node} is {node.State}", "quicksilvercorruption", node.Role == NodeRole.Hub ? $"qs hub repair {node.Node}" : null);
         }
+        else if (node.Steering?.Pause is { } pause)
+        {
+            yield return Say(
+                2, $"{node.Node} is paused {SteeringText.ByAndUntil(pause)}, or until it restarts: it gets no changes. It still serves reads and writes.",
+                "replication-is-paused-or-pinned", $"qs replication resume --node {node.Node}");
+        }
         else if (condition is NodeCondition.Disconnected or NodeCondition.Retrying)
         {
             yield return Say(2, $"{node.Node} does not replicate ({node.State}). It still serves reads.", "quicksilverdisconnected");
@@ -157,6 +163,14 @@ internal static class Diagnosis
         else if (node is { Role: NodeRole.Replica, Lag: null })
         {
             yield return Say(3, $"{node.Node} replicates but has not caught up with its upstream yet.", "quicksilverlaghigh", "qs lag");
+        }
+
+        if (node.Steering is { Pin: { } pin } steering
+            && (steering.Source is null || (steering.Pause is null && (condition is NodeCondition.Disconnected or NodeCondition.Retrying || node.Lag > MaxLag))))
+        {
+            yield return Say(
+                1, $"{node.Node} is pinned to {pin.Source} {SteeringText.ByAndUntil(pin)} and gets no current data from there. It does not fail over, and writes through it can fail.",
+                "replication-is-paused-or-pinned", $"qs replication source --auto --node {node.Node}");
         }
 
         if (node.Notice is { } notice)

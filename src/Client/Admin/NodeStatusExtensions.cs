@@ -15,6 +15,7 @@ public static class NodeStatusExtensions
         ("connecting", NodeCondition.Connecting),
         ("retrying", NodeCondition.Retrying),
         ("disconnected", NodeCondition.Disconnected),
+        ("paused", NodeCondition.Paused),
         ("stopped", NodeCondition.Stopped),
         ("disk nearly full", NodeCondition.DiskFull),
         ("storage failed", NodeCondition.StorageFailed),

@@ -96,6 +96,13 @@ internal static class NodeStatusJson
         json.WriteNumber("queuedCommands", node.QueuedCommands);
         json.WriteNumber("waitingReads", node.WaitingReads);
         json.WriteNumber("readsPerSecond", Math.Round(node.ReadsPerSecond, 1));
+        if (node.Steering is { } steering)
+        {
+            json.WriteStartObject("replication");
+            Write(json, steering);
+            json.WriteEndObject();
+        }
+
         if (node.Copy is { } copy)
         {
             json.WriteStartObject("snapshot");
@@ -132,6 +139,40 @@ internal static class NodeStatusJson
 
             json.WriteEndArray();
         }
+    }
+
+    /// <summary>Writes the fields into an object that the caller has begun.</summary>
+    public static void Write(Utf8JsonWriter json, SteeringStatus steering)
+    {
+        json.WriteString("source", steering.Source);
+        json.WriteStartArray("candidates");
+        foreach (var candidate in steering.Candidates)
+        {
+            json.WriteStringValue(candidate);
+        }
+
+        json.WriteEndArray();
+        Write(json, "pause", steering.Pause);
+        Write(json, "pin", steering.Pin);
+    }
+
+    private static void Write(Utf8JsonWriter json, string name, PullOverride? set)
+    {
+        if (set is null)
+        {
+            json.WriteNull(name);
+            return;
+        }
+
+        json.WriteStartObject(name);
+        json.WriteString("by", set.By);
+        json.WriteString("until", set.Until.UtcDateTime);
+        if (set.Source is { } source)
+        {
+            json.WriteString("source", source);
+        }
+
+        json.WriteEndObject();
     }
 
     public static string Name(NodeRole role) => role == NodeRole.Hub ? "hub" : "replica";

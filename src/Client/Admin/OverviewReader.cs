@@ -106,6 +106,10 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
         }
     }
 
+    /// <summary>As <see cref="SteeringCommand.RunAsync(LinkSession, NodeId?, TimeProvider, CancellationToken)"/>. Throws as <see cref="NodesAsync"/>.</summary>
+    internal async Task<SteeringOutcome[]> SteerAsync(SteeringCommand command, RegionName region, NodeId? only, CancellationToken cancellation) =>
+        await command.RunAsync(await ConnectAsync(region, cancellation).ConfigureAwait(false), only, time, cancellation).ConfigureAwait(false);
+
     private async Task<LinkSession> ConnectAsync(RegionName region, CancellationToken cancellation)
     {
         if (_last is null)

@@ -82,6 +82,11 @@ internal static class OverviewSummary
             return conditions.Contains(NodeCondition.Corrupted) ? "corrupted" : conditions.Contains(NodeCondition.StorageFailed) ? "storage failed" : "stopped";
         }
 
+        if (conditions.TrueForAll(condition => condition == NodeCondition.Paused))
+        {
+            return "paused";
+        }
+
         // The relay alone is connected to the outside: the others go on pulling from it.
         var isLevel = lag <= Level || (lag <= Diagnosis.MaxLag && behind == 0);
         if (isLevel && !conditions.TrueForAll(condition => condition == NodeCondition.Disconnected))

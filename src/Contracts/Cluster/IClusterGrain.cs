@@ -62,6 +62,9 @@ public enum NodeCondition : byte
 
     /// <summary>Damage was found on its disk.</summary>
     Corrupted = 12,
+
+    /// <summary>An operator has paused its replication.</summary>
+    Paused = 13,
 }
 
 /// <summary>A snapshot that a node receives.</summary>
@@ -155,6 +158,10 @@ public sealed record NodeStatus(
     /// <summary>Null from older nodes.</summary>
     [Id(29)]
     public ScrubStatus? Scrub { get; init; }
+
+    /// <summary>Null from hub members and older nodes.</summary>
+    [Id(31)]
+    public SteeringStatus? Steering { get; init; }
 
     /// <summary>Null from older nodes, and if the node cannot measure it.</summary>
     [Id(30)]

@@ -19,6 +19,10 @@ internal interface IClusterView : IAsyncDisposable
 
     /// <summary>As <see cref="OverviewReader.Connect"/>.</summary>
     QuicksilverClient Connect(RegionName region, TimeSpan deadline);
+
+    /// <summary>As <see cref="OverviewReader.SteerAsync"/>. A view that only shows has no node to steer.</summary>
+    Task<SteeringOutcome[]> SteerAsync(SteeringCommand command, RegionName region, NodeId? only, CancellationToken cancellation) =>
+        Task.FromResult<SteeringOutcome[]>([]);
 }
 
 /// <summary>Sees a cluster through its gateways.</summary>
@@ -37,6 +41,10 @@ internal sealed class ClusterView(DashboardOptions options, TimeProvider time, I
 
     /// <inheritdoc/>
     public QuicksilverClient Connect(RegionName region, TimeSpan deadline) => _reader.Connect(region, deadline);
+
+    /// <inheritdoc/>
+    public Task<SteeringOutcome[]> SteerAsync(SteeringCommand command, RegionName region, NodeId? only, CancellationToken cancellation) =>
+        _reader.SteerAsync(command, region, only, cancellation);
 
     public ValueTask DisposeAsync() => _reader.DisposeAsync();
 }

@@ -14,13 +14,14 @@ namespace Quicksilver.Dashboard;
 /// </summary>
 internal sealed class DashboardSite(
     DashboardOptions options, SignIn signIn, Page page, OverviewFeed feed, RegionNodes nodes, Everywhere everywhere, Comparison comparison, HubChanges hub, HttpApi http,
-    FlagApi flags, RefusalLog refusals, IHostApplicationLifetime host)
+    ReplicationChanges replication, FlagApi flags, RefusalLog refusals, IHostApplicationLifetime host)
 {
     private const string Data = "/v1";
     private const string Api = "/api";
     private const string Regions = "/api/regions";
     private const string Keys = "/api/everywhere";
     private const string Hub = "/api/hub";
+    private const string Replication = "/api/replication";
 
     private static readonly string s_version =
         typeof(DashboardSite).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";
@@ -142,7 +143,7 @@ internal sealed class DashboardSite(
     /// <summary>What the page asks for beside the public API.</summary>
     private async Task AnswerPageAsync(HttpContext context, string raw, string path, string by)
     {
-        if (!await HasMethodAsync(context, RequestTarget.IsBelow(raw, Hub) ? "POST" : "GET").ConfigureAwait(false))
+        if (!await HasMethodAsync(context, RequestTarget.IsBelow(raw, Hub) || RequestTarget.IsBelow(raw, Replication) ? "POST" : "GET").ConfigureAwait(false))
         {
             return;
         }
@@ -189,6 +190,9 @@ internal sealed class DashboardSite(
                 break;
             case var _ when RequestTarget.IsBelow(raw, Hub) && RequestTarget.Parse(raw, Hub) is { Keyspace: { } change, Key: null }:
                 await hub.RunAsync(context, change, by).ConfigureAwait(false);
+                break;
+            case var _ when RequestTarget.IsBelow(raw, Replication) && RequestTarget.Parse(raw, Replication) is { Keyspace: { } change, Key: null }:
+                await replication.RunAsync(context, change, by).ConfigureAwait(false);
                 break;
             default:
                 throw NotFound("There is nothing here.");

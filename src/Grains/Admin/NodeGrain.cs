@@ -35,7 +35,8 @@ public sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecor
 
             if (await node.Store.Waiters.WaitAsync(at, CatchUp, time, cancellation) != WaitResult.Reached)
             {
-                return Problem($"The node is at revision {node.Store.Progress.Position.Revision} and did not reach {at} within {CatchUp.TotalSeconds} s.");
+                var why = node.Steering?.PauseNotice is { } pause ? $": {pause}" : "";
+                return Problem($"The node is at revision {node.Store.Progress.Position.Revision} and did not reach {at} within {CatchUp.TotalSeconds} s{why}.");
             }
 
             return await pins.HashAsync(pin, at, keyspaces is null ? null : only, keepPin, cancellation) is { } hashes

@@ -14,8 +14,8 @@ public sealed class LogSourceGrain(NodeContext node, LogSource source)
     /// <inheritdoc/>
     public ValueTask<OpenPullAnswer> Open(OpenPullRequest request) => source.OpenAsync(request, CancellationToken.None);
 
-    /// <inheritdoc/>
-    public ValueTask<SourceDescription> Describe() => new(source.Describe());
+    /// <summary>A paused node names no age, so that no replica fails back to it.</summary>
+    public ValueTask<SourceDescription> Describe() => new(IsPaused ? source.Describe() with { Age = null } : source.Describe());
 
     /// <inheritdoc/>
     public async ValueTask<LogPage> Next(NextPageRequest request, CancellationToken cancellation)
@@ -28,8 +28,11 @@ public sealed class LogSourceGrain(NodeContext node, LogSource source)
             span.ActivityTraceFlags &= ~ActivityTraceFlags.Recorded;
         }
 
-        return page;
+        // Pages are still served: a downstream without another source would otherwise hear nothing, and become not ready.
+        return IsPaused ? page with { IsSourcePaused = true } : page;
     }
+
+    private bool IsPaused => node.Steering?.Paused is not null;
 
     Task IIncomingGrainCallFilter.Invoke(IIncomingGrainCallContext context) => NodeForwarding.InvokeAsync(context, node.Node);
 }

@@ -186,6 +186,9 @@ public sealed record LogPage(
     [property: Id(12)] ChainHash Chain = default,
     [property: Id(13)] ulong Checksum = 0)
 {
+    /// <summary>True if an operator has paused the source's own replication. Never from older builds.</summary>
+    [Id(14)] public bool IsSourcePaused { get; init; }
+
     /// <summary>True where it is as its source made it.</summary>
     public bool IsWhole => Checksum == ComputeChecksum();
 

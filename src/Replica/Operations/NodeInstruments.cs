@@ -58,6 +58,12 @@ internal sealed class NodeInstruments : IDisposable
             _meter.CreateObservableCounter("quicksilver.pages.sent", () => source.Bytes.Sent, unit: "By", description: "Records sent to downstream nodes, as sent.");
         }
 
+        if (node.Steering is { } steering)
+        {
+            _meter.CreateObservableGauge("quicksilver.replication.paused", () => steering.Paused is null ? 0 : 1, description: "1 while an operator has paused replication.");
+            _meter.CreateObservableGauge("quicksilver.replication.pinned", () => steering.Pinned is null ? 0 : 1, description: "1 while an operator has pinned the upstream.");
+        }
+
         if (link is not null)
         {
             _meter.CreateObservableGauge("quicksilver.upstream.connected", () => link.Session is null ? 0 : 1, description: "1 if connected to an upstream.");

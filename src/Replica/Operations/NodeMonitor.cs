@@ -51,6 +51,7 @@ internal sealed class NodeMonitor(
                 ReadsPerSecond = _reads.Of(node.Reads.Total), Scrub = new(scrubber.Passes, scrubber.SincePass, scrubber.Damage?.Message),
                 Copy = replicator?.Copy is { } copy ? new(copy.Source, copy.ReceivedBytes, copy.EstimatedBytes) : null,
                 Disk = Disk?.Measure(),
+                Steering = node.Steering is { } steering ? new(link?.Session?.Gateway, steering.Candidates, steering.Paused, steering.Pinned) : null,
             };
         }
     }
@@ -103,6 +104,7 @@ internal sealed class NodeMonitor(
             return status.State switch
             {
                 PullState.Stopped => (NodeCondition.Stopped, $"stopped ({status.StopReason}): {status.Trouble}"),
+                _ when node.Steering?.Paused is { } pause => (NodeCondition.Paused, $"paused {SteeringText.ByAndUntil(pause)}"),
                 PullState.Pulling => (NodeCondition.Pulling, "pulling"),
                 PullState.Bootstrapping => (NodeCondition.Bootstrapping, "bootstrapping"),
                 PullState.Disconnected => (NodeCondition.Disconnected, $"disconnected: {Diagnosis.InShort(link!.Trouble)}"),
@@ -143,7 +145,8 @@ internal sealed class NodeMonitor(
 
     /// <inheritdoc/>
     public string? NotPreferred =>
-        NotReady ?? (hub?.Invoke() is { Role: RaftRole.Candidate } && Lag > MaxLeaderless ? "this hub member has no leader" : LeaderLinkProblem?.Invoke());
+        NotReady ?? node.Steering?.PauseNotice
+        ?? (hub?.Invoke() is { Role: RaftRole.Candidate } && Lag > MaxLeaderless ? "this hub member has no leader" : LeaderLinkProblem?.Invoke());
 
     /// <summary>
     /// Why the node should get no traffic, or null. Does not depend on whether the hub can be reached, but for a hub member that has just started: who
@@ -190,13 +193,15 @@ internal sealed class NodeMonitor(
                 return $"replication stopped ({stopped.StopReason}): {stopped.Trouble}";
             }
 
-            if (link is not null && replicator?.Status.State != PullState.Bootstrapping && SilenceOf(link.ConnectedFor, replicaClock?.Silence, maxLag) is { } silence)
+            // A paused node serves what it has, as one that is cut off does.
+            var isExplained = node.Steering?.Explains(Lag) == true;
+            if (!isExplained && link is not null && replicator?.Status.State != PullState.Bootstrapping && SilenceOf(link.ConnectedFor, replicaClock?.Silence, maxLag) is { } silence)
             {
                 return silence;
             }
 
             // Records that are known and not here: the age says for how long. A node that is cut off knows of none.
-            if (node.Role == NodeRole.Replica && LagRevisions is > 0 && !(Lag <= maxLag))
+            if (node.Role == NodeRole.Replica && LagRevisions is > 0 && !(Lag <= maxLag) && !(isExplained && Lag is not null))
             {
                 return Lag is { } lag ? $"the node lags its upstream by {lag.TotalSeconds:0} s" : "the node has not caught up with its upstream yet";
             }

@@ -1,5 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Client;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Policies;
 using Quicksilver.Storage;
@@ -15,6 +17,10 @@ internal sealed partial class RevocationWatch(NodeStore store, PeerTransport tra
 
     private readonly Lock _gate = new();
     private (KeyspaceId Id, ChainHash Chain)? _read;
+    private HashSet<string> _stored = [];
+
+    // What the hub listed during a pause. In force until the store has come as far.
+    private (HashSet<string> Keys, LogPosition At)? _heard;
     private string? _problem;
     private string? _revokedOwn;
     private ITimer? _timer;
@@ -26,11 +32,73 @@ internal sealed partial class RevocationWatch(NodeStore store, PeerTransport tra
         _timer = transport.Time.CreateTimer(_ => Check(), null, Period, Period);
     }
 
+    /// <summary>Reads the list at the hub. A pause must not delay a revocation: the holder of a leaked certificate could pause the node that it uses.</summary>
+    public async Task AskHubAsync(LinkSession upstream, CancellationToken cancellation)
+    {
+        var newest = new ReadRequirement(ReadConsistency.Linearizable, store.Progress.Cluster, default, false);
+        if (await upstream.Node.ResolveAsync(AccessPolicy.Keyspace, newest, cancellation).AsTask().WaitAsync(cancellation).ConfigureAwait(false)
+            is not { Keyspace: { } keyspace })
+        {
+            return;
+        }
+
+        var keys = new HashSet<string>();
+        var request = new ScanRequest(newest, new(Encoding.ASCII.GetBytes(RevocationRows.Prefix)), default, default, Limits.MaxScanRows, default);
+        while (await upstream.Node.ScanAsync(keyspace.Id, request, cancellation).AsTask().WaitAsync(cancellation).ConfigureAwait(false)
+            is { Status: ReadStatus.Ok } page)
+        {
+            AddKeys(page.Rows, keys);
+            if (page.Cursor.Length == 0)
+            {
+                Hear(keys, page.Context.Position);
+                return;
+            }
+
+            request = request with { Cursor = page.Cursor };
+        }
+    }
+
+    private static void AddKeys(Payload rows, HashSet<string> keys)
+    {
+        var reader = new ByteReader(rows.Span);
+        for (var left = reader.ReadCount(Limits.MaxScanRows, "the number of rows"); left > 0; left--)
+        {
+            if (RevocationRows.KeyIdOf(ReadBlocks.ReadScanned(ref reader, out _)) is { } key)
+            {
+                keys.Add(key);
+            }
+        }
+    }
+
+    private void Hear(HashSet<string> keys, LogPosition at)
+    {
+        lock (_gate)
+        {
+            var isNew = !keys.SetEquals(_heard?.Keys ?? _stored);
+            _heard = (keys, at);
+            if (isNew)
+            {
+                Apply(_stored);
+            }
+        }
+    }
+
     private void Check()
     {
         lock (_gate)
         {
+            // Order matters: the list that is read next is of this position, or a later one.
+            var own = _heard is null ? default : store.Progress.Position;
             var problem = Read();
+            if (_heard is var (keys, at) && (own.Covers(at) || own.History.Replaces(at.History)))
+            {
+                _heard = null;
+                if (!keys.IsSubsetOf(_stored))
+                {
+                    Apply(_stored);
+                }
+            }
+
             if (problem is not null && problem != _problem && hasPorts)
             {
                 LogUnknown(problem);
@@ -93,8 +161,10 @@ internal sealed partial class RevocationWatch(NodeStore store, PeerTransport tra
         return keys;
     }
 
-    private void Apply(HashSet<string> keys)
+    private void Apply(HashSet<string> stored)
     {
+        _stored = stored;
+        HashSet<string> keys = [.. stored, .. _heard?.Keys ?? []];
         transport.Revoke(keys);
         if (KeyId.Of(transport.Current.Own) is var own && keys.Contains(own) && own != _revokedOwn)
         {

@@ -46,10 +46,14 @@ internal static class ReportCheck
         Path = [.. (node.Path ?? []).Where(source => NodeId.TryParse(source.Value, out _)).Take(MaxNames)],
         Keyspaces = node.Keyspaces is null ? null : CleanNames(node.Keyspaces, MaxNames),
         Notice = node.Notice is { } notice ? Clean(notice, MaxTextLength) : null,
+        Steering = node.Steering is { } steering ? new(null, [], Clean(steering.Pause), Clean(steering.Pin)) : null,
         Copy = node.Copy is { } copy && NodeId.TryParse(copy.Source.Value, out _) ? copy : null,
         Scrub = node.Scrub is { } scrub ? scrub with { Damage = scrub.Damage is { } damage ? Clean(damage, MaxTextLength) : null } : null,
         Disk = node.Disk is { ChangeLogKeptBecause: { } because } disk ? disk with { ChangeLogKeptBecause = Clean(because, MaxTextLength) } : node.Disk,
     };
+
+    private static PullOverride? Clean(PullOverride? set) =>
+        set is null ? null : new(Clean(set.By, MaxStateLength * 2), set.Until, set.Source is null ? null : Clean(set.Source, MaxGatewayLength));
 
     private static string[] CleanNames(string[] names, int most) => [.. names.Take(most).Select(name => Clean(name, MaxStateLength * 2))];
 

@@ -50,7 +50,7 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
         var from = request.UpTo ?? view.Position.Revision;
         if (from > view.Position.Revision)
         {
-            return Refuse(ReadStatus.NotYet, node.Answer(view.Progress), null);
+            return Refuse(ReadStatus.NotYet, node.Answer(view.Progress), node.PauseProblem);
         }
 
         // Of the log of others this node may have nothing, or not enough.

@@ -76,7 +76,7 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
         if (request.UpTo > view.Position.Revision)
         {
-            return Refuse(ReadStatus.NotYet, node.Answer(view.Progress), null);
+            return Refuse(ReadStatus.NotYet, node.Answer(view.Progress), node.PauseProblem);
         }
 
         // What was before may be what he was not to read.

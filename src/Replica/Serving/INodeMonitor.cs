@@ -17,8 +17,8 @@ public interface INodeMonitor
     string? NotReady { get; }
 
     /// <summary>
-    /// Why a client that has other gateways should use one of them, or null: as <see cref="NotReady"/>, or that this hub member has no leader. Load balancers
-    /// are not told the latter, because they would stop all reads of a hub without a majority.
+    /// Why a client that has other gateways should use one of them, or null: as <see cref="NotReady"/>, or that this hub member has no leader, or this
+    /// replica is paused. Load balancers are not told these two, because they would stop all reads of a hub without a majority, or of a paused region.
     /// </summary>
     string? NotPreferred => NotReady;
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Quicksilver.Contracts;
+using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Storage;
 
@@ -19,6 +20,12 @@ public sealed record NodeContext(
 
     /// <summary>Keys that were looked up here, and rows that were listed.</summary>
     internal ReadCounter Reads { get; } = new();
+
+    /// <summary>Null on a hub node.</summary>
+    internal PullSteering? Steering { get; init; }
+
+    /// <summary>Why a revision that this node lacks will not come soon; null if it is not paused.</summary>
+    internal string? PauseProblem => Steering?.PauseNotice is { } pause ? $"The node does not have the revision that this read requires: {pause}" : null;
 
     /// <summary>What an answer from a View says beside its result.</summary>
     public AnswerContext Answer(StoreProgress progress) => new(progress.Cluster, progress.Position, Clock.Now, null);

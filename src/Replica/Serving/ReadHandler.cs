@@ -82,7 +82,8 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
 
         return refuse(
             admission.Status, node.Answer(node.Store.Progress),
-            admission.Status != ReadStatus.Unavailable ? null
+            admission.Status == ReadStatus.NotYet && node.PauseProblem is { } paused ? $"{paused}, and the hub did not answer in its place"
+                : admission.Status != ReadStatus.Unavailable ? null
                 : requirement.Consistency == ReadConsistency.Linearizable ? "A linearizable read needs the hub, which has no leader or is unreachable."
                 : "This hub node does not have the session's last revision yet, and the hub may have no leader.");
     }
@@ -176,6 +177,12 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
 
         if (requirement.Consistency != ReadConsistency.Linearizable)
         {
+            if (node.Steering?.Paused is not null)
+            {
+                // The revision will not come, so the read does not wait for it.
+                return new(new Admission(ReadStatus.NotYet, null, AskHub: true));
+            }
+
             return node.Role == NodeRole.Hub && !requirement.AllowStaleWhenCutOff
                 ? AdmitSessionAtHubAsync(requirement.AtLeast.Revision, cancellation)
                 : AdmitAfterWaitAsync(requirement.AtLeast.Revision, cancellation);

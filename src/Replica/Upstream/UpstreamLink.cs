@@ -24,7 +24,7 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
     private SessionMerger? _merger;
 
     /// <param name="candidates">The gateways of all sources as they are known now, best first.</param>
-    /// <param name="isDownstream">True for the gateway of a node that pulls from this one.</param>
+    /// <param name="isDownstream">True for the gateway of a node that pulls from this one, or that must not be tried for another reason.</param>
     public UpstreamLink(
         NodeId self, GatewayLinkOptions options, Func<IReadOnlyList<string>> candidates, Func<string, bool> isDownstream, NodeStore store,
         SourceOptions sources, Random random, TimeProvider time, ILoggerFactory loggers)
@@ -127,6 +127,15 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
     {
         _policy.OnLeft(connection.Gateway, fault);
         if (_link.Current is { } session && session.Lost == connection.Lost)
+        {
+            _link.Drop(session);
+        }
+    }
+
+    /// <summary>Gives up a session without counting it against its source.</summary>
+    public void Drop(LinkSession? session)
+    {
+        if (session is not null)
         {
             _link.Drop(session);
         }

@@ -137,6 +137,18 @@ public sealed partial class AccessTests
                     var state = session.Grains.GetGrain<INodeGrain>(Node);
                     var pin = await state.Pin();
                     return (await state.StateHash(pin.Pin, pin.Position.Revision, null, keepPin: false, Stop)) is { Problem: null } hash ? $"{hash.State}" : "!";
+                case ["replication", var verb]:
+                    // A member of the hub has no pull to steer, and says so to whoever may steer one.
+                    var pull = session.Grains.GetGrain<IReplicationGrain>(Node);
+                    var steered = await (verb switch
+                    {
+                        "pause" => pull.Pause(TimeSpan.FromMinutes(1), name),
+                        "resume" => pull.Resume(name),
+                        "pin" => pull.Pin("127.0.0.1:1", TimeSpan.FromMinutes(1), name),
+                        "unpin" => pull.Unpin(name),
+                        _ => pull.Status(),
+                    });
+                    return steered.Refusal == SteeringText.OfHub ? steered.Refusal : $"!{steered.Refusal}";
                 case ["members"]:
                     return (await hub.Members()) is { Status: HubAnswerStatus.Ok } members ? $"{members.Leader}" : "!";
                 case ["describe"]:

@@ -150,6 +150,9 @@ public sealed class RevocationTests : IAsyncLifetime
         await Task.WhenAll(WorksAsync(shop), WorksAsync(thief));
         using var watch = await browser.GetStreamAsync(new Uri($"https://127.0.0.1:{_cluster.HttpPort("hub")}/v1/flags?watch"), Stop);
 
+        // A pause does not delay a revocation.
+        await QsAsync("replication", "pause", "--node", "eu");
+        Assert.Equal("cert:admin", _cluster["eu"].Status.Steering?.Pause?.By);
         await QsAsync("certificates", "renew", "shop", "eu", "--new-key", "--directory", PathOf("ca"));
         ReloadAll();
         Assert.Contains("connects with it", (await QsAsync(1, "certificates", "revoke", PathOf("ca/admin.pem"))).Errors, StringComparison.Ordinal);
@@ -163,6 +166,7 @@ public sealed class RevocationTests : IAsyncLifetime
         await WorksAsync(shop);
         Assert.Contains("quicksilver://prod/shop", await QsAsync("certificates", "revoked"), StringComparison.Ordinal);
 
+        await QsAsync("replication", "resume", "--node", "eu");
         await QsAsync("certificates", "revoke", stolen, "--undo");
         await Eventually.TrueAsync(async () => await Record.ExceptionAsync(() => WorksAsync(thief)) is null, "a certificate that is accepted again", Stop);
     }

@@ -85,6 +85,16 @@ export interface NodeStatus {
     snapshot?: { source: string; receivedBytes: number; expectedBytes: number } | null;
     scrub?: { passes: number; secondsAgo?: number; damage?: string } | null;
     members?: string[] | null;
+
+    /** Not of hub members and older nodes. */
+    replication?: { source: string | null; candidates: string[]; pause: Override | null; pin: Override | null };
+}
+
+/** A pause, or a pin to a source. */
+export interface Override {
+    by: string;
+    until: string;
+    source?: string;
 }
 
 export interface Nodes {

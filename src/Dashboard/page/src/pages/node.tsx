@@ -6,6 +6,7 @@ import { Behind, Command, Fact, Failure, LevelMark, Old } from '../parts';
 import { to } from '../router';
 import { overview } from '../state';
 import { Troubles } from '../troubles';
+import { Replication } from './replication';
 
 const everySeconds = 2;
 
@@ -18,7 +19,7 @@ interface Trend {
 }
 
 export function NodePage({ region, name }: { region: string; name: string }) {
-    const { value, at, problem } = useLoaded(stop => get<Nodes>(`api/regions/${region}`, stop), [region], everySeconds);
+    const { value, at, problem, again } = useLoaded(stop => get<Nodes>(`api/regions/${region}`, stop), [region], everySeconds);
     const node = value?.nodes.find(other => other.node === name);
     const isSilent = value !== null && node === undefined;
     const level = node?.level ?? (isSilent ? 'silent' : 'unspecified');
@@ -35,6 +36,7 @@ export function NodePage({ region, name }: { region: string; name: string }) {
             {isSilent && <p>Look whether its process runs, and what the last line of its log says. Then: <Command line="qs status" /></p>}
             {node && <Old seconds={value!.age} since={at} />}
             {node && <Facts node={node} />}
+            {node && <Replication key={name} region={region} name={name} nodes={[node]} again={again} />}
             {node && <Graphs region={region} node={node} />}
         </main>
     );

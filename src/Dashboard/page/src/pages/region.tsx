@@ -6,9 +6,10 @@ import { to } from '../router';
 import { overview, silence } from '../state';
 import { Troubles } from '../troubles';
 import { NodeTable } from './nodes';
+import { Replication } from './replication';
 
 export function RegionPage({ region }: { region: string }) {
-    const { value, at, problem } = useLoaded(stop => get<Nodes>(`api/regions/${region}`, stop), [region], 2);
+    const { value, at, problem, again } = useLoaded(stop => get<Nodes>(`api/regions/${region}`, stop), [region], 2);
     const known = overview.value;
     const summary = known?.regions.find(other => other.region === region);
     const below = known?.regions.filter(other => other.upstream === region && other.region !== region) ?? [];
@@ -33,6 +34,7 @@ export function RegionPage({ region }: { region: string }) {
             <h2>Nodes</h2>
             {value === null ? <p class="none">{problem === null && `Asking ${region} …`}</p> : <NodeTable region={region} nodes={value} at={at} />}
             <Failure problem={problem}>{value !== null && ` Shown is what was heard ${duration((Date.now() - at) / 1000)} ago.`}</Failure>
+            {value !== null && <Replication key={region} region={region} nodes={value.nodes} again={again} />}
         </main>
     );
 }

@@ -1,0 +1,38 @@
+using Microsoft.Extensions.Logging;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>Finds replicas from any gateway of the cluster, and runs a <see cref="SteeringCommand"/> there: behind <c>qs replication</c>.</summary>
+/// <param name="certificate">As <see cref="ClusterInspector.Certificate"/>.</param>
+/// <param name="timeout">As <see cref="ClusterInspector.Timeout"/>.</param>
+internal sealed class ReplicationAdministrator(IReadOnlyList<string> gateways, string? certificate, TimeSpan timeout, TimeProvider time, ILoggerFactory loggers)
+{
+    /// <summary>
+    /// Runs it at one node, at those of one region, or at all replicas if neither is named. With a certificate, it runs in the name of that. Throws
+    /// <see cref="QuicksilverException"/>: InvalidRequest if there is no such node or region, Unavailable if no gateway answers.
+    /// </summary>
+    public async Task<IReadOnlyList<SteeringOutcome>> RunAsync(SteeringCommand command, NodeId? node, RegionName? region, CancellationToken cancellation)
+    {
+        var transport = ClientCertificate.Load(certificate, time, loggers);
+        await using var links = new GatewayLinks(transport, time, loggers);
+        var walk = new ClusterWalk(links, timeout, time);
+        await walk.RunAsync(gateways, cancellation).ConfigureAwait(false);
+
+        bool IsNamed(NodeId name, RegionName place, NodeRole role) => node is not null ? name == node : region is not null ? place == region : role == NodeRole.Replica;
+        var places = walk.Nodes.Where(found => IsNamed(found.Node, found.Region, found.Role)).Select(found => found.Region).ToHashSet();
+        var sessions = walk.Sessions.Select(asked => asked.Session).Where(session => places.Contains(session.Hello.Region)).DistinctBy(session => session.Hello.Region);
+        var named = transport is null ? command : command with { By = $"cert:{transport.Current.Name.Name}" };
+        var outcomes = (await Task.WhenAll(sessions.Select(session => named.RunAsync(session, node, time, cancellation))).ConfigureAwait(false))
+            .SelectMany(ofRegion => ofRegion).ToList();
+        outcomes.AddRange([..
+            from entry in walk.Roster
+            where !entry.IsRetired && IsNamed(entry.Node, entry.Region, entry.Role) && !outcomes.Exists(outcome => outcome.Node == entry.Node.Value)
+            select new SteeringOutcome(entry.Node.Value, null, $"It does not respond, or cannot be reached from here. Try --gateway {entry.Gateway}.")]);
+        return outcomes.Count > 0 || (node is null && region is null)
+            ? [.. outcomes.OrderBy(outcome => outcome.Node, StringComparer.Ordinal)]
+            : throw new QuicksilverException(
+                QuicksilverErrorCode.InvalidRequest, $"No {(node is null ? $"region '{region}'" : $"node '{node}'")} is known. 'qs status' lists the nodes and their regions.");
+    }
+}

@@ -1,0 +1,92 @@
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>The calls of <see cref="IReplicationGrain"/>.</summary>
+internal enum SteeringVerb
+{
+    Status,
+    Pause,
+    Resume,
+    Pin,
+    Unpin,
+}
+
+/// <summary>What a command did at one node.</summary>
+/// <param name="Status">After the command; null if the node did not answer, so that the command may or may not be in force.</param>
+/// <param name="Problem">Null on success.</param>
+internal sealed record SteeringOutcome(string Node, NodeStatus? Status, string? Problem);
+
+/// <summary>Inspects or steers the pull of replicas, for <c>qs</c> and the dashboard.</summary>
+/// <param name="By">Who asks, as nodes show and log it.</param>
+internal sealed record SteeringCommand(SteeringVerb Verb, string By)
+{
+    /// <summary>Of a pause or pin; null for the default.</summary>
+    public TimeSpan? Duration { get; init; }
+
+    /// <summary>The gateway to pin to.</summary>
+    public string? Source { get; init; }
+
+    /// <summary>
+    /// Runs it at nodes of the region behind a session, side by side; empty if there is no such node. Throws <see cref="QuicksilverException"/> (Unavailable)
+    /// if the gateway does not list its nodes; nothing was changed then.
+    /// </summary>
+    /// <param name="only">Null for all nodes.</param>
+    public async Task<SteeringOutcome[]> RunAsync(LinkSession session, NodeId? only, TimeProvider time, CancellationToken cancellation)
+    {
+        ClusterStatus region;
+        try
+        {
+            region = await session.Grains.GetGrain<IClusterGrain>(0).Status()
+                .WaitOrAbandonAsync(session, ClusterWalk.AnswerTimeout, time, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.Unavailable, $"{session.Gateway} did not answer: {Diagnosis.InShort(e.Message)}", WriteOutcome.NotCommitted, e);
+        }
+
+        var answered = await Task.WhenAll(
+            region.Nodes.Where(node => only is null || node.Node == only).Select(node => RunAsync(session, node, time, cancellation))).ConfigureAwait(false);
+        var silent = region.Silent.Where(node => only is null || node == only.Value.Value).Select(node => new SteeringOutcome(node, null, "It does not respond."));
+        return [.. answered.Concat(silent).OrderBy(outcome => outcome.Node, StringComparer.Ordinal)];
+    }
+
+    /// <summary>Why the grain of a node cannot be asked, or null.</summary>
+    /// <param name="gateway">The node that passed the status on: an older one drops what it does not know.</param>
+    internal static string? ProblemOf(NodeStatus node, NodeId gateway) =>
+        node.Role == NodeRole.Hub ? SteeringText.OfHub
+        : node.Steering is not null ? null
+        : node.Node == gateway ? "It runs an older version, whose replication cannot be steered. Upgrade it."
+        : $"It, or {gateway} through which it is reached, runs an older version, whose replication cannot be steered. Upgrade both.";
+
+    private async Task<SteeringOutcome> RunAsync(LinkSession session, NodeStatus node, TimeProvider time, CancellationToken cancellation)
+    {
+        var name = node.Node.Value;
+        if (ProblemOf(node, session.Hello.Node) is { } problem)
+        {
+            return new(name, node, problem);
+        }
+
+        try
+        {
+            var grain = session.Grains.GetGrain<IReplicationGrain>(name);
+            var duration = Duration ?? PullOverride.DefaultDuration;
+            var call = Verb switch
+            {
+                SteeringVerb.Pause => grain.Pause(duration, By).AsTask(),
+                SteeringVerb.Resume => grain.Resume(By).AsTask(),
+                SteeringVerb.Pin => grain.Pin(Source ?? "", duration, By).AsTask(),
+                SteeringVerb.Unpin => grain.Unpin(By).AsTask(),
+                _ => grain.Status().AsTask(),
+            };
+            var answer = await call.WaitOrAbandonAsync(session, ClusterWalk.AnswerTimeout, time, cancellation).ConfigureAwait(false);
+            return new(name, answer.Status, answer.Refusal);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
+        {
+            return new(name, null, $"It did not answer ({Diagnosis.InShort(e.Message)}). Check 'qs replication status', or repeat the command.");
+        }
+    }
+}
