@@ -76,7 +76,7 @@ public sealed class SerializerTests : IDisposable
         new ClusterStatus(Context, [Status, Status with { Lag = null }], ["silent-0"]) { Starting = [new(Node, "opening")] }, new StartingNode(Node, "opening"),
         new PeerRequest(Node, NodeId.Parse("eu-1"), Cluster, Position.History, Proof), new PeerAnswer(Cluster, Position.History, "problem"),
         new RosterEntry(Node, Region, NodeRole.Replica, "eu:5022", "10.0.0.1:5022", 3, IsRetired: true),
-        Pin, Steering, new SteeringAnswer(Status with { Steering = Steering }, "refusal"),
+        Pin, Steering, Status with { Steering = Steering }, new SteeringAnswer(Status, "refusal"),
         Copy, Scrub, Status with { Condition = NodeCondition.Pulling, ReadsPerSecond = 1.5, Copy = Copy, Scrub = Scrub },
         Disk, Status with { Disk = Disk },
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
