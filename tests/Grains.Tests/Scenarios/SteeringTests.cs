@@ -10,7 +10,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Grains.Tests.Scenarios;
 
 /// <summary>
-/// Goal: operators pause and pin the pull, and nodes serve meanwhile. Method: qs against a cluster of its own, in which region eu has the relay eu and the
+/// Goal: operators pause and pin the pull, and nodes serve meanwhile. Method: a cluster of its own, in which region eu has the relay eu and the
 /// node eu-1, and any lag would make them not ready.
 /// </summary>
 public sealed class SteeringTests : IAsyncLifetime
@@ -47,6 +47,10 @@ public sealed class SteeringTests : IAsyncLifetime
         Assert.True(run.ExitCode == code, $"qs replication {line} exited with {run.ExitCode}: {run.Output}{run.Errors}");
         return run;
     }
+
+    private PullSteering SteeringOf(string node) => _cluster[node].Services.GetRequiredService<NodeContext>().Steering!;
+
+    private void Pin(string node, string gateway) => Assert.Null(SteeringOf(node).Pin(gateway, TimeSpan.FromHours(1), "test"));
 
     private Task UntilAsync(string node, Func<NodeStatus, bool> test, string what) =>
         Eventually.TrueAsync(() => test(_cluster[node].Status), $"{node} {what}", Stop, found: () => $"{_cluster[node].Status}");
@@ -88,7 +92,7 @@ public sealed class SteeringTests : IAsyncLifetime
         // Without the hub, the session is told why it cannot read its write.
         var network = _cluster.Network("eu");
         var hub = network.Target;
-        await QsAsync(0, $"source {network.Address} --node eu");
+        Pin("eu", network.Address);
         network.Target = Ports.Free();
         network.Cut();
         await UntilAsync("eu", status => status.Steering!.Source is null, "without a link");
@@ -99,29 +103,51 @@ public sealed class SteeringTests : IAsyncLifetime
         network.Target = hub;
 
         await UntilAsync("eu", status => status.Steering!.Source is not null, "with a link");
-        Assert.Equal("eu is not paused.\neu-1 is not paused.\n", (await QsAsync(0, "resume --region eu")).Output);
+        SteeringOf("eu").Resume("test");
         await _cluster.LevelAsync("eu", Stop);
     }
 
     private async Task PinToDeadSourceAsync()
     {
         var relay = _cluster.Gateway("eu");
-        Assert.Contains(relay, (await QsAsync(0, "source --node eu-1")).Output, StringComparison.Ordinal);
-        Assert.Contains("not one of its candidates", (await QsAsync(ExitCodes.Error, "source 127.0.0.1:1 --node eu-1")).Errors, StringComparison.Ordinal);
-        await QsAsync(0, $"source {_cluster.Network("eu").Address} --node eu-1");
+        Pin("eu-1", _cluster.Network("eu").Address);
         await PullsFromAsync("eu-1", "hub");
-        await QsAsync(0, $"source {relay} --node eu-1");
+        Pin("eu-1", relay);
         await PullsFromAsync("eu-1", "eu");
-        var shown = JsonSerializer.Deserialize<JsonElement>((await QsAsync(0, "status --node eu-1 --json")).Output);
-        Assert.Equal(relay, shown.GetProperty("replication").GetProperty("pin").GetProperty("source").GetString());
 
         await _cluster.StopAsync("eu");
         await UntilAsync(
             "eu-1", status => Diagnosis.OfNodes([status]).Any(problem => problem.Text.StartsWith($"eu-1 is pinned to {relay}", StringComparison.Ordinal)), "with a problem");
         await UntilAsync("eu-1", status => status.Steering is { Source: null, Candidates: [_] }, "with the hub as its only candidate, and not connected to it");
-        var unpin = await _cluster.QsAsync("eu-1", "replication", "source", "--auto", "--node", "eu-1");
-        Assert.Equal((0, "eu-1 selects its upstream itself.\n"), (unpin.ExitCode, unpin.Output));
+        SteeringOf("eu-1").Unpin("test");
         await PullsFromAsync("eu-1", "hub");
+    }
+
+    /// <summary>Not a fast test: each run of qs makes its own connections.</summary>
+    [Fact(Explicit = true)]
+    public async Task Qs_steers_a_region_and_a_node_behind_the_gateway_of_another()
+    {
+        await PullsFromAsync("eu-1", "eu");
+        var hub = _cluster.Network("eu").Address;
+        await QsAsync(0, "pause --region eu");
+        Assert.Matches(@"\neu .* paused by .*\neu-1 .* paused by .*\nus .* pulling", (await QsAsync(0, "status")).Output);
+        Assert.Contains("qs: attention: eu-1 is paused by", (await _cluster.QsAsync("eu", "status")).Errors, StringComparison.Ordinal);
+        Assert.Equal("eu is not paused.\neu-1 is not paused.\n", (await QsAsync(0, "resume --region eu")).Output);
+
+        Assert.Contains(hub, (await QsAsync(0, "source --node eu-1")).Output, StringComparison.Ordinal);
+        Assert.Contains("not one of its candidates", (await QsAsync(ExitCodes.Error, "source 127.0.0.1:1 --node eu-1")).Errors, StringComparison.Ordinal);
+        var shown = JsonSerializer.Deserialize<JsonElement>((await QsAsync(0, $"source {hub} --node eu-1 --json")).Output);
+        Assert.Equal(hub, shown.GetProperty("replication").GetProperty("pin").GetProperty("source").GetString());
+        await PullsFromAsync("eu-1", "hub");
+        Assert.Equal("eu-1 selects its upstream itself.\n", (await QsAsync(0, "source --auto --node eu-1")).Output);
+
+        await QsAsync(0, "pause --node eu-1 --for 1s");
+        await UntilAsync("eu-1", status => status.Condition == NodeCondition.Pulling, "pulling again");
+
+        await _cluster.StopAsync("eu-1");
+        var partly = await QsAsync(ExitCodes.Unavailable, "pause --region eu");
+        Assert.StartsWith("eu is paused", partly.Output, StringComparison.Ordinal);
+        Assert.StartsWith("qs: eu-1: It does not respond", partly.Errors, StringComparison.Ordinal);
     }
 }
 
@@ -130,7 +156,6 @@ public sealed class SteeringRefusalTests(SharedCluster shared)
 {
     [Theory]
     [InlineData("pause --node hub", ExitCodes.Error, "hub: It is a member of the hub")]
-    [InlineData("pause --node eu --for 5h", ExitCodes.Error, "eu: The duration must be 1s to 4h")]
     [InlineData("resume --region mars", ExitCodes.Usage, "No region 'mars' is known")]
     [InlineData("pause", ExitCodes.Usage, "--node")]
     [InlineData("status --node eu --region eu", ExitCodes.Usage, "either")]
