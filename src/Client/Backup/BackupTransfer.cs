@@ -13,6 +13,8 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
     /// <summary>So often in a row the node may forget a session before it has sent anything in it.</summary>
     private const int MaxLostSessions = 3;
 
+    private const string LacksValues = "is in a sharded region and has only some of the values. Use a gateway of the hub or of a region that is not sharded.";
+
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>A node forgets a state that it was not asked for in 2 minutes.</summary>
@@ -83,6 +85,7 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
         {
             throw opened.Status switch
             {
+                SnapshotStatus.NotHeld when opened.LacksValues => source.Refused(LacksValues),
                 SnapshotStatus.NotHeld => source.Refused("has some keyspaces only. Use a gateway of a node that has all."),
                 // With the certificate of the node that is asked, the backup has its name.
                 SnapshotStatus.Refused or SnapshotStatus.Self => source.NoCertificate(),
@@ -133,6 +136,7 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
             {
                 throw source.Refused(answer.Status == SnapshotStatus.SessionLost
                     ? "does not hold the state any more that it was sending: it was restarted, or another backup with the same certificate has begun. Run it again."
+                    : answer.Status == SnapshotStatus.NotHeld ? LacksValues
                     : $"stopped sending its state ({answer.Status}). Use another gateway.");
             }
 

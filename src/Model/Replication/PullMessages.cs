@@ -44,6 +44,9 @@ public sealed record OpenPullRequest(
 
     /// <summary>The caller has completed a backup up to <see cref="Position"/>, and needs no session. Older builds ignore this, and open one.</summary>
     [Id(10)] public bool IsBackedUp { get; init; }
+
+    /// <summary>As <see cref="OpenSnapshotRequest.AcceptsStubs"/>. If such a child is empty and its region is sharded, the answer is <see cref="OpenPullStatus.TooOld"/>.</summary>
+    [Id(11)] public bool AcceptsStubs { get; init; }
 }
 
 /// <summary>How the records of a page are packed. On the wire: explicit numbers, append-only.</summary>

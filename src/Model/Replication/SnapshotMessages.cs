@@ -66,6 +66,12 @@ public sealed record OpenSnapshotRequest(
 
     /// <summary>True for a hub member, which wants <see cref="SnapshotSection.KeptRows"/> too.</summary>
     [Id(9)] public bool WithKeptRows { get; init; }
+
+    /// <summary>
+    /// True for a replica node, which follows the shard table of <see cref="Region"/> under the name <see cref="Child"/>. Older builds ignore this, and send all
+    /// values.
+    /// </summary>
+    [Id(10)] public bool AcceptsStubs { get; init; }
 }
 
 /// <summary>Answer to whoever asks for a snapshot or a block of it. On the wire: explicit numbers, append-only.</summary>
@@ -89,7 +95,7 @@ public enum SnapshotStatus : byte
     /// <summary>The source found its own data damaged, and does not send it.</summary>
     SourceDamaged = 6,
 
-    /// <summary>The source does not hold all the keyspaces that the child asks for.</summary>
+    /// <summary>The source does not hold all the keyspaces that the child asks for, or not all their values. For a block it is always the values.</summary>
     NotHeld = 7,
 
     /// <summary>The child's certificate is not for its name.</summary>
@@ -102,7 +108,11 @@ public enum SnapshotStatus : byte
 public sealed record OpenSnapshotAnswer(
     [property: Id(0)] SnapshotStatus Status,
     [property: Id(1)] long Session,
-    [property: Id(2)] Payload Header);
+    [property: Id(2)] Payload Header)
+{
+    /// <summary>With <see cref="SnapshotStatus.NotHeld"/>, which older builds know: the source has the keyspaces, but is in a sharded region and lacks values.</summary>
+    [Id(3)] public bool LacksValues { get; init; }
+}
 
 /// <summary>Asks for the rows after a key. The same question has the same answer, however often it is asked.</summary>
 /// <param name="After">The last key that the child has of this part; empty for its beginning.</param>

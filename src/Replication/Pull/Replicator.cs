@@ -116,7 +116,8 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
         {
             case PullAction.Open open:
                 _ = CallAsync(open.Attempt, async (link, cancellation) => _puller.OnOpened(
-                    open, await link.Connection.Source.OpenAsync(_puller.RequestOf(open), cancellation).ConfigureAwait(false)));
+                    open,
+                    await link.Connection.Source.OpenAsync(_puller.RequestOf(open) with { AcceptsStubs = _store.Options.Region is not null }, cancellation).ConfigureAwait(false)));
                 break;
             case PullAction.Next next:
                 _ = CallAsync(next.Attempt, async (link, cancellation) => _puller.OnPage(

@@ -25,6 +25,9 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
 
     private const long ReportBytes = 256L << 20;
 
+    private const string LacksValues =
+        "The upstream is in a sharded region and has only some of the values, and this node needs all. Use the hub or a node that is not sharded as its upstream (Quicksilver:Upstreams).";
+
     private SnapshotProgress? _progress;
 
     /// <summary>True for a hub member, which also copies what the source keeps for undo.</summary>
@@ -51,7 +54,7 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
         try
         {
             bool IsOfUse(SnapshotHeader header) =>
-                header.Progress.Subscription.Equals(wanted) && Equals(header.Except, held)
+                header.Progress.Subscription.Equals(wanted) && Equals(header.Except, held) && header.Suits(store.Options)
                 && (header.Progress.Position.Revision >= store.Progress.Position.Revision || header.Progress.Position.History.Replaces(store.Progress.Position.History))
                 && !store.Fence.Excludes(header.Progress.Cluster, header.Progress.Position.History)
                 && isOfUse?.Invoke(header) != false;
@@ -86,6 +89,8 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
                     case SnapshotStatus.SessionLost when ++lost <= MaxLost:
                         await BeginAsync(source, snapshot, wanted, held, IsOfUse, cancellation).ConfigureAwait(false);
                         break;
+                    case SnapshotStatus.NotHeld:
+                        throw new InvalidOperationException(LacksValues);
                     default:
                         throw new InvalidOperationException($"The upstream stopped sending the snapshot: {answer.Status}.");
                 }
@@ -139,10 +144,14 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
         var opened = await source.OpenAsync(
             new(
                 self.Node, self.Region, store.Progress.Cluster, wanted.Patterns?.ToArray(), held?.Patterns?.ToArray(), held is not null,
-                store.Progress.Position.Revision) { Newest = store.Fence.Newest, WithKeptRows = WithKeptRows }, cancellation).ConfigureAwait(false);
+                store.Progress.Position.Revision)
+            {
+                Newest = store.Fence.Newest, WithKeptRows = WithKeptRows, AcceptsStubs = store.Options.Region is not null,
+            },
+            cancellation).ConfigureAwait(false);
         if (opened.Status != SnapshotStatus.Ok)
         {
-            throw new InvalidOperationException($"The upstream does not send a snapshot: {opened.Status}.");
+            throw new InvalidOperationException(opened.LacksValues ? LacksValues : $"The upstream does not send a snapshot: {opened.Status}.");
         }
 
         var header = SnapshotHeader.Read(opened.Header.Span);
@@ -164,6 +173,7 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
 
     private void Require(SnapshotHeader header, Func<SnapshotHeader, bool> isOfUse)
     {
+        SnapshotInstaller.RequireSuitable(store, header);
         if (!isOfUse(header))
         {
             throw new InvalidOperationException($"The snapshot of '{header.Source}' is of revision {header.Progress.Position.Revision} and Raft entry {header.Progress.AppliedIndex} (term {header.AppliedTerm}), which is too old.");

@@ -70,8 +70,13 @@ public sealed class LogSource(
     public ValueTask<OpenPullAnswer> OpenAsync(OpenPullRequest request, CancellationToken cancellation)
     {
         using var view = _store.AcquireView();
-        return new(_server.Open(new ViewLog(view), request, LastBackup));
+        return new(_server.Open(new ViewLog(view), request, LastBackup, BeginsWithStubs(view, request)));
     }
+
+    /// <summary>By the log, an empty node of a sharded region would keep all values until it came to the table.</summary>
+    private static bool BeginsWithStubs(View view, OpenPullRequest request) =>
+        request is { AcceptsStubs: true, Cluster.IsNone: true } && RegionName.TryParse(request.Region.Value, out _)
+        && Subscription.TryCreate(request.Keyspaces, out var wanted, out _) && SnapshotStubs.TableOf(view, request.Region, request.Child, wanted) is { KeepsAll: false };
 
     /// <inheritdoc/>
     public async ValueTask<LogPage> NextAsync(NextPageRequest request, CancellationToken cancellation)

@@ -82,7 +82,8 @@ internal sealed class PullServer(
 
     /// <summary>Opens a session after the child's position, or says why not.</summary>
     /// <param name="backups">Records completed backups; null for none.</param>
-    public OpenPullAnswer Open(ISourceLog log, OpenPullRequest request, LastBackup? backups = null)
+    /// <param name="needsSnapshot">The child is to install a snapshot, also if the log would do.</param>
+    public OpenPullAnswer Open(ISourceLog log, OpenPullRequest request, LastBackup? backups = null, bool needsSnapshot = false)
     {
         var progress = log.Progress;
         if (!NodeId.TryParse(request.Child.Value, out _) || !RegionName.TryParse(request.Region.Value, out _) || !IsGateway(request.Gateway)
@@ -98,6 +99,7 @@ internal sealed class PullServer(
 
         var path = Path;
         var (status, chain) = progress.Subscription.Covers(subscription) ? Judge(log, request, path) : (OpenPullStatus.NotHeld, null);
+        status = needsSnapshot && status == OpenPullStatus.Open ? OpenPullStatus.TooOld : status;
 
         // A caller without a gateway is an application or a backup, and must not stop a hub. Nodes of older builds name only their position.
         if (request.Gateway.Length > 0)

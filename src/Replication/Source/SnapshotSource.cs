@@ -23,6 +23,9 @@ public sealed record SnapshotSourceOptions
 
     /// <summary>Largest block, bytes of rows. Default 2 MiB; with one more largest row it fits a message.</summary>
     public int MaxBlockBytes { get; init; } = 2 << 20;
+
+    /// <summary>About the most that is read when a snapshot is opened in or for a sharded region, to find stubs and to estimate its size. Default 16 MiB.</summary>
+    internal int SampleBytes { get; init; } = 16 << 20;
 }
 
 /// <summary>
@@ -58,6 +61,9 @@ public sealed class SnapshotSource(
         public SnapshotSelection? Selection { get; } = selection;
 
         public required bool HasKeptRows { get; init; }
+
+        /// <summary>Null if the child must get no stub.</summary>
+        public required SnapshotStubs? Stubs { get; init; }
 
         public long Begun { get; } = at;
 
@@ -152,13 +158,20 @@ public sealed class SnapshotSource(
             }
 
             SnapshotSelection? selection;
+            SnapshotStubs? stubs;
             SnapshotHeader content;
             try
             {
-                selection = wanted.IsAll && !request.Adds ? null : new(view, wanted, request.Adds ? held : null);
-                content = Describe(view, selection, wanted, request.Adds ? held : null) with
+                if (!TrySelect(view, request, wanted, request.Adds ? held : null, out selection, out stubs))
+                {
+                    view.Dispose();
+                    return new(new OpenSnapshotAnswer(SnapshotStatus.NotHeld, 0, default) { LacksValues = true });
+                }
+
+                content = Describe(view, selection, stubs, wanted, request.Adds ? held : null) with
                 {
                     HasKeptRows = request.WithKeptRows && selection is null && KeptRows.Since(view) is not null,
+                    StubsFor = stubs is null ? null : request.Region,
                 };
             }
             catch (StorageException)
@@ -176,7 +189,7 @@ public sealed class SnapshotSource(
             // One that adds pulls up to the snapshot first, by the log.
             var end = view.Position.Revision;
             var needs = request.Adds && request.Applied >= Revision.None && request.Applied < end ? request.Applied.Next : end.Next;
-            var session = new Session(++_lastSession, view, selection, needs, time.GetTimestamp()) { HasKeptRows = content.HasKeptRows };
+            var session = new Session(++_lastSession, view, selection, needs, time.GetTimestamp()) { HasKeptRows = content.HasKeptRows, Stubs = stubs };
             _sessions.Add(request.Child, session);
             _sweeper ??= time.CreateTimer(_ => Sweep(), null, SweepPeriod, SweepPeriod);
             var header = new ByteWriter();
@@ -185,16 +198,32 @@ public sealed class SnapshotSource(
         }
     }
 
-    /// <summary>A snapshot of some keyspaces has no log: the receiver's begins behind it.</summary>
-    private SnapshotHeader Describe(View view, SnapshotSelection? selection, Subscription wanted, Subscription? held)
+    /// <summary>False if the child needs values that this node lacks. Invariant: only a child that accepts stubs and will have a shard table gets any.</summary>
+    /// <param name="selection">Null for everything, with the log.</param>
+    private bool TrySelect(View view, OpenSnapshotRequest request, Subscription wanted, Subscription? held, out SnapshotSelection? selection, out SnapshotStubs? stubs)
     {
-        var progress = view.Progress;
+        (selection, stubs) = (wanted.IsAll && held is null ? null : new(view, wanted, held), null);
+        if (!request.AcceptsStubs || SnapshotStubs.TableOf(view, request.Region, request.Child, wanted) is not { } table)
+        {
+            return !view.Progress.HasStubs || !SnapshotStubs.AreIn(view, selection ?? new(view, wanted, held), store.Shards.Of(view), options.SampleBytes);
+        }
+
+        var asked = selection ?? new(view, wanted, held);
+        stubs = SnapshotStubs.For(view, asked, table, options.SampleBytes);
+        selection = stubs is null ? selection : asked;
+        return true;
+    }
+
+    /// <summary>A snapshot of some keyspaces has no log, nor has one with stubs, because records have all values: the receiver's log begins behind it.</summary>
+    private SnapshotHeader Describe(View view, SnapshotSelection? selection, SnapshotStubs? stubs, Subscription wanted, Subscription? held)
+    {
+        var progress = view.Progress with { HasStubs = stubs is not null };
         var term = termOf?.Invoke(progress.AppliedIndex) ?? default;
         return selection is null
             ? new(self, progress, term, store.EstimatedBytes)
             : new(
                 self, progress with { Subscription = wanted, Oldest = progress.Position.Revision.Next, OldestChain = progress.Chain }, term,
-                selection.EstimateBytes(view), held);
+                stubs?.EstimatedBytes ?? selection.EstimateBytes(view), held);
     }
 
     /// <inheritdoc/>
@@ -228,7 +257,8 @@ public sealed class SnapshotSource(
                 // Off the caller's scheduler: it comes from disk.
                 var block = await Task.Run(
                     () => SnapshotBlock.Read(
-                        session.View, request.Section, request.After.Span, Math.Clamp(request.MaxBytes, 1, options.MaxBlockBytes), session.Selection, session.HasKeptRows),
+                        session.View, request.Section, request.After.Span, Math.Clamp(request.MaxBytes, 1, options.MaxBlockBytes), session.Selection, session.HasKeptRows,
+                        session.Stubs),
                     cancellation).ConfigureAwait(false);
                 return new(SnapshotStatus.Ok, new(block.WrittenMemory));
             }
@@ -240,6 +270,16 @@ public sealed class SnapshotSource(
         catch (StorageException e) when (e.Fault is StorageFault.Corrupt or StorageFault.Io)
         {
             return new(SnapshotStatus.SourceDamaged, default);
+        }
+        catch (StorageException e) when (e.Fault == StorageFault.Foreign)
+        {
+            // This View will always have that stub. A later one may not.
+            lock (_gate)
+            {
+                Forget(open => open == session);
+            }
+
+            return new(SnapshotStatus.NotHeld, default);
         }
         finally
         {

@@ -120,7 +120,7 @@ public sealed class IncomingSnapshot : IDisposable
             throw new InvalidOperationException("No block is due.");
         }
 
-        var (last, isLast) = SnapshotBlock.Parse(block, Section, After.Span, onRow: null);
+        var (last, isLast) = SnapshotBlock.Parse(block, Section, After.Span, onRow: null, Header.Progress.HasStubs);
         return isLast ? (Header.SectionAfter(Section), default) : (Section, last!);
     }
 
@@ -140,7 +140,7 @@ public sealed class IncomingSnapshot : IDisposable
         {
             _current ??= Create(section);
             _current.Put(key, value);
-        });
+        }, Header.Progress.HasStubs);
         FailPoint.Hit(FailPoint.SnapshotBlock);
         ReceivedBytes += block.Length;
         After = isLast ? default : last!;

@@ -13,6 +13,9 @@ public static class SnapshotBlock
     /// <summary>Longest key of any section: that of a row which expires.</summary>
     public const int MaxKeyBytes = SnapshotBlockReader.MaxKeyBytes;
 
+    /// <summary>A block of stubs ends when this many times its size was read: the values of 2 MiB of stubs could take longer to hash than a call may last.</summary>
+    private const long MaxReadFactor = 16;
+
     /// <summary>Takes one row of a block.</summary>
     public delegate void RowHandler(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
@@ -21,22 +24,32 @@ public static class SnapshotBlock
 
     /// <summary>
     /// Reads a block from a View: rows of the section after a key, about <paramref name="maxBytes"/> of them and at least one where
-    /// there is any. Records are checked against the chain before they leave. Throws <see cref="StorageException"/> (Corrupt).
+    /// there is any. Records are checked against the chain before they leave. Throws <see cref="StorageException"/>: Corrupt, or Foreign for a row that is a stub.
     /// </summary>
     /// <param name="selection">Null for a snapshot of everything.</param>
     public static ByteWriter Read(View view, SnapshotSection section, ReadOnlySpan<byte> after, int maxBytes, SnapshotSelection? selection = null) =>
         Read(view, section, after, maxBytes, selection, withKeptRows: false);
 
     /// <param name="withKeptRows">As <see cref="SnapshotHeader.HasKeptRows"/>.</param>
-    internal static ByteWriter Read(View view, SnapshotSection section, ReadOnlySpan<byte> after, int maxBytes, SnapshotSelection? selection, bool withKeptRows)
+    /// <param name="stubs">Null for a snapshot that must not have any.</param>
+    internal static ByteWriter Read(
+        View view, SnapshotSection section, ReadOnlySpan<byte> after, int maxBytes, SnapshotSelection? selection, bool withKeptRows, SnapshotStubs? stubs = null)
     {
         var rows = new ByteWriter(Math.Min(maxBytes, 256 * 1024));
-        var count = 0;
-        bool Take(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+        var scratch = new ByteWriter();
+        var (count, read) = (0, 0L);
+        bool Take(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored)
         {
-            if (count > 0 && rows.Length + key.Length + value.Length > maxBytes)
+            read += stored.Length;
+            var value = section == SnapshotSection.Rows && stubs is not null ? stubs.ToSend(key, stored, scratch) : stored;
+            if (count > 0 && (rows.Length + key.Length + value.Length > maxBytes || read > MaxReadFactor * maxBytes))
             {
                 return false;
+            }
+
+            if (section == SnapshotSection.Rows && stubs is null && view.Progress.HasStubs && DataRow.IsStubRow(value))
+            {
+                throw new StorageException(StorageFault.Foreign, "A row is a stub, and the snapshot must have all values.");
             }
 
             rows.WriteBytes(key);
@@ -139,9 +152,13 @@ public static class SnapshotBlock
     /// Hands the rows of a block on; returns the last key (null where there is no row) and whether the section ends with it. Throws
     /// <see cref="MalformedDataException"/> where the block is not the answer to this question, or damaged: nothing was handed on then.
     /// </summary>
-    public static (byte[]? LastKey, bool IsLast) Parse(ReadOnlySpan<byte> block, SnapshotSection section, ReadOnlySpan<byte> after, RowHandler? onRow)
+    public static (byte[]? LastKey, bool IsLast) Parse(ReadOnlySpan<byte> block, SnapshotSection section, ReadOnlySpan<byte> after, RowHandler? onRow) =>
+        Parse(block, section, after, onRow, hasStubs: false);
+
+    /// <param name="hasStubs">As the progress in the header says.</param>
+    internal static (byte[]? LastKey, bool IsLast) Parse(ReadOnlySpan<byte> block, SnapshotSection section, ReadOnlySpan<byte> after, RowHandler? onRow, bool hasStubs)
     {
-        void Check(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => SnapshotSections.Require(section, key, value);
+        void Check(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => SnapshotSections.Require(section, key, value, hasStubs);
         return SnapshotBlockReader.Read(block, section, after, Check, onRow is null ? null : new(onRow));
     }
 }
@@ -173,7 +190,7 @@ internal static class SnapshotSections
     /// Whoever reads such a row later takes its shape for granted. Throws <see cref="MalformedDataException"/>: it is another's damage, not this
     /// store's.
     /// </summary>
-    public static void Require(SnapshotSection section, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    public static void Require(SnapshotSection section, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool hasStubs = false)
     {
         var fits = key.StartsWith(PrefixOf(section)) && section switch
         {
@@ -194,7 +211,7 @@ internal static class SnapshotSections
             switch (section)
             {
                 case SnapshotSection.Rows:
-                    DataRow.Parse(value);
+                    RequireRow(key, DataRow.Parse(value), hasStubs);
                     break;
                 case SnapshotSection.KeyspaceStates:
                     KeyspaceState.Read(default, value);
@@ -210,6 +227,15 @@ internal static class SnapshotSections
         catch (Exception e) when (e is StorageException or FormatException or ArgumentException)
         {
             throw new MalformedDataException($"A row of part {(int)section} of a snapshot is corrupted: {e.Message}");
+        }
+    }
+
+    private static void RequireRow(ReadOnlySpan<byte> key, in DataRow row, bool hasStubs)
+    {
+        if (row.IsStub && !(hasStubs && BinaryPrimitives.ReadUInt32BigEndian(key) != KeyspaceId.Catalog.Value
+            && Stub.MayReplace(key[StorageKeys.KeyspaceBytes..], row.ValueLength, isReference: false)))
+        {
+            throw new MalformedDataException("It is a stub, and must have its value.");
         }
     }
 

@@ -19,11 +19,20 @@ public sealed record SnapshotHeader(NodeId Source, StoreProgress Progress, Term 
     /// <summary>The same fields, of a snapshot with kept rows.</summary>
     private const byte KeptRowsVersion = 4;
 
+    /// <summary>With <see cref="StubsFor"/>.</summary>
+    private const byte StubsVersion = 5;
+
     private const int MaxNameBytes = 64;
     private const int MaxProgressBytes = 1024 + Subscription.MaxBytes;
 
     /// <summary>True if it has <see cref="SnapshotSection.KeptRows"/>, and the rows of deleted keyspaces.</summary>
     internal bool HasKeptRows { get; init; }
+
+    /// <summary>The region whose shard table has decided which rows are stubs. Invariant: null exactly if <see cref="StoreProgress.HasStubs"/> is false.</summary>
+    internal RegionName? StubsFor { get; init; }
+
+    /// <summary>False if it has stubs, and the store follows another shard table or none.</summary>
+    internal bool Suits(NodeStoreOptions store) => StubsFor is null || StubsFor == store.Region;
 
     internal SnapshotSection SectionAfter(SnapshotSection section) => section switch
     {
@@ -34,7 +43,7 @@ public sealed record SnapshotHeader(NodeId Source, StoreProgress Progress, Term 
 
     public void Write(ByteWriter writer)
     {
-        writer.WriteByte(HasKeptRows ? KeptRowsVersion : Version);
+        writer.WriteByte(StubsFor is not null ? StubsVersion : HasKeptRows ? KeptRowsVersion : Version);
         writer.WriteBytes(Encoding.ASCII.GetBytes(Source.Value));
         var progress = new ByteWriter();
         Progress.Write(progress);
@@ -43,6 +52,10 @@ public sealed record SnapshotHeader(NodeId Source, StoreProgress Progress, Term 
         writer.WritePosition(EstimatedBytes);
         writer.WriteByte(Except is null ? (byte)0 : (byte)1);
         Except?.Write(writer);
+        if (StubsFor is { } region)
+        {
+            writer.WriteBytes(Encoding.ASCII.GetBytes(region.Value));
+        }
     }
 
     /// <summary>Reads the bytes from another process. Throws <see cref="MalformedDataException"/>; a version it does not know is one.</summary>
@@ -50,9 +63,9 @@ public sealed record SnapshotHeader(NodeId Source, StoreProgress Progress, Term 
     {
         var reader = new ByteReader(bytes);
         var version = reader.ReadByte();
-        if (version is not (Version or KeptRowsVersion))
+        if (version is not (Version or KeptRowsVersion or StubsVersion))
         {
-            throw reader.Malformed($"a snapshot has version {version}; this build reads {Version} and {KeptRowsVersion}");
+            throw reader.Malformed($"a snapshot has version {version}; this build reads {Version} to {StubsVersion}");
         }
 
         var name = Encoding.ASCII.GetString(reader.ReadBytes(MaxNameBytes, "the length of the source's name"));
@@ -71,8 +84,16 @@ public sealed record SnapshotHeader(NodeId Source, StoreProgress Progress, Term 
             throw new MalformedDataException($"The snapshot comes from another format version: {e.Message}");
         }
 
-        var header = new SnapshotHeader(source, progress, new(reader.ReadPosition()), reader.ReadPosition(), ReadExcept(ref reader)) { HasKeptRows = version == KeptRowsVersion };
+        var header = new SnapshotHeader(source, progress, new(reader.ReadPosition()), reader.ReadPosition(), ReadExcept(ref reader))
+        {
+            HasKeptRows = version == KeptRowsVersion, StubsFor = version == StubsVersion ? ReadRegion(ref reader) : null,
+        };
         reader.ExpectEnd();
+        if (progress.HasStubs != (version == StubsVersion))
+        {
+            throw new MalformedDataException($"A snapshot of version {version} has a progress {(progress.HasStubs ? "with" : "without")} stubs.");
+        }
+
         if (progress.Oldest < Revision.None.Next || progress.Oldest > progress.Position.Revision.Next)
         {
             throw new MalformedDataException($"A snapshot of revision {progress.Position.Revision} has a log that starts at {progress.Oldest}.");
@@ -80,6 +101,11 @@ public sealed record SnapshotHeader(NodeId Source, StoreProgress Progress, Term 
 
         return progress.Cluster.IsNone ? throw new MalformedDataException("The snapshot has no cluster id.") : header;
     }
+
+    private static RegionName ReadRegion(ref ByteReader reader) =>
+        RegionName.TryParse(Encoding.ASCII.GetString(reader.ReadBytes(MaxNameBytes, "the length of the region's name")), out var region)
+            ? region
+            : throw reader.Malformed("the name of the region is invalid");
 
     private static Subscription? ReadExcept(ref ByteReader reader) => reader.ReadByte() switch
     {

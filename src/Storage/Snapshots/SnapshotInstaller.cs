@@ -45,6 +45,7 @@ public static class SnapshotInstaller
             throw new ArgumentException("The snapshot is not whole.", nameof(snapshot));
         }
 
+        RequireSuitable(store, header);
         var current = store.Progress;
         if (!current.Cluster.IsNone && current.Cluster != header.Progress.Cluster)
         {
@@ -85,6 +86,7 @@ public static class SnapshotInstaller
             using (var view = new View(next, progress))
             {
                 Check(view);
+                InheritedValues.Copy(store, view);
                 next.KeepsRows = KeptRows.Since(view) is not null;
             }
 
@@ -121,6 +123,15 @@ public static class SnapshotInstaller
         FailPoint.Hit(FailPoint.InstallReleased);
         snapshot.Dispose();
         Quietly(() => Directory.Delete(store.Directory.SnapshotPath, recursive: true));
+    }
+
+    internal static void RequireSuitable(NodeStore store, SnapshotHeader header)
+    {
+        if (!header.Suits(store.Options))
+        {
+            throw new StorageException(
+                StorageFault.Foreign, $"The snapshot of '{header.Source}' has only some of the values: it was made for a replica node of the sharded region '{header.StubsFor}'.");
+        }
     }
 
     private static T OnDisk<T>(Func<T> act)
@@ -163,6 +174,7 @@ public static class SnapshotInstaller
     {
         StoreChecks.CheckTail(view, long.MaxValue / 2);
         StoreChecks.CheckHeld(view);
+        SnapshotStubs.CheckSystemKeyspaces(view);
     }
 
     internal static void Quietly(Action act)

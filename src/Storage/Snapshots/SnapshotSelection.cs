@@ -10,15 +10,16 @@ public sealed class SnapshotSelection
 {
     private readonly uint[] _ids;
     private readonly HashSet<uint> _set;
+    private readonly bool _isEverything;
 
     /// <param name="wanted">What the receiver will hold.</param>
     /// <param name="except">What it holds already, the catalog included; null where it holds nothing.</param>
     public SnapshotSelection(View view, Subscription wanted, Subscription? except)
     {
-        var ids = new List<uint>();
+        var keyspaces = new List<(KeyspaceId Id, KeyspaceName Name)>();
         if (except is null)
         {
-            ids.Add(KeyspaceId.Catalog.Value);
+            keyspaces.Add((KeyspaceId.Catalog, default));
         }
 
         using var rows = view.OpenRows(KeyspaceId.Catalog);
@@ -27,29 +28,43 @@ public sealed class SnapshotSelection
             var name = Undamaged.Read(rows.Key, static bytes => KeyspaceName.Parse(Encoding.ASCII.GetString(bytes)), "a name in the catalog");
             if (wanted.Includes(name) && except?.Includes(name) != true)
             {
-                ids.Add(Undamaged.Read(rows.Row.Value, CatalogRow.Read, "a row of the catalog").Id.Value);
+                keyspaces.Add((Undamaged.Read(rows.Row.Value, CatalogRow.Read, "a row of the catalog").Id, name));
             }
         }
 
-        ids.Sort();
-        (_ids, _set) = ([.. ids], [.. ids]);
+        _ids = [.. keyspaces.Select(keyspace => keyspace.Id.Value).Order()];
+        (_set, _isEverything, Keyspaces) = ([.. _ids], wanted.IsAll && except is null, keyspaces);
     }
 
+    /// <summary>The catalog has no name here.</summary>
+    internal IReadOnlyList<(KeyspaceId Id, KeyspaceName Name)> Keyspaces { get; }
+
     /// <summary>About how much room the rows take on disk, and in memory before they are there.</summary>
-    public long EstimateBytes(View view)
+    public long EstimateBytes(View view) => StoredBytes(view, [.. Keyspaces.Select(keyspace => keyspace.Id)]) + UnsortedBytes(view);
+
+    /// <summary>What the files are known to have of some keyspaces.</summary>
+    internal static long StoredBytes(View view, KeyspaceId[] keyspaces)
     {
         var (_, blobs, garbage) = view.Database.Blobs(ColumnFamily.Data);
-        var sum = blobs > garbage ? Math.Min(blobs - garbage, _ids.Sum(id => LargeValueBytes(view, new(id)))) : 0;
+        var sum = blobs > garbage ? Math.Min(blobs - garbage, keyspaces.Sum(id => LargeValueBytes(view, id))) : 0;
         Span<byte> start = stackalloc byte[StorageKeys.KeyspaceBytes];
         Span<byte> end = stackalloc byte[StorageKeys.KeyspaceBytes];
-        foreach (var id in _ids)
+        foreach (var id in keyspaces)
         {
-            StorageKeys.WriteData(start, new(id), default);
-            StorageKeys.WriteData(end, new(id + 1), default);
+            StorageKeys.WriteData(start, id, default);
+            StorageKeys.WriteData(end, new(id.Value + 1), default);
             sum += view.Database.ApproximateBytes(ColumnFamily.Data, start, end);
         }
 
-        return sum + (long)view.Database.Property(ColumnFamily.Data, "rocksdb.cur-size-all-mem-tables");
+        return sum;
+    }
+
+    /// <summary>What cannot be told by keyspace: the memtables and, if all keyspaces are selected, the rows in blob files that are not parts.</summary>
+    internal long UnsortedBytes(View view)
+    {
+        var (_, blobs, garbage) = view.Database.Blobs(ColumnFamily.Data);
+        var rest = _isEverything && blobs > garbage ? Math.Max(0, blobs - garbage - Keyspaces.Sum(keyspace => LargeValueBytes(view, keyspace.Id))) : 0;
+        return rest + (long)view.Database.Property(ColumnFamily.Data, "rocksdb.cur-size-all-mem-tables");
     }
 
     /// <summary>

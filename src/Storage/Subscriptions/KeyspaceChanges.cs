@@ -69,6 +69,7 @@ public static class KeyspaceChanges
             throw new ArgumentException("It is not a complete snapshot of keyspaces to add.", nameof(snapshot));
         }
 
+        SnapshotInstaller.RequireSuitable(store, header);
         lock (store.Writing)
         {
             store.ThrowIfFailed();
@@ -78,7 +79,12 @@ public static class KeyspaceChanges
                 throw new ArgumentException($"The snapshot is of revision {header.Progress.Position.Revision} (chain {header.Progress.Chain}), for a store with {except}; this store is at {progress.Position.Revision} (chain {progress.Chain}) and has {progress.Subscription}.", nameof(snapshot));
             }
 
-            var next = progress with { Subscription = header.Progress.Subscription, Oldest = progress.Position.Revision.Next, OldestChain = progress.Chain };
+            // A pass of the mover that began before cannot clear HasStubs after this: the subscription is part of its goal.
+            var next = progress with
+            {
+                Subscription = header.Progress.Subscription, Oldest = progress.Position.Revision.Next, OldestChain = progress.Chain,
+                HasStubs = progress.HasStubs || header.Progress.HasStubs,
+            };
             using var view = store.AcquireView();
             try
             {
@@ -94,6 +100,7 @@ public static class KeyspaceChanges
                 using (var added = new View(store.Database, next))
                 {
                     StoreChecks.CheckHeld(added);
+                    SnapshotStubs.CheckSystemKeyspaces(added);
                 }
             }
             catch (StorageException e) when (e.Fault == StorageFault.Io)
@@ -107,6 +114,9 @@ public static class KeyspaceChanges
             {
                 WriteCuts(store, batch, current);
             }
+
+            // It may be of an earlier time with the same subscription, and says nothing of these rows.
+            StorageKeys.SettledShards.CopyTo(batch.Delete(store.Database.FamilyId(ColumnFamily.Meta), StorageKeys.SettledShards.Length));
 
             // What was read of these keyspaces while they were held before is of another time.
             store.Database.Hot.TouchAll(progress.Position.Revision);
