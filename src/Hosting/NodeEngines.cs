@@ -46,8 +46,7 @@ internal sealed class NodeEngines : IAsyncDisposable
         Peers = new(settings, store, registration, hub is null ? null : (hub, locator!), time, loggers);
         _runtime = new(
             settings.ToRuntime(), directory, store, hub is null ? null : new(hub.Clock, () => HubOperations.StateOf(hub), hub.Raft.TermOf, hub),
-            () => RelayTopology.Of(settings.NodeId, Peers.Directory.Neighbours, settings.Upstreams, settings.Relays, store.Progress.Cluster.IsNone), time, loggers,
-            new OwnerLinks(Peers.Links));
+            () => Peers.Directory.Sources, time, loggers, new OwnerLinks(Peers.Links));
         _gate = new(_runtime.Node, settings.Transport, time);
         Fault = hub is null ? _never.Task : Task.WhenAny(hub.Fault, ReplacedAsync(store)).Unwrap();
         _pins = new(store, time);

@@ -80,7 +80,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
 
         if (_link is not null && region is not null)
         {
-            Shards = new(store, new RegionValueSources(region, new RegionRouter(Node, _link), () => { }, settings.Patience, time), time, loggers);
+            Shards = new(store, new RegionValueSources(region, new RegionRouter(Node, _link), _link.OnBehind, settings.Patience, time), time, loggers);
             Node.Values = Shards.Resolver;
         }
 
@@ -93,6 +93,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
             Disk = new(store, () => _retainer.KeptBecause, time), Shards = Shards?.Mover,
         };
         _instruments = new(Node, Monitor, _replicator, _link, Source, _scrubber, time);
+        Shards?.AddTo(_instruments.Meter);
         Answers = _link is null ? null : Answer(new RegionRouter(Node, _link));
         Reports = new Reports(Node, _link, settings.Link.Transport, time, loggers.CreateLogger<Reports>());
 

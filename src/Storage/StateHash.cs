@@ -11,7 +11,8 @@ public readonly record struct StateHashes(LogPosition Position, ChainHash Chain,
 
 /// <summary>
 /// XxHash128 over all rows in key order: for each, keyspace and key, revision, expiry, metadata and value with their lengths. Two nodes
-/// at the same position must agree, whatever their files look like.
+/// at the same position must agree, whatever their files look like. Version 2 has a value's <see cref="Stub"/> in place of it, so that nodes of a sharded
+/// region can be compared too.
 /// </summary>
 public static class StateHash
 {
@@ -27,8 +28,17 @@ public static class StateHash
     /// revision while writes go on, although each publishes its Views at revisions of its own. Long and blocking.
     /// </summary>
     /// <param name="only">Hash only the catalog and these keyspaces, as a replica that holds them would; null for all that the store has.</param>
-    public static StateHashes Compute(View pinned, View log, Revision at, CancellationToken cancellation, Subscription? only = null)
+    public static StateHashes Compute(View pinned, View log, Revision at, CancellationToken cancellation, Subscription? only = null) =>
+        Compute(pinned, log, at, only, byStubs: false, cancellation);
+
+    /// <param name="byStubs">True for version 2.</param>
+    internal static StateHashes Compute(View pinned, View log, Revision at, Subscription? only, bool byStubs, CancellationToken cancellation)
     {
+        if (pinned.Progress.HasStubs && !byStubs)
+        {
+            throw new InvalidOperationException("This node is in a sharded region and has only some of the values. Compare it with 'qs verify' of version 0.2 or later.");
+        }
+
         only ??= pinned.Progress.Subscription;
         ArgumentOutOfRangeException.ThrowIfLessThan(at, pinned.Position.Revision);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(at, log.Position.Revision);
@@ -37,7 +47,7 @@ public static class StateHash
         var prefixes = new PrefixTombstones();
         CollectLater(pinned, log, at, later, dropped, prefixes, cancellation);
 
-        var hash = new Hasher(only, hasOtherRows: !only.IsAll || pinned.Database.KeepsRows);
+        var hash = new Hasher(only, hasOtherRows: !only.IsAll || pinned.Database.KeepsRows, byStubs);
         using var rows = new DbIterator(pinned, ColumnFamily.Data, from: default, StorageKeys.KeyspacesEnd);
         using var overlay = later.GetEnumerator();
         var hasRow = rows.Seek(default);
@@ -66,7 +76,7 @@ public static class StateHash
             if (!dropped.Contains(BinaryPrimitives.ReadUInt32BigEndian(rows.Key)) && prefixes.DeletedAt(rows.Key) == Revision.None)
             {
                 var row = DataRow.Parse(rows.Value);
-                hash.Add(rows.Key, row.Revision, row.ExpiresAt, row.Metadata, row.Value, row.IsReference);
+                hash.Add(rows.Key, row.Revision, row.ExpiresAt, row.Metadata, row.IsStub ? default : row.Value, row.IsReference, row.IsStub ? row.Stub : null);
             }
 
             hasRow = rows.Next();
@@ -138,14 +148,14 @@ public static class StateHash
     private readonly record struct LaterRow(Revision Revision, bool Exists, LogTime ExpiresAt, byte[] Metadata, byte[] Value, bool IsReference);
 
     /// <param name="hasOtherRows">True if there can be rows of keyspaces that are deleted, or not in the subscription.</param>
-    private sealed class Hasher(Subscription only, bool hasOtherRows)
+    private sealed class Hasher(Subscription only, bool hasOtherRows, bool byStubs)
     {
         private readonly XxHash128 _hash = new();
         private readonly HashSet<uint> _ids = [];
 
         public long Rows { get; private set; }
 
-        public void Add(ReadOnlySpan<byte> key, Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value, bool isReference)
+        public void Add(ReadOnlySpan<byte> key, Revision revision, LogTime expiresAt, ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> value, bool isReference, Stub? stub = null)
         {
             if (hasOtherRows && !IsIn(key, value))
             {
@@ -157,12 +167,21 @@ public static class StateHash
             BinaryPrimitives.WriteInt32BigEndian(head, key.Length);
             BinaryPrimitives.WriteInt64BigEndian(head[4..], revision.Value);
             BinaryPrimitives.WriteInt32BigEndian(head[12..], metadata.Length | (expires ? int.MinValue : 0));
-            BinaryPrimitives.WriteInt32BigEndian(head[16..], value.Length | (isReference ? int.MinValue : 0));
+            BinaryPrimitives.WriteInt32BigEndian(head[16..], (stub?.Length ?? value.Length) | (isReference ? int.MinValue : 0));
             BinaryPrimitives.WriteInt64BigEndian(head[20..], expiresAt.Value);
             _hash.Append(expires ? head : head[..20]);
             _hash.Append(key);
             _hash.Append(metadata);
-            _hash.Append(value);
+            if (byStubs)
+            {
+                BinaryPrimitives.WriteUInt64BigEndian(head, (stub ?? Stub.Of(value)).Hash);
+                _hash.Append(head[..sizeof(ulong)]);
+            }
+            else
+            {
+                _hash.Append(value);
+            }
+
             Rows++;
         }
 

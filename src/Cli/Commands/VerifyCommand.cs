@@ -18,6 +18,11 @@ internal static class VerifyCommand
                 Write(run, node, result);
             }
 
+            foreach (var region in result.Copies)
+            {
+                Write(run, region);
+            }
+
             foreach (var silent in result.Unreachable)
             {
                 await run.Errors.WriteLineAsync($"qs: {silent.Address}: {silent.Why}");
@@ -37,6 +42,27 @@ internal static class VerifyCommand
     {
         var count = result.Nodes.Count(node => node.Problem is not null);
         return count == 0 ? "" : $" ({count} could not be compared)";
+    }
+
+    private static void Write(Invocation run, CopyCount region)
+    {
+        if (run.Json)
+        {
+            run.WriteJson(json =>
+            {
+                json.WriteString("region", region.Region.Value);
+                json.WriteNumber("shards", region.Shards);
+                json.WriteNumber("copies", region.Wanted);
+                json.WriteNumber("shardsLackingCopies", region.Lacking);
+                json.WriteNumber("fewestCopies", region.Fewest);
+            });
+        }
+        else
+        {
+            run.WriteLine(region.Lacking == 0
+                ? $"region {region.Region}: each of {region.Shards} shards has {region.Wanted} complete {(region.Wanted == 1 ? "copy" : "copies")}"
+                : $"region {region.Region}: {region.Lacking} of {region.Shards} shards have fewer complete copies than {region.Wanted}; the fewest is {region.Fewest}");
+        }
     }
 
     private static void Write(Invocation run, NodeComparison node, Verification result)

@@ -40,6 +40,9 @@ public sealed record Verification(
 {
     /// <summary>True where at least one node was compared and all that could be reached agree.</summary>
     public bool IsEqual => Nodes.Count > 0 && Different.Count == 0 && Nodes.All(node => node.Problem is null);
+
+    /// <summary>Of each sharded region.</summary>
+    internal IReadOnlyList<CopyCount> Copies { get; init; } = [];
 }
 
 /// <summary>
@@ -137,46 +140,62 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
             .ConfigureAwait(false);
         var at = new Revision(pins.Where(pin => pin.Answer.Problem is null).Select(pin => pin.Answer.Position.Revision.Value).DefaultIfEmpty().Max());
         var leader = visit.Nodes.FirstOrDefault(node => node.RaftRole == RaftRole.Leader)?.Node;
-        var whole = pins.Where(pin => pin.Answer.Problem is null && pin.Node.Keyspaces is null).ToList();
-        var first = whole.Find(pin => pin.Node.Node == leader) is { Node: not null } led ? led : whole.FirstOrDefault();
+        var hasStubs = visit.Nodes.Any(node => node.Shards is { } shards && (shards.Table != Revision.None || !shards.IsSettled));
+        HashKind KindOf(NodeStatus node) => new(node.Keyspaces, hasStubs && (node.Shards is not null || node.SupportedFeatureLevel >= HashKind.StubsFeatureLevel));
 
-        // What a node that holds some keyspaces must have: the same part of one that holds all.
+        // The leader if possible. A node without stubs can hash in both ways, if its build knows them.
+        var first = pins.Where(pin => pin.Answer.Problem is null && pin.Node.Keyspaces is null)
+            .OrderByDescending(pin => KindOf(pin.Node).ByStubs).ThenByDescending(pin => pin.Node.Node == leader).FirstOrDefault();
+        var usual = first.Node is null ? default : KindOf(first.Node);
+
+        // What a node must have that holds some keyspaces, or hashes in the other way: the same of one that holds all.
         var parts = new Dictionary<string, StateHashAnswer>();
-        foreach (var keyspaces in pins.Select(pin => pin.Node.Keyspaces).OfType<string[]>().DistinctBy(PartOf))
+        foreach (var kind in pins.Select(pin => KindOf(pin.Node)).Where(kind => kind != usual).DistinctBy(kind => kind.Name))
         {
-            parts[PartOf(keyspaces)] = first.Node is null
+            parts[kind.Name] = first.Node is null
                 ? new(default, default, default, 0, "no node with all keyspaces is reachable for the comparison")
-                : await HashAsync(visit, first.Node, first.Answer, at, keyspaces, keepPin: true, cancellation).ConfigureAwait(false);
+                : await HashAsync(visit, first.Node, first.Answer, at, kind, keepPin: true, cancellation).ConfigureAwait(false);
         }
 
         var compared = await Task.WhenAll(pins.Select(async pin =>
         {
-            var hash = await HashAsync(visit, pin.Node, pin.Answer, at, null, keepPin: false, cancellation).ConfigureAwait(false);
-            var part = pin.Node.Keyspaces is { } keyspaces ? parts[PartOf(keyspaces)] : null;
+            var kind = KindOf(pin.Node);
+            var hash = await HashAsync(visit, pin.Node, pin.Answer, at, kind with { Keyspaces = null }, keepPin: false, cancellation).ConfigureAwait(false);
+            var part = parts.GetValueOrDefault(kind.Name);
             return (
                 Comparison: new NodeComparison(pin.Node.Node, pin.Node.Region, hash.Position, hash.Chain, hash.State, hash.Rows, hash.Problem ?? part?.Problem),
-                Part: part);
+                Part: part, IsWhole: kind.Keyspaces is null);
         })).ConfigureAwait(false);
 
         var comparable = compared.Where(node => node.Comparison.Problem is null).ToList();
-        var reference = comparable.Find(node => node.Comparison.Node == first.Node?.Node).Comparison ?? comparable.FirstOrDefault().Comparison;
+        var reference = comparable.Find(node => node.Comparison.Node == first.Node?.Node).Comparison ?? comparable.Find(node => node.Part is null).Comparison;
         var different = comparable
             .Where(node => node.Part is { } part
 
                 // The chain of the log is known only here and there to a node that has some of its records.
-                ? (node.Comparison.Position, node.Comparison.State, node.Comparison.Rows) != (part.Position, part.State, part.Rows)
+                ? (node.Comparison.Position, node.Comparison.State, node.Comparison.Rows) != (part.Position, part.State, part.Rows) || (node.IsWhole && node.Comparison.Chain != part.Chain)
                 : (node.Comparison.Position, node.Comparison.Chain, node.Comparison.State, node.Comparison.Rows) != (reference!.Position, reference.Chain, reference.State, reference.Rows))
             .Select(node => node.Comparison.Node).ToList();
-        return new(at, [.. compared.Select(node => node.Comparison)], different, visit.Unreachable);
+        return new(at, [.. compared.Select(node => node.Comparison)], different, visit.Unreachable) { Copies = CopyCount.Of(visit.Nodes) };
     }
 
-    private static string PartOf(string[] keyspaces) => string.Join(' ', keyspaces);
+    /// <summary>What is hashed, and how.</summary>
+    /// <param name="ByStubs">See <see cref="INodeGrain.StubHash"/>.</param>
+    private readonly record struct HashKind(string[]? Keyspaces, bool ByStubs)
+    {
+        /// <summary>Hub nodes whose build supports this level know <see cref="INodeGrain.StubHash"/>.</summary>
+        public const int StubsFeatureLevel = 4;
+
+        public string Name => $"{ByStubs} {string.Join(' ', Keyspaces ?? ["*"])}";
+    }
 
     private static async Task<StateHashAnswer> HashAsync(
-        ClusterWalk visit, NodeStatus node, PinAnswer pin, Revision at, string[]? keyspaces, bool keepPin, CancellationToken cancellation) => pin.Problem is { } problem
+        ClusterWalk visit, NodeStatus node, PinAnswer pin, Revision at, HashKind kind, bool keepPin, CancellationToken cancellation) => pin.Problem is { } problem
         ? new(default, default, default, 0, problem)
         : await AskAsync(
-            () => visit.GrainOf(node).StateHash(pin.Pin, at, keyspaces, keepPin, cancellation),
+            () => kind.ByStubs
+                ? visit.GrainOf(node).StubHash(pin.Pin, at, kind.Keyspaces, keepPin, cancellation)
+                : visit.GrainOf(node).StateHash(pin.Pin, at, kind.Keyspaces, keepPin, cancellation),
             problem => new(default, default, default, 0, problem)).ConfigureAwait(false);
 
     private static async Task<TAnswer> AskAsync<TAnswer>(Func<Task<TAnswer>> ask, Func<string, TAnswer> onProblem)

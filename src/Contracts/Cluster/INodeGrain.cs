@@ -63,4 +63,12 @@ public interface INodeGrain : IGrainWithStringKey, IExternalContract
     /// <param name="keepPin">Whether the pin is asked for again. Else it is let go.</param>
     [Alias("StateHash"), AlwaysInterleave, ResponseTimeout("00:02:00")]
     Task<StateHashAnswer> StateHash(long pin, Revision at, string[]? keyspaces, bool keepPin, CancellationToken cancellation = default);
+
+    /// <summary>
+    /// As <see cref="StateHash"/>, with the length and the hash of each value in place of the value: a node of a sharded region has no more than that of some.
+    /// Earlier builds do not know it.
+    /// </summary>
+    [Alias("StubHash"), AlwaysInterleave, ResponseTimeout("00:02:00")]
+    Task<StateHashAnswer> StubHash(long pin, Revision at, string[]? keyspaces, bool keepPin, CancellationToken cancellation = default) =>
+        throw new NotSupportedException($"{GetType()} does not implement {nameof(StubHash)}.");
 }

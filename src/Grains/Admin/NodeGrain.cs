@@ -24,7 +24,14 @@ public sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecor
         : new(0, default, default, "Too many 'qs verify' runs are in progress at this node; retry in two minutes."));
 
     /// <inheritdoc/>
-    public async Task<StateHashAnswer> StateHash(long pin, Revision at, string[]? keyspaces, bool keepPin, CancellationToken cancellation)
+    public Task<StateHashAnswer> StateHash(long pin, Revision at, string[]? keyspaces, bool keepPin, CancellationToken cancellation) =>
+        HashAsync(pin, at, keyspaces, keepPin, byStubs: false, cancellation);
+
+    /// <inheritdoc/>
+    public Task<StateHashAnswer> StubHash(long pin, Revision at, string[]? keyspaces, bool keepPin, CancellationToken cancellation) =>
+        HashAsync(pin, at, keyspaces, keepPin, byStubs: true, cancellation);
+
+    private async Task<StateHashAnswer> HashAsync(long pin, Revision at, string[]? keyspaces, bool keepPin, bool byStubs, CancellationToken cancellation)
     {
         try
         {
@@ -39,7 +46,7 @@ public sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecor
                 return Problem($"The node is at revision {node.Store.Progress.Position.Revision} and did not reach {at} within {CatchUp.TotalSeconds} s{why}.");
             }
 
-            return await pins.HashAsync(pin, at, keyspaces is null ? null : only, keepPin, cancellation) is { } hashes
+            return await pins.HashAsync(pin, at, keyspaces is null ? null : only, keepPin, byStubs, cancellation) is { } hashes
                 ? new(hashes.Position, hashes.Chain, hashes.State, hashes.Rows, null)
                 : Problem("The pinned snapshot has expired; run 'qs verify' again.");
         }

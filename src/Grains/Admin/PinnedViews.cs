@@ -38,7 +38,11 @@ public sealed class PinnedViews(NodeStore store, TimeProvider time) : IDisposabl
 
     /// <summary>Hashes a pinned View with the log up to <paramref name="at"/> laid over, and lets the pin go unless it is kept. Null where it is gone.</summary>
     /// <param name="only">The keyspaces to hash beside the catalog; null for all that are held.</param>
-    public async Task<StateHashes?> HashAsync(long pin, Revision at, Subscription? only, bool keep, CancellationToken cancellation)
+    public Task<StateHashes?> HashAsync(long pin, Revision at, Subscription? only, bool keep, CancellationToken cancellation) =>
+        HashAsync(pin, at, only, keep, byStubs: false, cancellation);
+
+    /// <param name="byStubs">True for version 2 of the hash.</param>
+    internal async Task<StateHashes?> HashAsync(long pin, Revision at, Subscription? only, bool keep, bool byStubs, CancellationToken cancellation)
     {
         View view;
         lock (_gate)
@@ -68,7 +72,7 @@ public sealed class PinnedViews(NodeStore store, TimeProvider time) : IDisposabl
             try
             {
                 using var log = store.AcquireView();
-                return await Task.Run(() => StateHash.Compute(view, log, at, cancellation, only), cancellation).ConfigureAwait(false);
+                return await Task.Run(() => StateHash.Compute(view, log, at, only, byStubs, cancellation), cancellation).ConfigureAwait(false);
             }
             finally
             {

@@ -184,6 +184,7 @@ public static class SettingsReader
             {
                 MaxAge = Duration(section, "Retention:MaxAge", TimeSpan.FromDays(7), TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650)),
                 MaxBytes = Number(section, "Retention:MaxBytes", 10L << 30, 1 << 20, 1L << 50),
+                IsMaxBytesSet = section["Retention:MaxBytes"] is not null,
                 MaxHoldBytes = Number(section, "Retention:MaxHoldBytes", 2L << 30, 0, 1L << 50),
                 Period = Duration(section, "Retention:Period", TimeSpan.FromSeconds(10), TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1)),
             },

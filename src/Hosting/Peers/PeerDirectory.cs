@@ -36,6 +36,20 @@ internal sealed class PeerDirectory(NodeSettings settings, NodeStore store, Node
         : table.View is null ? [.. Known.Select(entry => new RegionPeer(entry.Node, entry.LocalGateway))]
         : [.. Listed.DistinctBy(node => node.Node).Select(node => new RegionPeer(node.Node, node.Gateway))];
 
+    /// <summary>
+    /// The gateways that a replica may pull from, best first. A sharded region must get level while it is cut off, because its nodes need each other's values.
+    /// So there every known node is a last resort, also without a membership store.
+    /// </summary>
+    public IReadOnlyList<string> Sources
+    {
+        get
+        {
+            var (owners, neighbours) = (store.Shards.Recent.Table.Current.Nodes.ToHashSet(), Neighbours);
+            var sources = RelayTopology.Of(settings.NodeId, neighbours, settings.Upstreams, settings.Relays, store.Progress.Cluster.IsNone, owners);
+            return owners.Count == 0 ? sources : [.. sources.Union(Known.ExceptBy(neighbours.Select(other => other.Node), entry => entry.Node).Select(entry => entry.LocalGateway))];
+        }
+    }
+
     private IEnumerable<RosterEntry> Known => roster.Entries.Where(entry => entry.IsExpected && entry.Region == settings.Region && entry.Node != settings.NodeId);
 
     /// <summary>The running nodes of the table, without those of other clusters that share it.</summary>

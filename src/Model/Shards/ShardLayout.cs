@@ -19,7 +19,7 @@ internal sealed class ShardLayout(Subscription keyspaces, IReadOnlyList<IReadOnl
     public int ShardCount => owners.Count;
 
     /// <summary>All owners, by name.</summary>
-    public IEnumerable<NodeId> Nodes => owners.SelectMany(copies => copies).Distinct().OrderBy(node => node.Value, StringComparer.Ordinal);
+    public IEnumerable<NodeId> Nodes => field ??= [.. owners.SelectMany(copies => copies).Distinct().OrderBy(node => node.Value, StringComparer.Ordinal)];
 
     public bool Includes(KeyspaceName keyspace) =>
         ShardCount > 0 && !keyspace.Value.StartsWith("quicksilver.", StringComparison.Ordinal) && keyspaces.Includes(keyspace);

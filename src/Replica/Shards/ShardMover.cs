@@ -33,7 +33,6 @@ internal sealed class ShardMover(ValueResolver resolver)
     private long _movedBytes;
     private double _progress;
     private ulong _estimatedRows;
-    private int _rechecks;
 
     // A process that ended between dropping values and compacting has left their space in use.
     private bool _mayHaveGarbage = resolver.Store.Progress.HasStubs;
@@ -70,9 +69,6 @@ internal sealed class ShardMover(ValueResolver resolver)
 
     private static bool IsComplete(HashSet<int> incomplete, ShardLayout layout, int shard) => !incomplete.Any(slot => layout.ShardOf(new((ushort)slot)) == shard);
 
-    /// <summary>A stub was found where a value should be: all rows are checked again.</summary>
-    public void Recheck() => Interlocked.Increment(ref _rechecks);
-
     private (ShardMap Map, ShardGoal Goal, bool HasStubs) Look()
     {
         using var view = _store.AcquireView();
@@ -98,7 +94,7 @@ internal sealed class ShardMover(ValueResolver resolver)
     public async ValueTask<MoveResult> StepAsync(CancellationToken cancellation)
     {
         var (map, goal, hasStubs) = Look();
-        var isRecheck = Interlocked.Exchange(ref _rechecks, 0) > 0;
+        var isRecheck = _store.Shards.TakeStrayStub();
         if (_known.Goal != goal || (isRecheck && _known.IsSettled))
         {
             // Without a table and without stubs there is nothing to write, so the store stays as older builds know it.

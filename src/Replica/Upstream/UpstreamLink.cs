@@ -91,6 +91,9 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
         return answer;
     }
 
+    /// <inheritdoc cref="UpstreamPolicy.OnBehind"/>
+    public void OnBehind() => _policy.OnBehind();
+
     public void Start() => _link.Start();
 
     /// <inheritdoc/>

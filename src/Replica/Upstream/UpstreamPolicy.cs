@@ -51,6 +51,9 @@ internal sealed class UpstreamPolicy(
     /// <inheritdoc/>
     public override void OnLost() => Locked(() => _chooser.OnLost(Now));
 
+    /// <summary>Another node of the region is ahead of this one.</summary>
+    public void OnBehind() => Locked(() => _chooser.OnBehind(Now));
+
     /// <summary>A source said how far it is.</summary>
     public void OnHeard(string gateway, TimeSpan? age, LogPosition position)
     {

@@ -16,10 +16,17 @@ public static class RelayTopology
     /// <param name="upstreams">Gateways outside the region, best first.</param>
     /// <param name="relays">How many nodes of the region pull from outside, at least 1.</param>
     /// <param name="isEmpty">True where the node has nothing yet: a neighbour has the state near at hand.</param>
-    public static IReadOnlyList<string> Of(NodeId self, IEnumerable<RegionPeer> others, IReadOnlyList<string> upstreams, int relays, bool isEmpty)
+    public static IReadOnlyList<string> Of(NodeId self, IEnumerable<RegionPeer> others, IReadOnlyList<string> upstreams, int relays, bool isEmpty) =>
+        Of(self, others, upstreams, relays, isEmpty, owners: []);
+
+    /// <param name="owners">In a sharded region these come first as relays: their change logs are longer than those of edges.</param>
+    internal static IReadOnlyList<string> Of(
+        NodeId self, IEnumerable<RegionPeer> others, IReadOnlyList<string> upstreams, int relays, bool isEmpty, IReadOnlyCollection<NodeId> owners)
     {
-        var neighbours = others.Where(other => other.Node != self).OrderBy(other => other.Node.Value, StringComparer.Ordinal).ToList();
-        var rank = neighbours.Count(other => string.CompareOrdinal(other.Node.Value, self.Value) < 0);
+        var neighbours = others.Where(other => other.Node != self).Append(new(self, ""))
+            .OrderByDescending(other => owners.Contains(other.Node)).ThenBy(other => other.Node.Value, StringComparer.Ordinal).ToList();
+        var rank = neighbours.FindIndex(other => other.Node == self);
+        neighbours.RemoveAt(rank);
         var gateways = neighbours.Select(neighbour => neighbour.Gateway).ToList();
         if (rank < relays)
         {

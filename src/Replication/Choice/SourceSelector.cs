@@ -40,6 +40,9 @@ public sealed class SourceSelector(SourceOptions options, Random random)
     private readonly EndpointSelector _selector = new(
         new() { ReturnAfter = options.ReturnAfter, ProbePeriod = options.LookPeriod, Jitter = options.Jitter }, random);
 
+    /// <summary>A source that works has the news of a neighbour within this time.</summary>
+    private static readonly TimeSpan BehindAfter = TimeSpan.FromMilliseconds(500);
+
     private TimeSpan _upSince;
     private int _ups;
     private string? _better;
@@ -49,6 +52,9 @@ public sealed class SourceSelector(SourceOptions options, Random random)
 
     // Since when the current source has not known its age, or has been too old.
     private TimeSpan? _staleSince;
+
+    // When a neighbour was first seen to be ahead, since the current source last advanced.
+    private TimeSpan? _behindAt;
 
     /// <summary>The source that is linked, or null.</summary>
     public string? Current => _selector.Current;
@@ -70,7 +76,7 @@ public sealed class SourceSelector(SourceOptions options, Random random)
     {
         (_upSince, _heardAt, _age, _position, _staleSince) = (now, now, null, default, null);
         _selector.OnConnected(source, now, isReturn: source == _better, ++_ups <= 2 ? options.FirstReturnAfter : options.ReturnAfter);
-        _better = null;
+        (_better, _behindAt) = (null, null);
     }
 
     /// <summary>The current source is not linked any more.</summary>
@@ -80,7 +86,7 @@ public sealed class SourceSelector(SourceOptions options, Random random)
     /// <param name="age">How long ago it was level with the hub; null where it does not know.</param>
     public void OnHeard(TimeSpan? age, LogPosition position, TimeSpan now)
     {
-        (_heardAt, _position) = (now, position);
+        (_heardAt, _position, _behindAt) = (now, position, position == _position ? _behindAt : null);
         _age = SourceAge.Known(age);
         _staleSince = _age is { } known && known <= options.StaleAfter ? null : _staleSince ?? now;
     }
@@ -115,7 +121,12 @@ public sealed class SourceSelector(SourceOptions options, Random random)
         }
     }
 
-    internal bool IsStale(TimeSpan now) => AgeAt(now) > options.StaleAfter;
+    /// <summary>A neighbour is ahead of this node, and a read has failed for it. Unless the source advances soon, it counts as stale for a while.</summary>
+    internal void OnBehind(TimeSpan now) => _behindAt = now - _behindAt < 2 * options.LookPeriod + BehindAfter ? _behindAt : now;
+
+    internal bool IsBehind(TimeSpan now) => now - _behindAt is { } since && since >= BehindAfter && since < 2 * options.LookPeriod + BehindAfter;
+
+    internal bool IsStale(TimeSpan now) => AgeAt(now) > options.StaleAfter || IsBehind(now);
 
     /// <summary>Age of the current source now: what it said last, and the time since. One that never knew its age is as old as the link.</summary>
     private TimeSpan AgeAt(TimeSpan now) => _age is { } age ? age + (now - _heardAt) : now - (_staleSince ?? _upSince);

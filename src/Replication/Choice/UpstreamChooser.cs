@@ -66,6 +66,9 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
 
     public void OnLost(TimeSpan now) => choice.OnLost(now);
 
+    /// <inheritdoc cref="SourceSelector.OnBehind"/>
+    public void OnBehind(TimeSpan now) => choice.OnBehind(now);
+
     /// <summary>A page of a source said how far it is.</summary>
     public void OnHeard(string gateway, TimeSpan? age, LogPosition position, TimeSpan now)
     {
@@ -99,7 +102,7 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
     public IReadOnlyList<string> TakeProbes(IReadOnlyList<string> candidates, Func<string, bool> isDownstream, TimeSpan now)
     {
         choice.SetCandidates(candidates);
-        _looksInTrouble = IsInTrouble(now);
+        _looksInTrouble = IsInTrouble(now) || choice.IsBehind(now);
         IReadOnlyList<string> probes = _looksInTrouble ? choice.NextLooksInTrouble(now) : choice.NextLook(now) is { } look ? [look] : [];
         return [.. probes.Where(gateway => !isDownstream(gateway))];
     }

@@ -97,7 +97,7 @@ public sealed partial class LogCompactor(
             CutRevisions += store.Progress.Oldest.Value - before.Value;
             if (cut.Waiting is { } child && child != _warnedOf)
             {
-                LogNotHeld(child, options.MaxBytes + options.MaxHoldBytes);
+                LogNotHeld(child, OptionsFor(store.Shards.Recent).MaxBytes + options.MaxHoldBytes);
             }
 
             _warnedOf = cut.Waiting;
@@ -120,10 +120,12 @@ public sealed partial class LogCompactor(
         KeptCut.Release(store, new(first.Value - 1), cancellation);
     }
 
+    private RetentionOptions OptionsFor(ShardMap map) => map.KeepsAll ? options : options.InShardedRegion(map.KeepsSome);
+
     private RetentionCut? Decide(View view)
     {
         var log = new Log(view, _window, store.Options.HasRaftLog);
-        var cut = RetentionPolicy.Decide(options, log, holds(), out var limit);
+        var cut = RetentionPolicy.Decide(OptionsFor(store.Shards.Of(view)), log, holds(), out var limit);
         _keptBecause = limit.Reason switch
         {
             RetentionReason.Window when log.IsUnbounded => $"the last {options.MinRecords} records stay, whatever their size, until 'qs hub upgrade'",

@@ -5,11 +5,16 @@ namespace Quicksilver.Replication;
 /// <summary>How much of the change log a node keeps.</summary>
 public sealed record RetentionOptions
 {
+    internal const long DefaultMaxBytes = 10L << 30, OwnerMaxBytes = 2L << 30, EdgeMaxBytes = 256L << 20;
+
     /// <summary>Records older than this are cut, by log time. Default 7 days.</summary>
     public TimeSpan MaxAge { get; init; } = TimeSpan.FromDays(7);
 
-    /// <summary>The log is cut where its tables are larger than this, bytes. Default 10 GiB.</summary>
-    public long MaxBytes { get; init; } = 10L << 30;
+    /// <summary>The log is cut where its tables are larger than this, bytes. Default 10 GiB; in a sharded region 2 GiB on an owner and 256 MiB on an edge.</summary>
+    public long MaxBytes { get; init; } = DefaultMaxBytes;
+
+    /// <summary>True if <see cref="MaxBytes"/> holds in a sharded region too, although it equals the default.</summary>
+    internal bool IsMaxBytesSet { get; init; }
 
     /// <summary>
     /// How much more is kept for children that pull or copy and are not that far yet, bytes. Past it the log is cut all the same, and they
@@ -34,6 +39,13 @@ public sealed record RetentionOptions
 
     /// <summary>Between two looks at the log. Default 10 s.</summary>
     public TimeSpan Period { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Records have whole values on every node, so in a sharded region a long log would undo what stubs save.</summary>
+    internal RetentionOptions InShardedRegion(bool keepsValues) => this with
+    {
+        MinRecords = Math.Min(MinRecords, 1),
+        MaxBytes = IsMaxBytesSet || MaxBytes != DefaultMaxBytes ? MaxBytes : keepsValues ? OwnerMaxBytes : EdgeMaxBytes,
+    };
 }
 
 /// <summary>A log as the policy sees it.</summary>

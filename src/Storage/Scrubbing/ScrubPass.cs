@@ -104,7 +104,8 @@ public sealed class ScrubPass(NodeStore store)
     private void CheckRow(View view, IntPtr options, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         var keyspace = new KeyspaceId(BinaryPrimitives.ReadUInt32BigEndian(key));
-        if (keyspace != KeyspaceId.Catalog && view.FindKeyspace(keyspace) is null)
+        var state = keyspace == KeyspaceId.Catalog ? null : view.FindKeyspace(keyspace);
+        if (keyspace != KeyspaceId.Catalog && state is null)
         {
             // Of one that is being added: nobody reads it yet, and no record here made it.
             return;
@@ -114,6 +115,16 @@ public sealed class ScrubPass(NodeStore store)
         if (row.Revision > view.Position.Revision || row.Revision == Revision.None)
         {
             throw Damaged($"A row of keyspace {keyspace} has revision {row.Revision}, but the store is at {view.Position.Revision}");
+        }
+
+        if (row.IsStub && !view.Progress.HasStubs)
+        {
+            throw Damaged($"A row of keyspace {keyspace} is a stub, but this node keeps every value");
+        }
+
+        if (row.IsStub && !store.Shards.Of(view).In(keyspace, state?.Name ?? default).WantsStub(key[StorageKeys.KeyspaceBytes..], row.ValueLength, isReference: false))
+        {
+            store.Shards.ReportStrayStub();
         }
 
         if (row.Revision < view.Progress.Oldest)
@@ -155,7 +166,8 @@ public sealed class ScrubPass(NodeStore store)
                     if (mutation.Kind is not (MutationKind.DropKeyspace or MutationKind.DeletePrefix) && mutation.Key.SequenceEqual(key))
                     {
                         _found = (row.Revision, from + reader.Offset);
-                        return mutation.IsPut && row.IsReference == (mutation.Kind == MutationKind.PutReference) && mutation.Value.SequenceEqual(row.Value) && mutation.Metadata.SequenceEqual(row.Metadata)
+                        return mutation.IsPut && row.IsReference == (mutation.Kind == MutationKind.PutReference) && mutation.Metadata.SequenceEqual(row.Metadata)
+                            && (row.IsStub ? row.Stub.Matches(mutation.Value) : mutation.Value.SequenceEqual(row.Value))
                             && mutation.ExpiresAt(record.Header.LogTime) == row.ExpiresAt;
                     }
                 }

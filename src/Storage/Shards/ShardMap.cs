@@ -28,6 +28,9 @@ internal sealed class ShardMap
     /// <summary>True if the node keeps all values of all keyspaces.</summary>
     public bool KeepsAll => Table.Current.ShardCount == 0 || Table.Next?.ShardCount == 0;
 
+    /// <summary>False on an edge, and in a cache-only region.</summary>
+    public bool KeepsSome => KeepsAll || _current.Contains(true) || _next.Contains(true);
+
     /// <summary>The table of a region in a View. A store that does not hold <see cref="ShardTable.Keyspace"/> has none.</summary>
     /// <param name="known">Returned if it was made from the same row.</param>
     public static ShardMap Read(View view, RegionName region, NodeId node, ShardMap? known = null)

@@ -8,8 +8,18 @@ internal sealed class ShardMaps(RegionName? region, NodeId node)
 {
     private readonly ShardMap _none = new(ShardTable.None, node, Revision.None);
     private volatile Known? _known;
+    private bool _hasStrayStub;
 
     private sealed record Known(LogPosition Position, Subscription Subscription, ShardMap Map);
+
+    /// <summary>That of a recent View.</summary>
+    public ShardMap Recent => _known?.Map ?? _none;
+
+    /// <summary>The scrub has found a stub whose value the node is to keep.</summary>
+    public void ReportStrayStub() => Volatile.Write(ref _hasStrayStub, true);
+
+    /// <summary>True once after each <see cref="ReportStrayStub"/>.</summary>
+    public bool TakeStrayStub() => Interlocked.Exchange(ref _hasStrayStub, false);
 
     public ShardMap Of(View view)
     {
