@@ -27,6 +27,9 @@ internal sealed class CopiedReplica : ICrashingReplica
 
     static CopiedReplica() => FailPoint.Handler = name => Passed.Value?.Invoke(name);
 
+    /// <summary>Hears of the fail points that the caller passes from now on.</summary>
+    public static void Watch(Action<string>? passed) => Passed.Value = passed;
+
     public async Task<LifeOutcome> LiveAsync(HubStore hub, string replica, string keyspaces, CancellationToken stop, string? point = null, int count = 1)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);

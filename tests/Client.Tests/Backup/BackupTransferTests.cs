@@ -40,6 +40,16 @@ public sealed class BackupTransferTests : IDisposable
     }
 
     [Fact]
+    public async Task A_node_with_stubs_gives_no_backup_and_the_error_names_another_source()
+    {
+        using var region = new SnapshotRegion();
+        using var owner = new BackupNode(await region.JoinAsync("eu-a", Stop), _hub.Time);
+        var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => _hub.BackUpAsync(owner));
+        Assert.Contains("only some of the values. Use a gateway of the hub", refusal.Message, StringComparison.Ordinal);
+        Assert.Empty(_hub.Files);
+    }
+
+    [Fact]
     public async Task The_certificate_of_the_node_itself_is_named_as_the_reason()
     {
         _hub.WriteTo(10);
