@@ -153,7 +153,7 @@ public sealed class HostileSnapshotsTests : IClassFixture<HostileHub>
     }
 
     [Theory]
-    [InlineData("future version", "a snapshot has version 5")]
+    [InlineData("future version", "a snapshot has version 6")]
     [InlineData("name of the source that is none", "the name of the source is none")]
     [InlineData("progress of a future version", "The snapshot comes from another format version")]
     [InlineData("progress larger than may be", "the length of the progress is 5123")]
@@ -178,7 +178,7 @@ public sealed class HostileSnapshotsTests : IClassFixture<HostileHub>
         const int Progress = Name + 5;
         return fault switch
         {
-            "future version" => [5, .. bytes[1..]],
+            "future version" => [6, .. bytes[1..]],
             "name of the source that is none" => [.. bytes[..Name], (byte)'!', .. bytes[(Name + 1)..]],
             "progress of a future version" => [.. bytes[..(Progress + 1)], 9, .. bytes[(Progress + 2)..]],
             "progress larger than may be" => [.. bytes[..Progress], 0x83, 0x28, .. bytes[(Progress + 1)..]],
