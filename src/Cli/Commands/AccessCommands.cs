@@ -276,7 +276,8 @@ internal static class AccessCommands
 
         // Credentials do not see all keyspaces. A right to manage one is there to create it.
         var keyspaces = rule.Grants.Where(grant => run.Credentials is null && grant.Right is AccessRight.Read or AccessRight.Write or AccessRight.Evaluate).Select(grant => grant.Pattern).Distinct()
-            .Where(name => !name.Contains('*') && name != GuardPolicy.Keyspace.Value && !rule.Grants.Any(grant => grant.Right == AccessRight.Manage && grant.IsFor(name)));
+            .Where(name => !name.Contains('*') && name != GuardPolicy.Keyspace.Value && name != ShardTable.Keyspace.Value
+                && !rule.Grants.Any(grant => grant.Right == AccessRight.Manage && grant.IsFor(name)));
         foreach (var keyspace in keyspaces)
         {
             if (await run.Client.Catalog.FindAsync(keyspace, ReadOptions.Linearizable, run.Cancellation) is null)

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
@@ -20,8 +22,28 @@ internal static class NodeCommands
                 }
 
                 HubCommands.Say(run, node, "retired", $"{node} was retired.");
+                await WarnOfShardsAsync(run, node);
                 return ExitCodes.Ok;
             });
         return new("node", "Changes which nodes the regions are expected to have") { retire };
+    }
+
+    /// <summary>Owners do not follow the roster: the shards of a retired node lack a copy until they are moved.</summary>
+    private static async Task WarnOfShardsAsync(Invocation run, NodeId node)
+    {
+        try
+        {
+            foreach (var (region, row) in await ShardCluster.ListAsync(run.Client, run.Cancellation))
+            {
+                if (row.Table.Current.Nodes.Concat(row.Table.Next?.Nodes ?? []).Contains(node))
+                {
+                    run.Warn($"{node} still owns shards of region {region}. Run 'qs region shard leave {region} {node}', or 'qs region shard replace'.");
+                }
+            }
+        }
+        catch (QuicksilverException e)
+        {
+            run.Warn($"Could not check whether {node} owns shards: {e.Message}");
+        }
     }
 }

@@ -64,7 +64,7 @@ internal static class ReplicationCommands
         return new("replication", "Inspects, pauses and redirects the replication of regions") { status, pause, resume, pin };
     }
 
-    private static RegionName ParseRegion(string text) =>
+    internal static RegionName ParseRegion(string text) =>
         RegionName.TryParse(text, out var region) ? region : throw new FormatException($"'{text}' is not the name of a region.");
 
     private static async Task<int> SteerAsync(Invocation run, SteeringCommand command, NodeId? node, RegionName? region, Action<Invocation, List<NodeStatus>> show)

@@ -64,7 +64,7 @@ internal static class StatusCommand
         foreach (var node in nodes)
         {
             table.Add(
-                node.Node.Value, NodeStatusJson.Name(node.Role), node.Region.Value,
+                node.Node.Value, ShardCensus.PartOf(node.Shards) ?? NodeStatusJson.Name(node.Role), node.Region.Value,
                 node.Role == NodeRole.Hub ? $"{NodeStatusJson.Name(node.RaftRole)} (term {node.Term})" : "",
                 node.Position.Revision.ToString(),
                 node.Path is [var source, ..] ? source.Value : "",
@@ -72,7 +72,8 @@ internal static class StatusCommand
                 node.Lag is { } lag ? $"{lag.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture)} s" : "?",
                 Duration(node.Uptime),
                 node.FreeBytes is { } free ? $"{free / (1 << 30)} GiB" : "?",
-                node.Keyspaces is null ? node.State : $"{node.State}; holds {string.Join(", ", node.Keyspaces)}");
+                node.State + (node.Keyspaces is null ? "" : $"; holds {string.Join(", ", node.Keyspaces)}")
+                    + (node.Shards is { Owned.Length: > 0 } shards ? $"; {shards.Complete.Length} of {shards.Owned.Length} shards complete" : ""));
         }
 
         run.Write(Encoding.UTF8.GetBytes(table.Render(run.Around.Width)));
@@ -93,7 +94,7 @@ internal static class StatusCommand
         run.Write(Encoding.UTF8.GetBytes(table.Render(run.Around.Width)));
     }
 
-    private static string Size(long? bytes) => bytes switch
+    internal static string Size(long? bytes) => bytes switch
     {
         null => "?",
         < 10L << 30 => $"{bytes >> 20} MiB",

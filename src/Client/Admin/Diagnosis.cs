@@ -22,7 +22,14 @@ internal static class Diagnosis
     /// <summary>Of all nodes that could be reached, the most urgent first.</summary>
     /// <param name="starting">Nodes that run and have not finished their start.</param>
     public static IReadOnlyList<Problem> Of(IReadOnlyList<NodeStatus> nodes, IReadOnlyList<StartingNode>? starting = null) =>
-        [.. OfHub([.. nodes.Where(node => node.Role == NodeRole.Hub)], starting), .. OfNodes(nodes)];
+    [
+        .. OfHub([.. nodes.Where(node => node.Role == NodeRole.Hub)], starting),
+        .. OfNodes(nodes).Concat(nodes.GroupBy(node => node.Region).SelectMany(region => OfShards(region.Key, region))).OrderByDescending(problem => problem.Level),
+    ];
+
+    /// <summary>What is wrong with the shards of a region as a whole.</summary>
+    /// <param name="reached">All its nodes that could be reached.</param>
+    public static IEnumerable<Problem> OfShards(RegionName region, IEnumerable<NodeStatus> reached) => ShardCensus.Of(reached)?.Problems(region) ?? [];
 
     /// <summary>What to do about a node of a region that does not respond.</summary>
     public static string IfGone(string node) => $"If {node} is gone for good, run 'qs node retire {node}'.";
@@ -176,6 +183,11 @@ internal static class Diagnosis
         if (node.Notice is { } notice)
         {
             yield return Say(2, $"{node.Node}: {notice}.", "quicksilvermembershipstoredown");
+        }
+
+        if (node.Shards?.Problem is { } blocked)
+        {
+            yield return Say(1, $"{node.Node}: {blocked}.", "quicksilvershardmovestuck", $"qs region shard status {node.Region}");
         }
 
         if (node.FreeBytes < LowDisk)

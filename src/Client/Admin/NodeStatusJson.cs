@@ -103,6 +103,7 @@ internal static class NodeStatusJson
             json.WriteEndObject();
         }
 
+        ShardJson.Write(json, node.Shards);
         if (node.Copy is { } copy)
         {
             json.WriteStartObject("snapshot");

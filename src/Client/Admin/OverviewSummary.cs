@@ -64,7 +64,7 @@ internal static class OverviewSummary
             .Select(node => new Problem(
                 HealthLevel.Attention, $"{node} is a member of region {region} and does not respond. {Diagnosis.IfGone(node)}", null, region, NodeId.TryParse(node, out var id) ? id : null,
                 "troubleshooting.md#quicksilvernodedown"))
-            .Concat(Diagnosis.OfNodes(nodes)).OrderByDescending(problem => problem.Level).ToList();
+            .Concat(Diagnosis.OfShards(region, nodes)).Concat(Diagnosis.OfNodes(nodes)).OrderByDescending(problem => problem.Level).ToList();
         var isFailed = nodes.All(node => node.GetLevel() == HealthLevel.Failed);
         var lag = nodes.Any(node => node.Lag is null) ? null : nodes.Max(node => node.Lag);
         var behind = nodes.Any(node => node.LagRevisions is null) ? null : nodes.Max(node => node.LagRevisions);

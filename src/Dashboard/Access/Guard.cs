@@ -36,6 +36,7 @@ internal static class Guard
     public static string? ProblemOfKeyspace(string? keyspace, DashboardOptions options) =>
         keyspace == GuardPolicy.Keyspace.Value && !options.MayWriteGuards ? "This dashboard does not change guards. Use qs guard, or start it with --write-guards."
         : keyspace == AccessPolicy.Keyspace.Value && !options.MayWriteAccess ? "This dashboard does not change access rights. Use qs access, or start it with --write-access."
+        : keyspace == ShardTable.Keyspace.Value ? "The dashboard does not change shard tables. Use qs region shard."
         : null;
 
     /// <summary>Why a change is refused, with the status; null where it may be made.</summary>

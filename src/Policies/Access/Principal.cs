@@ -1,10 +1,10 @@
 namespace Quicksilver.Policies;
 
 /// <summary>What one principal may do.</summary>
-/// <param name="isGuardsByName">Whether only a right that names the keyspace of the guards changes it, and none with <c>*</c>.</param>
+/// <param name="isGuardsByName">Whether only a right that names the keyspace of the guards, or that of the shard tables, changes it, and none with <c>*</c>.</param>
 internal sealed class Principal(IReadOnlyList<AccessGrant> grants, bool isGuardsByName = false)
 {
-    /// <summary>From this feature level on, <c>*</c> gives no right to change the guards.</summary>
+    /// <summary>From this feature level on, <c>*</c> gives no right to change the guards or the shard tables.</summary>
     public const int GuardsByNameFeatureLevel = 4;
 
     public static readonly Principal Nobody = new([]);
@@ -15,7 +15,7 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, bool isGuards
     public Principal At(int featureLevel) => featureLevel < GuardsByNameFeatureLevel ? this : _byName ??= new(grants, isGuardsByName: true);
 
     /// <summary>True for a keyspace that <c>*</c> gives no right to change.</summary>
-    public bool MustName(string keyspace) => isGuardsByName && keyspace == GuardPolicy.Keyspace.Value;
+    public bool MustName(string keyspace) => isGuardsByName && (keyspace == GuardPolicy.Keyspace.Value || keyspace == ShardTable.Keyspace.Value);
 
     private bool Covers(AccessGrant grant, AccessRight right, string keyspace) =>
         grant.Right == right && (right != AccessRight.Read && MustName(keyspace) ? grant.Pattern == keyspace : grant.IsFor(keyspace));

@@ -1,0 +1,171 @@
+using System.CommandLine;
+using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Cli.CommandLine;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary><c>qs region shard</c></summary>
+internal static class ShardCommands
+{
+    /// <summary>Least time between two lines about one node.</summary>
+    private static readonly TimeSpan ProgressPeriod = TimeSpan.FromSeconds(2);
+
+    public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var region = new Argument<string>("region") { Description = "The region, for example eu" };
+        var nodes = new Argument<string[]>("nodes") { Description = "Nodes of the region", Arity = ArgumentArity.OneOrMore };
+        var old = new Argument<string>("old") { Description = "The owner that goes; it may be dead" };
+        var replacement = new Argument<string>("new") { Description = "The running node that takes its shards" };
+        var owners = new Option<string>("--owners") { Description = "The nodes that keep values, separated by commas. All others are edges", HelpName = "NODES", Required = true };
+        var copies = new Option<int>("--copies") { Description = "Owners of each shard", DefaultValueFactory = _ => 2 };
+        copies.Validators.Add(Checks.Between(1, ShardTable.MaxCopies));
+        var shards = new Option<int>("--shards") { Description = "Number of shards", DefaultValueFactory = _ => 32 };
+        shards.Validators.Add(Checks.Between(1, Limits.SlotCount));
+        var keyspaces = new Option<string?>("--keyspaces") { Description = "Patterns of the keyspaces to shard, separated by commas. Default: all", HelpName = "PATTERNS" };
+        var cacheOnly = new Option<bool>("--cache-only") { Description = "Owners keep no values either, and share their caches" };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Check and show the change, and change nothing" };
+        var skipDisk = new Option<bool>("--skip-disk-check") { Description = "Begin even if a node seems to lack the disk space" };
+
+        Command Changing(Verb verb, Func<ParseResult, ShardRequest> read, bool begins = true)
+        {
+            verb.Arguments.Insert(0, region);
+            verb.Options.Add(dryRun);
+            if (begins)
+            {
+                verb.Options.Add(skipDisk);
+            }
+
+            return add(verb, (parsed, run) => ChangeAsync(
+                run, ReplicationCommands.ParseRegion(parsed.GetRequiredValue(region)), read(parsed), parsed.GetValue(dryRun), !(begins && parsed.GetValue(skipDisk))));
+        }
+
+        var shard = new Command("shard", "Divides the values of a region among its nodes")
+        {
+            Changing(
+                new("set", "Shards a region, or replaces all its settings, and waits for the move", "qs region shard set eu --owners eu-0,eu-1,eu-2")
+                {
+                    owners, copies, shards, keyspaces, cacheOnly,
+                },
+                parsed => new ShardRequest.Set(
+                    ParseNodes(Split(parsed.GetRequiredValue(owners), owners)), parsed.GetValue(copies), parsed.GetValue(shards),
+                    Subscription.TryCreate(parsed.GetValue(keyspaces) is { } text ? Split(text, keyspaces) : null, out var patterns, out var problem)
+                        ? patterns
+                        : throw new FormatException($"--keyspaces: {problem}."),
+                    parsed.GetValue(cacheOnly))),
+            Changing(
+                new("join", "Makes running nodes owners, and waits for the move", "qs region shard join eu eu-3") { nodes },
+                parsed => new ShardRequest.Join(ParseNodes(parsed.GetRequiredValue(nodes)))),
+            Changing(
+                new("leave", "Moves the shards of owners to the others, and waits for the move", "qs region shard leave eu eu-3") { nodes },
+                parsed => new ShardRequest.Leave(ParseNodes(parsed.GetRequiredValue(nodes)))),
+            Changing(
+                new("replace", "Moves the shards of an owner to another node, and waits for the move", "qs region shard replace eu eu-1 eu-3") { old, replacement },
+                parsed => new ShardRequest.Replace(HubCommands.Parse(parsed.GetRequiredValue(old)), HubCommands.Parse(parsed.GetRequiredValue(replacement)))),
+            Changing(new("resume", "Finishes a move whose command was interrupted", "qs region shard resume eu"), _ => new ShardRequest.Resume(), begins: false),
+            Changing(new("cancel", "Ends an unfinished move: the owners remain as before it", "qs region shard cancel eu"), _ => new ShardRequest.Cancel(), begins: false),
+            Changing(new("off", "Gives every node of a region all values again", "qs region shard off eu"), _ => new ShardRequest.Off()),
+            ShardStatusCommand.Build(add),
+        };
+        return new("region", "Changes how a region stores its data") { shard };
+    }
+
+    private static string[] Split(string text, Option option) => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) is [_, ..] parts
+        ? parts
+        : throw new FormatException($"{option.Name} is empty. Write names, separated by commas.");
+
+    private static List<NodeId> ParseNodes(string[] names) => [.. names.Select(HubCommands.Parse)];
+
+    private static async Task<int> ChangeAsync(Invocation run, RegionName region, ShardRequest request, bool isDryRun, bool checksDisk)
+    {
+        await using var cluster = new ShardCluster(region, run.Client, run.Gateways, run.Certificate, run.Deadline, TimeProvider.System, NullLoggerFactory.Instance);
+        var move = new ShardMove(region, cluster, TimeProvider.System);
+        var isWaiting = false;
+        try
+        {
+            var plan = await move.PlanAsync(request, checksDisk, run.Cancellation);
+            Show(run, region, plan, request);
+            var progress = Progress(run);
+            var row = isDryRun ? plan.Row : await move.RunAsync(
+                plan,
+                waits =>
+                {
+                    isWaiting = true;
+                    progress(waits);
+                },
+                run.Cancellation);
+            if (run.Json)
+            {
+                run.WriteJson(json =>
+                {
+                    json.WriteString("region", region.Value);
+                    json.WriteString("outcome", isDryRun ? "planned" : "done");
+                    json.WriteNumber("revision", row.Revision.Value);
+                    ShardJson.Write(json, "layout", plan.Target);
+                });
+            }
+            else
+            {
+                run.WriteLine(isDryRun ? "Nothing was changed (--dry-run)." : $"Region {region} has {ShardChange.Describe(plan.Target)}.");
+            }
+
+            return ExitCodes.Ok;
+        }
+        catch (ShardRefusalException e)
+        {
+            foreach (var line in e.Message.Split('\n'))
+            {
+                await run.Errors.WriteLineAsync($"qs: {line}");
+            }
+
+            return e.IsConflict ? ExitCodes.ConditionFailed : ExitCodes.Error;
+        }
+        catch (Exception e) when (isWaiting && e is OperationCanceledException or QuicksilverException)
+        {
+            await run.Errors.WriteLineAsync($"qs: The move is not finished, and the region still serves. Continue with 'qs region shard resume {region}'.");
+            throw;
+        }
+    }
+
+    private static void Show(Invocation run, RegionName region, ShardPlan plan, ShardRequest request)
+    {
+        foreach (var warning in plan.Warnings)
+        {
+            run.Warn(warning);
+        }
+
+        var change = plan.Change;
+        if (plan.Row is { Table.Next: null, Problem: null } && change.IsNone)
+        {
+            run.Errors.WriteLine($"qs: {(request is ShardRequest.Cancel or ShardRequest.Resume ? "No move is under way in" : "Nothing needs to move in")} region {region}.");
+        }
+        else if (!run.Json && !change.IsNone)
+        {
+            run.WriteLine($"Moving region {region} to {ShardChange.Describe(change.To)}.");
+            foreach (var node in change.From.Nodes.Union(change.To.Nodes))
+            {
+                var before = change.From.ShardCount == 0 ? "all" : $"{change.From.ShardsOf(node).Count()}";
+                var after = change.To.ShardCount == 0 ? "all" : $"{change.To.ShardsOf(node).Count()}";
+                run.WriteLine($"  {node}: {before} -> {after} shards, fetches {(int)Math.Ceiling(100 * change.Gained(node))} % of the values");
+            }
+        }
+    }
+
+    /// <summary>Writes a line when the state of a node has changed.</summary>
+    private static Action<IReadOnlyList<ShardWait>> Progress(Invocation run)
+    {
+        var said = new Dictionary<NodeId, (string What, long At)>();
+        return waits =>
+        {
+            foreach (var (node, what) in waits)
+            {
+                if (!said.TryGetValue(node, out var last) || (last.What != what && TimeProvider.System.GetElapsedTime(last.At) >= ProgressPeriod))
+                {
+                    said[node] = (what, TimeProvider.System.GetTimestamp());
+                    run.Errors.WriteLine($"qs: waiting: {node} {what}.");
+                }
+            }
+        };
+    }
+}

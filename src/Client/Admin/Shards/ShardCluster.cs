@@ -1,0 +1,95 @@
+using Microsoft.Extensions.Logging;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>A region and its table, reached from any gateway of the cluster.</summary>
+/// <param name="client">Owned by the caller.</param>
+/// <param name="certificate">As <see cref="ClusterInspector.Certificate"/>.</param>
+/// <param name="timeout">As <see cref="ClusterInspector.Timeout"/>.</param>
+internal sealed class ShardCluster(
+    RegionName region, IQuicksilverClient client, IReadOnlyList<string> gateways, string? certificate, TimeSpan timeout, TimeProvider time, ILoggerFactory loggers)
+    : IShardCluster, IAsyncDisposable
+{
+    private GatewayLinks? _links;
+
+    /// <summary>To a node of the region, so that a look at its nodes does not visit all regions.</summary>
+    private LinkSession? _session;
+
+    /// <summary>The rows of all regions, as the gateway of a client has them.</summary>
+    public static async Task<Dictionary<RegionName, ShardRow>> ListAsync(IQuicksilverClient client, CancellationToken cancellation)
+    {
+        var rows = new Dictionary<RegionName, ShardRow>();
+        try
+        {
+            await foreach (var row in client.Keyspace(ShardTable.Keyspace.Value).ScanAsync(cancellation: cancellation).ConfigureAwait(false))
+            {
+                if (RegionName.TryParse(row.Key.ToString(), out var name))
+                {
+                    rows[name] = ShardRow.Of(row.Entry);
+                }
+            }
+        }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound)
+        {
+            // No region was ever sharded.
+        }
+
+        return rows;
+    }
+
+    public async Task<ShardSurvey> SurveyAsync(CancellationToken cancellation)
+    {
+        _links ??= new(ClientCertificate.Load(certificate, time, loggers), time, loggers);
+        var walk = new ClusterWalk(_links, timeout, time);
+        await walk.RunAsync(gateways, cancellation).ConfigureAwait(false);
+        _session = walk.Sessions.Select(asked => asked.Session).FirstOrDefault(session => session.Hello.Region == region);
+        return new(region, walk.Nodes, [.. walk.Roster.Where(entry => entry.Region == region).Select(entry => entry.Node)]);
+    }
+
+    public async Task<IReadOnlyList<NodeStatus>> NodesAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            if (_session is { } session)
+            {
+                var status = session.Grains.GetGrain<IClusterGrain>(0).Status();
+                return (await status.WaitOrAbandonAsync(session, ClusterWalk.AnswerTimeout, time, cancellation).ConfigureAwait(false)).Nodes;
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
+        {
+            // That node has gone. The survey finds another one.
+        }
+
+        return [.. (await SurveyAsync(cancellation).ConfigureAwait(false)).Nodes];
+    }
+
+    public async Task<ShardRow> ReadAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return ShardRow.Of(await client.Keyspace(ShardTable.Keyspace.Value).GetAsync(region.Value, ReadOptions.Linearizable, cancellation).ConfigureAwait(false));
+        }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound)
+        {
+            return ShardRow.Of(null);
+        }
+    }
+
+    public async Task WriteAsync(ShardRow expected, ShardTable? table, CancellationToken cancellation)
+    {
+        var name = ShardTable.Keyspace.Value;
+        if (expected.Revision == Revision.None && await client.Catalog.FindAsync(name, ReadOptions.Linearizable, cancellation).ConfigureAwait(false) is null)
+        {
+            await client.Catalog.CreateAsync(name, cancellation: cancellation).ConfigureAwait(false);
+        }
+
+        var (rows, options) = (client.Keyspace(name), new WriteOptions { IfRevision = expected.Revision, IfHistory = expected.History });
+        var write = table is null ? rows.DeleteAsync(region.Value, options, cancellation) : rows.PutAsync(region.Value, table.ToBytes(), options, cancellation);
+        await write.ConfigureAwait(false);
+    }
+
+    public ValueTask DisposeAsync() => _links?.DisposeAsync() ?? default;
+}

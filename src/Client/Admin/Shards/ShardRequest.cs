@@ -1,0 +1,83 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>What an operator asks of the shards of a region.</summary>
+internal abstract record ShardRequest
+{
+    /// <summary>
+    /// The layout that is to be current in the end. Asked again with its own result, it returns the same, so that a command can be repeated. Throws
+    /// <see cref="ShardRefusalException"/>.
+    /// </summary>
+    public abstract ShardLayout Target(ShardTable table, ShardSurvey survey);
+
+    public sealed record Set(IReadOnlyList<NodeId> Owners, int Copies, int Shards, Subscription Keyspaces, bool IsCacheOnly) : ShardRequest
+    {
+        public override ShardLayout Target(ShardTable table, ShardSurvey survey) => Owners.Distinct().Count() is var count && count < Copies
+            ? throw new ShardRefusalException($"{Copies} copies need at least {Copies} owners, and the region would have {count}. Name more owners, or use 'qs region shard set' with fewer --copies.")
+            : count > Shards * Copies
+            ? throw new ShardRefusalException($"{count} owners cannot share {Shards * Copies} copies of shards. Use 'qs region shard set' with more --shards.")
+            : ShardPlanner.Plan(table.Current, Owners, Copies, Shards, Keyspaces, IsCacheOnly);
+    }
+
+    public sealed record Join(IReadOnlyList<NodeId> Nodes) : ShardRequest
+    {
+        public override ShardLayout Target(ShardTable table, ShardSurvey survey) => WithOwners(table, survey, [.. Sharded(table, survey).Nodes.Union(Nodes)]);
+    }
+
+    public sealed record Leave(IReadOnlyList<NodeId> Nodes) : ShardRequest
+    {
+        public override ShardLayout Target(ShardTable table, ShardSurvey survey) => WithOwners(table, survey, [.. OwnersWithout(Nodes, table, survey)]);
+    }
+
+    public sealed record Replace(NodeId Old, NodeId New) : ShardRequest
+    {
+        public override ShardLayout Target(ShardTable table, ShardSurvey survey)
+        {
+            var (others, current) = (OwnersWithout([Old], table, survey), table.Current);
+            return (current.Nodes.Contains(Old), others.Contains(New)) switch
+            {
+                _ when Old == New => throw new ShardRefusalException($"{Old} cannot replace itself. An owner that lost its disk fetches its values again when it is started."),
+                (true, true) => throw new ShardRefusalException($"{New} is an owner already. Use 'qs region shard leave {survey.Region} {Old}'."),
+                (false, false) => throw new ShardRefusalException($"{Old} is not an owner. Use 'qs region shard join {survey.Region} {New}'."),
+
+                // Not by the planner, which might give a shard to a third node.
+                _ => new(current.Keyspaces, [.. current.Owners.Select(owners => owners.Select(owner => owner == Old ? New : owner).ToList())], current.IsCacheOnly),
+            };
+        }
+    }
+
+    public sealed record Off : ShardRequest
+    {
+        public override ShardLayout Target(ShardTable table, ShardSurvey survey) => ShardLayout.Unsharded;
+    }
+
+    public sealed record Resume : ShardRequest
+    {
+        public override ShardLayout Target(ShardTable table, ShardSurvey survey) => table.Next ?? table.Current;
+    }
+
+    /// <summary>Only the current layout is safe to go to in one step: its owners have dropped nothing.</summary>
+    public sealed record Cancel : ShardRequest
+    {
+        public override ShardLayout Target(ShardTable table, ShardSurvey survey) => table.Current;
+    }
+
+    private static ShardLayout Sharded(ShardTable table, ShardSurvey survey) => table.Current.ShardCount > 0
+        ? table.Current
+        : throw (table.Next is null
+            ? new ShardRefusalException($"Region {survey.Region} is not sharded. Begin with 'qs region shard set {survey.Region} --owners NODES'.")
+            : ShardRefusalException.Moving(survey.Region, table.Next));
+
+    /// <summary>A known node may have left already. An unknown name is a mistake, and a script must not believe that its node can be stopped.</summary>
+    private static List<NodeId> OwnersWithout(IReadOnlyList<NodeId> nodes, ShardTable table, ShardSurvey survey)
+    {
+        var owners = Sharded(table, survey).Nodes.ToList();
+        return nodes.Except(owners).Where(node => !survey.Knows(node)).ToList() is [var unknown, ..]
+            ? throw new ShardRefusalException($"{unknown} is not a node of region {survey.Region}. Its owners are {string.Join(", ", owners)}.")
+            : [.. owners.Except(nodes)];
+    }
+
+    private static ShardLayout WithOwners(ShardTable table, ShardSurvey survey, IReadOnlyList<NodeId> owners) =>
+        new Set(owners, ShardChange.CopiesOf(table.Current), table.Current.ShardCount, table.Current.Keyspaces, table.Current.IsCacheOnly).Target(table, survey);
+}
