@@ -124,6 +124,16 @@ public sealed class OverviewBookTests
     }
 
     [Fact]
+    public void Shard_status_of_a_report_is_bounded()
+    {
+        var shards = new ShardStatus(new(3), int.MaxValue, 2, [1, 1, 5_000], null!, false) { Progress = double.NaN, Problem = new('\n', 9_000) };
+        var hub = NewHub();
+        hub.OnReport(Report(Region("eu") with { Details = [Node("eu-0", RegionName.Parse("eu")) with { Shards = shards }] }));
+        var kept = hub.Look(default, _ => true).Regions[0].Details![0].Shards!;
+        Assert.Equal((Limits.SlotCount, 1, 0, 0.0, new string(' ', 400)), (kept.ShardCount, kept.Owned.Length, kept.Complete.Length, kept.Progress, kept.Problem));
+    }
+
+    [Fact]
     public void A_region_that_neither_reports_nor_pulls_is_silent_and_its_report_is_dropped_after_a_day()
     {
         var hub = NewHub();

@@ -47,10 +47,23 @@ internal static class ReportCheck
         Keyspaces = node.Keyspaces is null ? null : CleanNames(node.Keyspaces, MaxNames),
         Notice = node.Notice is { } notice ? Clean(notice, MaxTextLength) : null,
         Steering = node.Steering is { } steering ? new(null, [], Clean(steering.Pause), Clean(steering.Pin)) : null,
+        Shards = node.Shards is { } shards ? Clean(shards) : null,
         Copy = node.Copy is { } copy && NodeId.TryParse(copy.Source.Value, out _) ? copy : null,
         Scrub = node.Scrub is { } scrub ? scrub with { Damage = scrub.Damage is { } damage ? Clean(damage, MaxTextLength) : null } : null,
         Disk = node.Disk is { ChangeLogKeptBecause: { } because } disk ? disk with { ChangeLogKeptBecause = Clean(because, MaxTextLength) } : node.Disk,
     };
+
+    private static ShardStatus Clean(ShardStatus shards)
+    {
+        var count = Math.Clamp(shards.ShardCount, 0, Limits.SlotCount);
+        ushort[] Known(ushort[]? numbers) => [.. (numbers ?? []).Where(shard => shard < count).Distinct()];
+        return shards with
+        {
+            ShardCount = count, Owned = Known(shards.Owned), Complete = Known(shards.Complete), Values = shards.Values ?? new(0, 0, 0, 0, 0),
+            Progress = double.IsFinite(shards.Progress) ? Math.Clamp(shards.Progress, 0, 1) : 0,
+            Problem = shards.Problem is { } problem ? Clean(problem, MaxTextLength) : null,
+        };
+    }
 
     private static PullOverride? Clean(PullOverride? set) =>
         set is null ? null : new(Clean(set.By, MaxStateLength * 2), set.Until, set.Source is null ? null : Clean(set.Source, MaxGatewayLength));

@@ -51,11 +51,21 @@ export class Cluster {
                 : region?.level === 'failed' && i === 0 ? 'stopped (Diverged): the upstream has other data at revision 1204102' : 'pulling',
             oldestRevision: 804_112, gateway: `10.1.${i}.4:30000`, cluster: this.uuid, history: '6a1f', chain: '9f3b1c7704aa5d21c0f3be5a6f10d2e88b1d7c4a90e1f2b3', fullCopies: 1,
             version: '0.1.0', uptimeSeconds: 412_000, freeBytes: 212e9, queuedCommands: 0, waitingReads: 0, readsPerSecond: 412.5, scrub: { passes: 3, secondsAgo: 5_400 },
+            ...name === 'eu' ? { shards: shardsOf(i) } : {},
         }));
         return region?.level === 'silent' ? { age: 192, nodes: [], silent: nodes.map(node => node.node) }
             : isHub && this.isTroubled ? { age: 0.2, nodes: nodes.filter(node => node.node !== 'hub-1'), silent: ['hub-1'] }
             : { age: 0.2, nodes, silent: [] };
     }
+}
+
+/** The first two nodes own all shards. */
+function shardsOf(node) {
+    const owned = node < 2 ? [0, 1, 2, 3] : [];
+    return {
+        role: node < 2 ? 'owner' : 'edge', count: 4, copies: 2, owned, complete: owned, cacheOnly: false, moving: false, settled: true, progress: 1, problem: null,
+        cacheBytes: node < 2 ? 0 : 7e8, cacheMaxBytes: 2 ** 30, values: { cache: node < 2 ? 0 : 9_120, owner: node < 2 ? 0 : 870, log: 0, upstream: 0, unavailable: 0 },
+    };
 }
 
 /** How a node was over the last quarter of an hour. */

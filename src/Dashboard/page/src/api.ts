@@ -88,6 +88,28 @@ export interface NodeStatus {
 
     /** Not of hub members and older nodes. */
     replication?: { source: string | null; candidates: string[]; pause: Override | null; pin: Override | null };
+
+    /** Only in a sharded region. */
+    shards?: Shards;
+}
+
+/** The part that a node has in the shards of its region. */
+export interface Shards {
+    role: 'owner' | 'edge' | 'full';
+    count: number;
+    copies: number;
+    owned: number[];
+    complete: number[];
+    cacheOnly: boolean;
+    moving: boolean;
+    settled: boolean;
+    progress: number;
+    problem: string | null;
+    cacheBytes: number;
+    cacheMaxBytes: number;
+
+    /** Values that it does not keep, by where reads got them since it started. */
+    values: Record<'cache' | 'owner' | 'log' | 'upstream' | 'unavailable', number>;
 }
 
 /** A pause, or a pin to a source. */

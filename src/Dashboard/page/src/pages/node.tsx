@@ -7,6 +7,7 @@ import { to } from '../router';
 import { overview } from '../state';
 import { Troubles } from '../troubles';
 import { Replication } from './replication';
+import { NodeShards } from './shards';
 
 const everySeconds = 2;
 
@@ -36,6 +37,7 @@ export function NodePage({ region, name }: { region: string; name: string }) {
             {isSilent && <p>Look whether its process runs, and what the last line of its log says. Then: <Command line="qs status" /></p>}
             {node && <Old seconds={value!.age} since={at} />}
             {node && <Facts node={node} />}
+            {node?.shards && <NodeShards shards={node.shards} />}
             {node && <Replication key={name} region={region} name={name} nodes={[node]} again={again} />}
             {node && <Graphs region={region} node={node} />}
         </main>

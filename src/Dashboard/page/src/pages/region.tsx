@@ -7,6 +7,7 @@ import { overview, silence } from '../state';
 import { Troubles } from '../troubles';
 import { NodeTable } from './nodes';
 import { Replication } from './replication';
+import { RegionShards } from './shards';
 
 export function RegionPage({ region }: { region: string }) {
     const { value, at, problem, again } = useLoaded(stop => get<Nodes>(`api/regions/${region}`, stop), [region], 2);
@@ -34,6 +35,7 @@ export function RegionPage({ region }: { region: string }) {
             <h2>Nodes</h2>
             {value === null ? <p class="none">{problem === null && `Asking ${region} …`}</p> : <NodeTable region={region} nodes={value} at={at} />}
             <Failure problem={problem}>{value !== null && ` Shown is what was heard ${duration((Date.now() - at) / 1000)} ago.`}</Failure>
+            {value !== null && <RegionShards region={region} nodes={value.nodes} />}
             {value !== null && <Replication key={region} region={region} nodes={value.nodes} again={again} />}
         </main>
     );
