@@ -60,6 +60,7 @@ public sealed class AccessTests(SharedCluster shared)
         {
             (HttpMethod.Put, $"/v1/quicksilver.{other}"), (HttpMethod.Put, $"/v1/quicksilver%2E{other}/key"), (HttpMethod.Post, $"/v1/quicksilver.{other}"),
             (HttpMethod.Delete, $"/v1/quicksilver.{other}?confirm=quicksilver.{other}"), (HttpMethod.Delete, $"/v1/quicksilver.{other}/key"),
+            (HttpMethod.Put, "/v1/quicksilver.regions/eu"),
         })
         {
             using var answer = await site.SendAsync(method, target, "{}", Site.Change, ("If-None-Match", "*"));
