@@ -84,3 +84,23 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations: { summary: "No backup has completed for 3 hours, or no node knows of one." }
+      - alert: QuicksilverShardCopiesMissing
+        expr: >-
+          sum by (otel_scope_region) (quicksilver_shards_complete)
+          < max by (otel_scope_region) (quicksilver_shards_count * quicksilver_shards_copies)
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "Region {{ $labels.otel_scope_region }} has shards with too few complete copies." }
+      - alert: QuicksilverShardMoveStuck
+        expr: quicksilver_shards_settled == 0 and rate(quicksilver_shards_moved_bytes_total[10m]) == 0
+        for: 30m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.otel_scope_node }} does not agree with its shard table, and fetches nothing." }
+      - alert: QuicksilverValuesUnavailable
+        expr: increase(quicksilver_values_unavailable_total[5m]) > 0
+        labels: { severity: critical }
+        annotations: { summary: "Reads fail at {{ $labels.otel_scope_node }}, because no owner and no upstream supplies their values." }
+      - alert: QuicksilverValuesMismatched
+        expr: increase(quicksilver_values_mismatched_total[1h]) > 0
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.otel_scope_node }} and another node have different values at the same revision." }

@@ -81,6 +81,17 @@ public sealed class ManifestTests
         Assert.Equal(gateways, ValueOf(region, "Quicksilver__Upstreams").Split(','));
     }
 
+    [Fact]
+    public async Task Edges_are_in_the_region_of_the_owners_and_have_a_smaller_volume_that_holds_their_cache()
+    {
+        var owners = Assert.Single((await LoadAsync("infra/kubernetes/sharded/owners")).OfType<V1StatefulSet>());
+        var edges = Assert.Single((await LoadAsync("infra/kubernetes/sharded/edges")).OfType<V1StatefulSet>());
+        static long Volume(V1StatefulSet set) => set.Spec.VolumeClaimTemplates[0].Spec.Resources.Requests["storage"].ToInt64();
+        Assert.Equal(ValueOf(owners, "Quicksilver__Region"), ValueOf(edges, "Quicksilver__Region"));
+        Assert.NotEqual(owners.Spec.Selector.MatchLabels, edges.Spec.Selector.MatchLabels);
+        Assert.InRange(Volume(edges), 2 * long.Parse(ValueOf(edges, "Quicksilver__Cache__MaxBytes"), System.Globalization.CultureInfo.InvariantCulture), Volume(owners) / 2);
+    }
+
     [Theory]
     [InlineData("backup", "--full-every --keep --follow-restore")]
     [InlineData("restore", "")]

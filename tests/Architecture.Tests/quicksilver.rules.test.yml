@@ -26,6 +26,20 @@ tests:
       - { series: 'quicksilver_replication_refused_total{otel_scope_node="eu-0"}', values: "0x50 1 2x9" }
       - { series: 'quicksilver_backup_age_seconds{otel_scope_node="hub-0"}', values: "90000+60x61" }
       - { series: 'quicksilver_backup_age_seconds{otel_scope_node="hub-1"}', values: "7100+60x61" }
+      # An owner fills its shards for a long time; it has just fetched the last ones. The region us is not sharded.
+      - { series: 'quicksilver_shards_count{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "32x61" }
+      - { series: 'quicksilver_shards_copies{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "2x61" }
+      - { series: 'quicksilver_shards_complete{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "32x61" }
+      - { series: 'quicksilver_shards_complete{otel_scope_node="eu-1", otel_scope_region="eu"}', values: "0x58 32x2" }
+      - { series: 'quicksilver_shards_settled{otel_scope_node="eu-1", otel_scope_region="eu"}', values: "0x61" }
+      - { series: 'quicksilver_shards_moved_bytes_total{otel_scope_node="eu-1", otel_scope_region="eu"}', values: "0+1000x61" }
+      - { series: 'quicksilver_shards_count{otel_scope_node="us-0", otel_scope_region="us"}', values: "0x61" }
+      - { series: 'quicksilver_shards_copies{otel_scope_node="us-0", otel_scope_region="us"}', values: "0x61" }
+      - { series: 'quicksilver_shards_complete{otel_scope_node="us-0", otel_scope_region="us"}', values: "0x61" }
+      - { series: 'quicksilver_shards_settled{otel_scope_node="us-0", otel_scope_region="us"}', values: "1x61" }
+      - { series: 'quicksilver_shards_moved_bytes_total{otel_scope_node="us-0", otel_scope_region="us"}', values: "0x61" }
+      - { series: 'quicksilver_values_unavailable_total{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "0x40 3x20" }
+      - { series: 'quicksilver_values_mismatched_total{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "0x61" }
     alert_rule_test:
       - { alertname: QuicksilverNoLeader, eval_time: 1h }
       - { alertname: QuicksilverHubDegraded, eval_time: 1h }
@@ -43,6 +57,10 @@ tests:
       - { alertname: QuicksilverPagesRejected, eval_time: 1h }
       - { alertname: QuicksilverElectionsFrequent, eval_time: 1h }
       - { alertname: QuicksilverBackupOld, eval_time: 1h }
+      - { alertname: QuicksilverShardCopiesMissing, eval_time: 1h }
+      - { alertname: QuicksilverShardMoveStuck, eval_time: 1h }
+      - { alertname: QuicksilverValuesUnavailable, eval_time: 1h }
+      - { alertname: QuicksilverValuesMismatched, eval_time: 1h }
 
   # The hub has lost a member and its leader, after many elections. The region eu has every trouble; us has only little room above a high minimum.
   - interval: 1m
@@ -158,3 +176,34 @@ tests:
         eval_time: 1h
         exp_alerts:
           - { exp_labels: { severity: warning }, exp_annotations: { summary: "No backup has completed for 3 hours, or no node knows of one." } }
+
+  # One of the two owners of eu is gone, and the other one cannot fill its last shard.
+  - interval: 1m
+    input_series:
+      - { series: 'quicksilver_shards_count{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "32x61" }
+      - { series: 'quicksilver_shards_copies{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "2x61" }
+      - { series: 'quicksilver_shards_complete{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "31x61" }
+      - { series: 'quicksilver_shards_count{otel_scope_node="us-0", otel_scope_region="us"}', values: "32x61" }
+      - { series: 'quicksilver_shards_copies{otel_scope_node="us-0", otel_scope_region="us"}', values: "1x61" }
+      - { series: 'quicksilver_shards_complete{otel_scope_node="us-0", otel_scope_region="us"}', values: "32x61" }
+      - { series: 'quicksilver_shards_settled{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "0x61" }
+      - { series: 'quicksilver_shards_moved_bytes_total{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "5000x61" }
+      - { series: 'quicksilver_values_unavailable_total{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "0+1x61" }
+      - { series: 'quicksilver_values_mismatched_total{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "0x30 1x30" }
+    alert_rule_test:
+      - alertname: QuicksilverShardCopiesMissing
+        eval_time: 1h
+        exp_alerts:
+          - { exp_labels: { severity: warning, otel_scope_region: eu }, exp_annotations: { summary: "Region eu has shards with too few complete copies." } }
+      - alertname: QuicksilverShardMoveStuck
+        eval_time: 1h
+        exp_alerts:
+          - { exp_labels: { severity: warning, otel_scope_node: eu-0, otel_scope_region: eu }, exp_annotations: { summary: "eu-0 does not agree with its shard table, and fetches nothing." } }
+      - alertname: QuicksilverValuesUnavailable
+        eval_time: 1h
+        exp_alerts:
+          - { exp_labels: { severity: critical, otel_scope_node: eu-0, otel_scope_region: eu }, exp_annotations: { summary: "Reads fail at eu-0, because no owner and no upstream supplies their values." } }
+      - alertname: QuicksilverValuesMismatched
+        eval_time: 1h
+        exp_alerts:
+          - { exp_labels: { severity: critical, otel_scope_node: eu-0, otel_scope_region: eu }, exp_annotations: { summary: "eu-0 and another node have different values at the same revision." } }

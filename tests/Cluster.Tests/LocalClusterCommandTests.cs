@@ -24,6 +24,28 @@ public sealed class LocalClusterCommandTests
         await WorkAsync(["--image", Containers.Image]);
     }
 
+    [Fact(Explicit = true)]
+    public async Task Sharded_option_starts_a_region_of_three_owners_and_an_edge()
+    {
+        using var directory = new TempDirectory();
+        var data = directory.Sub("cluster");
+        try
+        {
+            await RunAsync(["up", "--sharded", "eu", "--hubs", "1", "--regions", "eu", "--data", data, "--base-port", $"{Ports.FreeRange(20)}"]);
+            var inspector = new Client.ClusterInspector(
+                [LocalCluster.Open(data, TimeProvider.System)["eu-0"].Gateway], TimeProvider.System, Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance)
+            {
+                Timeout = Eventually.Deadline,
+            };
+            var nodes = (await inspector.StatusAsync(Stop)).Nodes.Where(node => node.Shards?.ShardCount == 32);
+            Assert.Equal([0, 21, 21, 22], nodes.Select(node => node.Shards!.Complete.Length).Order());
+        }
+        finally
+        {
+            await KillAllAsync(data);
+        }
+    }
+
     /// <param name="options">More options of the first command.</param>
     private static async Task WorkAsync(string[] options)
     {

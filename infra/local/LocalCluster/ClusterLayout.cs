@@ -17,6 +17,9 @@ public sealed record ClusterOptions
 
     public int ReplicasPerRegion { get; init; } = 1;
 
+    /// <summary>The region that is to be sharded, or null. It has at least four nodes: three owners and an edge.</summary>
+    public string? Sharded { get; init; }
+
     /// <summary>Directory of everything the cluster writes: data, membership, logs, cluster.json.</summary>
     public required string Data { get; init; }
 
@@ -82,8 +85,13 @@ public sealed record ClusterLayout(IReadOnlyList<ClusterNode> Nodes)
             throw new ArgumentException($"--regions has '{of}:{unknown}'; there is no region '{unknown}' to pull from.");
         }
 
+        if (options.Sharded is { } sharded && !regions.Exists(region => region.Name == sharded))
+        {
+            throw new ArgumentException($"--sharded is '{sharded}'; it must be one of --regions.");
+        }
+
         var names = Enumerable.Range(0, options.Hubs).Select(i => (Node: $"hub-{i}", Role: "hub", Region: "hub", Upstream: (string?)null))
-            .Concat(regions.SelectMany(region => Enumerable.Range(0, options.ReplicasPerRegion)
+            .Concat(regions.SelectMany(region => Enumerable.Range(0, Math.Max(options.ReplicasPerRegion, region.Name == options.Sharded ? 4 : 1))
                 .Select(i => (Node: $"{region.Name}-{i}", Role: "replica", Region: region.Name, Upstream: (string?)region.Upstream))))
             .ToList();
         if (options.BasePort < 1_024 || options.BasePort + (PortsPerNode * names.Count) > 65_535)

@@ -5,13 +5,14 @@ var data = new Option<string>("--data") { Description = "Directory of the cluste
 var hubs = new Option<int>("--hubs") { Description = "Hub nodes, 1, 3 or 5.", DefaultValueFactory = _ => 3 };
 var regions = new Option<string>("--regions") { Description = "Regions, with commas; ap:eu is a region ap that pulls from eu.", DefaultValueFactory = _ => "eu,us" };
 var replicas = new Option<int>("--replicas-per-region") { Description = "Replicas of each region.", DefaultValueFactory = _ => 1 };
+var sharded = new Option<string?>("--sharded") { Description = "A region to shard. It gets at least four nodes: the last one is an edge, the others are owners." };
 var basePort = new Option<int>("--base-port") { Description = "First of the ports used, four per node.", DefaultValueFactory = _ => ClusterOptions.DefaultBasePort };
 var tls = new Option<bool>("--tls") { Description = "Gives all nodes certificates, and refuses connections without one." };
 var image = new Option<string?>("--image") { Description = "Starts the nodes as containers of this image, with podman or docker, instead of as processes of this build." };
 var name = new Argument<string>("node") { Description = "Name of the node, for example hub-0." };
 var timeout = TimeSpan.FromSeconds(60);
 
-var up = new Command("up", "Starts a cluster, or what of it does not run, and returns when all nodes are ready.") { hubs, regions, replicas, data, basePort, tls, image };
+var up = new Command("up", "Starts a cluster, or what of it does not run, and returns when all nodes are ready.") { hubs, regions, replicas, sharded, data, basePort, tls, image };
 up.SetAction(async (parsed, cancellation) =>
 {
     var directory = parsed.GetRequiredValue(data);
@@ -20,6 +21,7 @@ up.SetAction(async (parsed, cancellation) =>
         Hubs = parsed.GetValue(hubs),
         Regions = parsed.GetRequiredValue(regions).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
         ReplicasPerRegion = parsed.GetValue(replicas),
+        Sharded = parsed.GetValue(sharded),
         Data = directory,
         BasePort = parsed.GetValue(basePort),
         Tls = parsed.GetValue(tls),
@@ -37,7 +39,7 @@ up.SetAction(async (parsed, cancellation) =>
         throw new ArgumentException($"{directory} has a cluster that was not started from {wanted.Image}. Stop it and delete the directory, or use another one (--data).");
     }
 
-    if (exists && new Option[] { hubs, regions, replicas }.Any(option => parsed.GetResult(option) is { Implicit: false })
+    if (exists && new Option[] { hubs, regions, replicas, sharded }.Any(option => parsed.GetResult(option) is { Implicit: false })
         && !Names(ClusterLayout.Plan(wanted)).SequenceEqual(Names(cluster.Layout)))
     {
         throw new ArgumentException(
@@ -53,6 +55,11 @@ up.SetAction(async (parsed, cancellation) =>
     foreach (var node in cluster.Layout.Nodes)
     {
         Console.WriteLine($"{node.Node,-8} {node.Role,-8} {node.Region,-8} gateway {node.Gateway}  http {node.Http}  pid {node.Pid}");
+    }
+
+    if (wanted.Sharded is { } region)
+    {
+        Console.WriteLine(await ShardedRegion.SetAsync(cluster, region, timeout, cancellation));
     }
 
     if (cluster.Layout.Nodes.Any(node => node.Certificate is not null))

@@ -33,8 +33,8 @@ public sealed partial class MetricTests
         Assert.Empty(used.Except(Documented));
     }
 
-    /// <summary>Without the endings of a histogram's parts.</summary>
-    [GeneratedRegex(@"quicksilver_\w+?(?=(?:_bucket|_count)?\b)")]
+    /// <summary>Without the endings of a histogram's parts. Histograms measure seconds; other names may end with <c>_count</c> themselves.</summary>
+    [GeneratedRegex(@"quicksilver_\w+?(?=(?:(?<=_seconds)(?:_bucket|_count))?\b)")]
     private static partial Regex Metric();
 
     [GeneratedRegex(@"- alert: (\w+)")]

@@ -1,0 +1,13 @@
+# The edges of the sharded region "ap". Apply them after the region is sharded: before that, a node stores every value.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: quicksilver
+resources: [services.yaml, statefulset.yaml, certificates.yaml]
+components: [../../node]
+labels:
+  - pairs: { app.kubernetes.io/name: quicksilver, app.kubernetes.io/component: ap-edge }
+    includeSelectors: true
+patches:
+  - target: { kind: StatefulSet }
+    patch: |-
+      - { op: replace, path: /spec/volumeClaimTemplates/0/spec/resources/requests/storage, value: 16Gi }

@@ -1,0 +1,24 @@
+apiVersion: v1
+kind: Service
+metadata: { name: ap }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  ports:
+    - { name: gateway, port: 30000 }
+---
+# For applications: nodes that are ready.
+apiVersion: v1
+kind: Service
+metadata: { name: ap-gateway }
+spec:
+  clusterIP: None
+  ports:
+    - { name: gateway, port: 30000 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: ap }
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: {} }
