@@ -25,6 +25,7 @@ internal static class ShardCommands
         shards.Validators.Add(Checks.Between(1, Limits.SlotCount));
         var keyspaces = new Option<string?>("--keyspaces") { Description = "Patterns of the keyspaces to shard, separated by commas. Default: all", HelpName = "PATTERNS" };
         var cacheOnly = new Option<bool>("--cache-only") { Description = "Owners keep no values either, and share their caches" };
+        var isNew = new Option<bool>("--new") { Description = "The nodes of the region have not started yet. They then never need the disk for all values" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Check and show the change, and change nothing" };
         var skipDisk = new Option<bool>("--skip-disk-check") { Description = "Begin even if a node seems to lack the disk space" };
 
@@ -46,14 +47,14 @@ internal static class ShardCommands
             Changing(
                 new("set", "Shards a region, or replaces all its settings, and waits for the move", "qs region shard set eu --owners eu-0,eu-1,eu-2")
                 {
-                    owners, copies, shards, keyspaces, cacheOnly,
+                    owners, copies, shards, keyspaces, cacheOnly, isNew,
                 },
                 parsed => new ShardRequest.Set(
                     ParseNodes(Split(parsed.GetRequiredValue(owners), owners)), parsed.GetValue(copies), parsed.GetValue(shards),
                     Subscription.TryCreate(parsed.GetValue(keyspaces) is { } text ? Split(text, keyspaces) : null, out var patterns, out var problem)
                         ? patterns
                         : throw new FormatException($"--keyspaces: {problem}."),
-                    parsed.GetValue(cacheOnly))),
+                    parsed.GetValue(cacheOnly)) { IsNewRegion = parsed.GetValue(isNew) }),
             Changing(
                 new("join", "Makes running nodes owners, and waits for the move", "qs region shard join eu eu-3") { nodes },
                 parsed => new ShardRequest.Join(ParseNodes(parsed.GetRequiredValue(nodes)))),
@@ -140,7 +141,7 @@ internal static class ShardCommands
         {
             run.Errors.WriteLine($"qs: {(request is ShardRequest.Cancel or ShardRequest.Resume ? "No move is under way in" : "Nothing needs to move in")} region {region}.");
         }
-        else if (!run.Json && !change.IsNone)
+        else if (!run.Json && !change.IsNone && !plan.IsNewRegion)
         {
             run.WriteLine($"Moving region {region} to {ShardChange.Describe(change.To)}.");
             foreach (var node in change.From.Nodes.Union(change.To.Nodes))

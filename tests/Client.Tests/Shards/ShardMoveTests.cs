@@ -42,6 +42,22 @@ public sealed class ShardMoveTests
     private static NodeStatus Unsettled(NodeStatus node) => node with { Shards = node.Shards! with { IsSettled = false, Progress = 0.4 } };
 
     [Fact]
+    public async Task A_new_region_gets_its_table_in_one_step_unless_one_of_its_nodes_runs()
+    {
+        var request = Set("eu-7,eu-8") with { IsNewRegion = true };
+        Assert.Contains("is not new: eu-0 is running", await RefusalAsync(request), StringComparison.Ordinal);
+
+        foreach (var node in Ids("eu-0,eu-1,eu-2,eu-3,eu-4"))
+        {
+            _region.Changes[node.Value] = _ => null;
+        }
+
+        await RunAsync(request);
+        await RunAsync(request);
+        Assert.Equal("78", Written);
+    }
+
+    [Fact]
     public async Task Each_change_writes_the_next_layout_first_and_a_repeated_one_writes_nothing()
     {
         ShardRequest[] requests =

@@ -9,6 +9,9 @@ namespace Quicksilver.Client;
 internal sealed record ShardPlan(ShardRow Row, ShardLayout Target, IReadOnlyList<string> Warnings)
 {
     public ShardChange Change => new(Row.Table.Current, Target);
+
+    /// <summary>True if no node has values yet, so that nothing moves.</summary>
+    public bool IsNewRegion { get; init; }
 }
 
 /// <summary>A node that a move waits for.</summary>
@@ -29,6 +32,11 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
     {
         var survey = await cluster.SurveyAsync(cancellation).ConfigureAwait(false);
         var row = await cluster.ReadAsync(cancellation).ConfigureAwait(false);
+        if (request is ShardRequest.Set { IsNewRegion: true })
+        {
+            return PlanNew(new(row, request.Target(row.Table, survey), []), survey);
+        }
+
         if (survey.ProblemOfRegion(hasTable: row.Revision != Revision.None) is { } problem)
         {
             throw new ShardRefusalException(problem);
@@ -59,6 +67,23 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
         return plan with { Warnings = [.. replaced, .. survey.Warnings(plan.Change)] };
     }
 
+    private ShardPlan PlanNew(ShardPlan plan, ShardSurvey survey)
+    {
+        if (plan is { Change.IsNone: true, Row.Table.Next: null })
+        {
+            return plan;
+        }
+
+        if (plan.Row.Revision != Revision.None && survey.Roster.Count > 0)
+        {
+            throw new ShardRefusalException($"Region {region} has a shard table, and has had nodes. Leave out --new.");
+        }
+
+        return survey.ProblemOfNewRegion(plan.Target) is { } problem
+            ? throw new ShardRefusalException(problem)
+            : plan with { IsNewRegion = true, Warnings = [.. survey.Warnings(plan.Change, isNewRegion: true)] };
+    }
+
     /// <summary>
     /// Returns when the target is current and the nodes that replicate have dropped what they do not own. It has no deadline. Throws
     /// <see cref="ShardRefusalException"/> if another operator sends the region elsewhere meanwhile.
@@ -68,9 +93,9 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
     {
         var (row, target) = (plan.Row, plan.Target);
         var done = target.ShardCount == 0 ? null : new ShardTable(target);
-        if (row.Problem is not null || (row.Table.Next is not null && !Is(row.Table.Next, target)))
+        if (plan.IsNewRegion || row.Problem is not null || (row.Table.Next is not null && !Is(row.Table.Next, target)))
         {
-            // A cancel, or a row without a known layout. To take that for unsharded would make every node fetch every value.
+            // A new region, a cancel, or a row without a known layout. To take that for unsharded would make every node fetch every value.
             row = await WriteAsync(row, done, cancellation).ConfigureAwait(false);
         }
         else if (row.Table.Next is null && !Is(row.Table.Current, target))

@@ -13,6 +13,9 @@ internal abstract record ShardRequest
 
     public sealed record Set(IReadOnlyList<NodeId> Owners, int Copies, int Shards, Subscription Keyspaces, bool IsCacheOnly) : ShardRequest
     {
+        /// <summary>True for a region whose nodes have not started yet: they then never need the disk for all values.</summary>
+        public bool IsNewRegion { get; init; }
+
         public override ShardLayout Target(ShardTable table, ShardSurvey survey) => Owners.Distinct().Count() is var count && count < Copies
             ? throw new ShardRefusalException($"{Copies} copies need at least {Copies} owners, and the region would have {count}. Name more owners, or use 'qs region shard set' with fewer --copies.")
             : count > Shards * Copies

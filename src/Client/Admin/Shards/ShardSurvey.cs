@@ -23,7 +23,14 @@ internal sealed record ShardSurvey(RegionName Region, IReadOnlyList<NodeStatus> 
         hasTable || Nodes.Any() ? null
         : All.Any(node => node.Region == Region) ? $"Region {Region} is the hub, whose members keep every value. Only a region of replicas can be sharded."
         : Roster.Count > 0 ? $"No node of region {Region} responds. Start its nodes, or name one of their gateways in --gateway."
-        : $"No region '{Region}' is known. 'qs status' lists the nodes and their regions.";
+        : $"No region '{Region}' is known. 'qs status' lists the nodes and their regions. To shard a region before its nodes start, use 'qs region shard set --new'.";
+
+    /// <summary>Why the table of a new region cannot be written; null if it can.</summary>
+    public string? ProblemOfNewRegion(ShardLayout layout) =>
+        Nodes.FirstOrDefault() is { } running ? $"Region {Region} is not new: {running.Node} is running. Leave out --new, or stop its nodes first."
+        : All.Any(node => node.Region == Region) ? ProblemOfRegion(hasTable: false)
+        : All.FirstOrDefault(node => layout.Nodes.Contains(node.Node)) is { } other ? $"{other.Node} is a node of {other.Region}, not of region {Region}. Name nodes of {Region}."
+        : null;
 
     /// <summary>Why a change must not begin, each with its fix.</summary>
     public IEnumerable<string> Refusals(ShardChange change)
@@ -82,7 +89,7 @@ internal sealed record ShardSurvey(RegionName Region, IReadOnlyList<NodeStatus> 
     }
 
     /// <summary>What an operator should know about a change that may begin.</summary>
-    public IEnumerable<string> Warnings(ShardChange change)
+    public IEnumerable<string> Warnings(ShardChange change, bool isNewRegion = false)
     {
         if (change.To.ShardCount == 0)
         {
@@ -106,7 +113,7 @@ internal sealed record ShardSurvey(RegionName Region, IReadOnlyList<NodeStatus> 
             yield return "With 1 copy, the values of an owner that is down come from the upstream, and are unavailable while the region is disconnected.";
         }
 
-        foreach (var owner in change.To.Nodes.Where(owner => Find(owner) is null))
+        foreach (var owner in change.To.Nodes.Where(owner => !isNewRegion && Find(owner) is null))
         {
             yield return $"{owner} does not respond and remains an owner. If it is gone for good, run 'qs region shard leave {Region} {owner}' next.";
         }
