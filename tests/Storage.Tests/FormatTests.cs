@@ -212,7 +212,7 @@ public sealed class FormatTests
     public void A_progress_of_another_version_is_foreign_and_a_cut_one_malformed()
     {
         var bytes = Write(StoreProgress.Empty.Write);
-        Assert.Equal(StorageFault.Foreign, Assert.Throws<StorageException>(() => StoreProgress.Read([5, .. bytes[1..]])).Fault);
+        Assert.Equal(StorageFault.Foreign, Assert.Throws<StorageException>(() => StoreProgress.Read([6, .. bytes[1..]])).Fault);
         for (var length = 0; length < bytes.Length; length++)
         {
             Assert.Throws<MalformedDataException>(() => StoreProgress.Read(bytes.AsSpan(0, length)));
