@@ -34,7 +34,7 @@ internal sealed class ShardMover(ValueResolver resolver)
     private double _progress;
     private ulong _estimatedRows;
 
-    // A process that ended between dropping values and compacting has left their space in use.
+    // A pass or a process that ended between dropping values and compacting has left their space in use.
     private bool _mayHaveGarbage = resolver.Store.Progress.HasStubs;
 
     /// <param name="Incomplete">The slots in which the node may lack values that it is to keep.</param>
@@ -115,15 +115,17 @@ internal sealed class ShardMover(ValueResolver resolver)
             (_pass, _left, _leftValues) = (new(_store, map, goal), [], 0);
         }
 
+        // A step that throws has moved past rows that it has not corrected, so its pass must not go on.
         var pass = _pass;
+        _pass = null;
         var (rows, position) = Walk(pass);
         if (rows is null)
         {
-            _pass = null;
             return End(pass, map, cancellation);
         }
 
         await MoveAsync(pass, rows, position, cancellation).ConfigureAwait(false);
+        (_pass, _mayHaveGarbage) = (pass, _mayHaveGarbage || pass.DroppedBytes > 0);
         return MoveResult.Working;
     }
 
@@ -167,7 +169,7 @@ internal sealed class ShardMover(ValueResolver resolver)
     private MoveResult End(ShardPass pass, ShardMap map, CancellationToken cancellation)
     {
         _known = _known with { Incomplete = _left };
-        if (pass.DroppedBytes > 0 || _mayHaveGarbage)
+        if (_mayHaveGarbage)
         {
             pass.Compact(cancellation);
             _mayHaveGarbage = false;
