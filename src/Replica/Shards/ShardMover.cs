@@ -185,7 +185,7 @@ internal sealed class ShardMover(ValueResolver resolver)
 
         if (pass.TrySettle())
         {
-            (_known, _problem) = (_known with { IsSettled = true }, null);
+            (_known, _problem) = (_known with { Goal = pass.Goal with { LastChange = null }, IsSettled = true }, null);
             Volatile.Write(ref _progress, 1);
             if (map.KeepsAll)
             {

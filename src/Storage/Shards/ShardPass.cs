@@ -7,7 +7,19 @@ namespace Quicksilver.Storage;
 /// <summary>What a <see cref="ShardPass"/> is for. If any of this changes, rows may have come that the pass did not see.</summary>
 internal readonly record struct ShardGoal(HistoryId History, Revision Table, long FullCopies, Subscription Subscription)
 {
-    public static ShardGoal Of(View view, ShardMap map) => new(view.Position.History, map.Revision, view.Progress.FullCopies, view.Progress.Subscription);
+    /// <summary>
+    /// For a store with stubs and no table: the last change of the keyspace of the tables, or of the catalog if there is none. A table may come and go between
+    /// two looks, and leave stubs. Not stored: a store that has settled without a table has no stubs.
+    /// </summary>
+    public (KeyspaceId, KeyspaceSequence)? LastChange { get; init; }
+
+    public static ShardGoal Of(View view, ShardMap map) => new(view.Position.History, map.Revision, view.Progress.FullCopies, view.Progress.Subscription)
+    {
+        LastChange = map.Revision == Revision.None && view.Progress.HasStubs
+            && ((view.FindKeyspace(ShardTable.Keyspace) is { } tables ? view.FindKeyspace(tables.Id) : null) ?? view.FindKeyspace(KeyspaceId.Catalog)) is { } state
+            ? (state.Id, state.Sequence)
+            : null,
+    };
 
     public byte[] ToBytes()
     {
@@ -51,7 +63,7 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
     public static bool IsSettled(NodeStore store, ShardGoal goal)
     {
         using var mark = store.ReadLatest(ColumnFamily.Meta, StorageKeys.SettledShards);
-        return mark.Found && mark.Bytes.SequenceEqual(goal.ToBytes());
+        return goal.LastChange is null && mark.Found && mark.Bytes.SequenceEqual(goal.ToBytes());
     }
 
     /// <summary>Looks at the next rows; null at the end.</summary>
