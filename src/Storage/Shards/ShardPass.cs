@@ -62,7 +62,8 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
     /// <summary>True if an earlier pass, also of an earlier process, has left nothing to do for this goal.</summary>
     public static bool IsSettled(NodeStore store, ShardGoal goal)
     {
-        using var mark = store.ReadLatest(ColumnFamily.Meta, StorageKeys.SettledShards);
+        using var view = store.AcquireView();
+        using var mark = Pinned.Get(view.Database, view.ReadOptions, ColumnFamily.Meta, StorageKeys.SettledShards);
         return goal.LastChange is null && mark.Found && mark.Bytes.SequenceEqual(goal.ToBytes());
     }
 
@@ -200,11 +201,13 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
     /// </summary>
     public bool TrySettle()
     {
+        // It keeps the database open during the sync: a snapshot may take its place meanwhile.
+        using var held = store.AcquireView();
         lock (store.Writing)
         {
             store.ThrowIfFailed();
             using var view = store.AcquireView();
-            if (!IsCurrent(view))
+            if (view.Database != held.Database || !IsCurrent(view))
             {
                 return false;
             }
@@ -214,7 +217,16 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
             store.WriteAndPublish(batch, view.Progress with { HasStubs = view.Progress.HasStubs && !map.KeepsAll });
         }
 
-        store.Sync();
+        try
+        {
+            held.Database.SyncWal();
+        }
+        catch (StorageException e)
+        {
+            store.Fail(e);
+            throw;
+        }
+
         return true;
     }
 
