@@ -103,6 +103,11 @@ internal sealed class ShardMover(ValueResolver resolver)
             _mayHaveGarbage &= !isSettled;
             _problem = map.Problem is null ? null : $"it cannot read the shard table of its region: {map.Problem}. Upgrade the node, or write the table with 'qs region shard set'";
             Volatile.Write(ref _progress, isSettled ? 1 : 0);
+            if (isSettled && map.KeepsAll)
+            {
+                // A snapshot without stubs, or the end of the process, has come before a pass could delete it.
+                _store.Cache.Delete();
+            }
         }
 
         if (_known.IsSettled || map.Problem is not null)

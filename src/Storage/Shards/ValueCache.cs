@@ -197,8 +197,18 @@ internal sealed class ValueCache(NodeStore store) : IDisposable
         }
     }
 
-    /// <summary>Opens the cache if the node has one from before, so that it is measured, and refreshed by apply.</summary>
-    public void Reopen() => EnsureOpen(creates: false);
+    /// <summary>Opens the cache if the node has one from before, so that it is measured, and refreshed by apply. Deletes it if the limit is 0.</summary>
+    public void Reopen()
+    {
+        if (MaxBytes == 0)
+        {
+            Delete();
+        }
+        else
+        {
+            EnsureOpen(creates: false);
+        }
+    }
 
     private bool EnsureOpen(bool creates)
     {
@@ -267,8 +277,12 @@ internal sealed class ValueCache(NodeStore store) : IDisposable
         lock (_changing)
         {
             Volatile.Write(ref _failedAt, store.Options.Time.GetTimestamp());
+            if (!_isDisposed)
+            {
+                Delete();
+            }
+
             _problem = failure.Message;
-            Delete();
         }
     }
 
@@ -286,6 +300,8 @@ internal sealed class ValueCache(NodeStore store) : IDisposable
                 {
                     Directory.Delete(Path, recursive: true);
                 }
+
+                _problem = null;
             }
             catch (Exception e) when (IsOfDisk(e))
             {
