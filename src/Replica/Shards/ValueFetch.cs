@@ -39,7 +39,7 @@ internal sealed class ValueFetch(KeyspaceId keyspace, IReadOnlyList<WantedValue>
     /// <summary>True if the upstream was not asked, because too many values wait for it.</summary>
     public bool IsOverloaded { get; set; }
 
-    /// <summary>The lowest revision of the sources that lacked a value and are ahead of <see cref="Position"/>; none if no such source has answered.</summary>
+    /// <summary>The highest revision of the sources that lacked a value and are ahead of <see cref="Position"/>; none if no such source has answered.</summary>
     public Revision Ahead
     {
         get
@@ -77,7 +77,7 @@ internal sealed class ValueFetch(KeyspaceId keyspace, IReadOnlyList<WantedValue>
     {
         lock (_gate)
         {
-            if (source.History == position.History && source.Revision > position.Revision && (_ahead == Revision.None || source.Revision < _ahead))
+            if (source.History == position.History && source.Revision > position.Revision && source.Revision > _ahead)
             {
                 _ahead = source.Revision;
             }
