@@ -1,13 +1,14 @@
 using System.Globalization;
 using Quicksilver.Simulation.Hub;
 using Quicksilver.Simulation.Replication;
+using Quicksilver.Simulation.Shards;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Simulation;
 
 /// <summary>
 /// Goal: a seed that failed can be told again: it is the same history in every process. Method: the hash of all that happened, here and in
-/// processes of their own, of a hub and of a tree.
+/// processes of their own, of a hub, of a tree and, in the long test, of a sharded region.
 /// </summary>
 public sealed class ReplayTests
 {
@@ -21,19 +22,20 @@ public sealed class ReplayTests
     {
         for (var seed = 77; seed < 77 + Soak.Rounds(20); seed++)
         {
-            await CompareAsync(seed);
+            await CompareAsync(seed, withShards: true);
         }
     }
 
-    private static async Task CompareAsync(int seed)
+    private static async Task CompareAsync(int seed, bool withShards = false)
     {
         using var directory = new TempDirectory();
-        string[] here = [HubSimulation.Run(seed, directory.Path).TraceHash, ReplicationSimulation.Run(seed).TraceHash];
+        string[] here = [HubSimulation.Run(seed, directory.Path).TraceHash, ReplicationSimulation.Run(seed).TraceHash, .. withShards ? [ShardSimulation.Run(seed).TraceHash] : Array.Empty<string>()];
         await using var child = ChildProcess.Start(
             "Simulation", "Simulation",
             [
                 "-explicit", "only", "-noColor", "-showLiveOutput", "-method", $"*.{nameof(HubSimulationTests.One_history_is_told)}",
                 "-method", $"*.{nameof(ReplicationSimulationTests.One_tree_is_told)}",
+                .. withShards ? ["-method", $"*.{nameof(ShardSimulationTests.One_region_is_told)}"] : Array.Empty<string>(),
             ],
             new Dictionary<string, string> { [Replay.SeedVariable] = seed.ToString(CultureInfo.InvariantCulture) });
         Assert.Equal(0, await child.WaitAsync(Stop, TimeSpan.FromMinutes(5)));
