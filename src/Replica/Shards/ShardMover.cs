@@ -34,7 +34,7 @@ internal sealed class ShardMover(ValueResolver resolver)
     private double _progress;
     private ulong _estimatedRows;
 
-    // A process that ended between dropping values and compacting has left their space in use.
+    // A pass or a process that ended between dropping values and compacting has left their space in use.
     private bool _mayHaveGarbage = resolver.Store.Progress.HasStubs;
 
     /// <param name="Incomplete">The slots in which the node may lack values that it is to keep.</param>
@@ -103,6 +103,11 @@ internal sealed class ShardMover(ValueResolver resolver)
             _mayHaveGarbage &= !isSettled;
             _problem = map.Problem is null ? null : $"it cannot read the shard table of its region: {map.Problem}. Upgrade the node, or write the table with 'qs region shard set'";
             Volatile.Write(ref _progress, isSettled ? 1 : 0);
+            if (isSettled && map.KeepsAll)
+            {
+                // A snapshot without stubs, or the end of the process, has come before a pass could delete it.
+                _store.Cache.Delete();
+            }
         }
 
         if (_known.IsSettled || map.Problem is not null)
@@ -115,15 +120,17 @@ internal sealed class ShardMover(ValueResolver resolver)
             (_pass, _left, _leftValues) = (new(_store, map, goal), [], 0);
         }
 
+        // A step that throws has moved past rows that it has not corrected, so its pass must not go on.
         var pass = _pass;
+        _pass = null;
         var (rows, position) = Walk(pass);
         if (rows is null)
         {
-            _pass = null;
             return End(pass, map, cancellation);
         }
 
         await MoveAsync(pass, rows, position, cancellation).ConfigureAwait(false);
+        (_pass, _mayHaveGarbage) = (pass, _mayHaveGarbage || pass.DroppedBytes > 0);
         return MoveResult.Working;
     }
 
@@ -167,7 +174,7 @@ internal sealed class ShardMover(ValueResolver resolver)
     private MoveResult End(ShardPass pass, ShardMap map, CancellationToken cancellation)
     {
         _known = _known with { Incomplete = _left };
-        if (pass.DroppedBytes > 0 || _mayHaveGarbage)
+        if (_mayHaveGarbage)
         {
             pass.Compact(cancellation);
             _mayHaveGarbage = false;
@@ -183,7 +190,7 @@ internal sealed class ShardMover(ValueResolver resolver)
 
         if (pass.TrySettle())
         {
-            (_known, _problem) = (_known with { IsSettled = true }, null);
+            (_known, _problem) = (_known with { Goal = pass.Goal with { LastChange = null }, IsSettled = true }, null);
             Volatile.Write(ref _progress, 1);
             if (map.KeepsAll)
             {

@@ -7,7 +7,19 @@ namespace Quicksilver.Storage;
 /// <summary>What a <see cref="ShardPass"/> is for. If any of this changes, rows may have come that the pass did not see.</summary>
 internal readonly record struct ShardGoal(HistoryId History, Revision Table, long FullCopies, Subscription Subscription)
 {
-    public static ShardGoal Of(View view, ShardMap map) => new(view.Position.History, map.Revision, view.Progress.FullCopies, view.Progress.Subscription);
+    /// <summary>
+    /// For a store with stubs and no table: the last change of the keyspace of the tables, or of the catalog if there is none. A table may come and go between
+    /// two looks, and leave stubs. Not stored: a store that has settled without a table has no stubs.
+    /// </summary>
+    public (KeyspaceId, KeyspaceSequence)? LastChange { get; init; }
+
+    public static ShardGoal Of(View view, ShardMap map) => new(view.Position.History, map.Revision, view.Progress.FullCopies, view.Progress.Subscription)
+    {
+        LastChange = map.Revision == Revision.None && view.Progress.HasStubs
+            && ((view.FindKeyspace(ShardTable.Keyspace) is { } tables ? view.FindKeyspace(tables.Id) : null) ?? view.FindKeyspace(KeyspaceId.Catalog)) is { } state
+            ? (state.Id, state.Sequence)
+            : null,
+    };
 
     public byte[] ToBytes()
     {
@@ -50,8 +62,9 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
     /// <summary>True if an earlier pass, also of an earlier process, has left nothing to do for this goal.</summary>
     public static bool IsSettled(NodeStore store, ShardGoal goal)
     {
-        using var mark = store.ReadLatest(ColumnFamily.Meta, StorageKeys.SettledShards);
-        return mark.Found && mark.Bytes.SequenceEqual(goal.ToBytes());
+        using var view = store.AcquireView();
+        using var mark = Pinned.Get(view.Database, view.ReadOptions, ColumnFamily.Meta, StorageKeys.SettledShards);
+        return goal.LastChange is null && mark.Found && mark.Bytes.SequenceEqual(goal.ToBytes());
     }
 
     /// <summary>Looks at the next rows; null at the end.</summary>
@@ -188,11 +201,13 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
     /// </summary>
     public bool TrySettle()
     {
+        // It keeps the database open during the sync: a snapshot may take its place meanwhile.
+        using var held = store.AcquireView();
         lock (store.Writing)
         {
             store.ThrowIfFailed();
             using var view = store.AcquireView();
-            if (!IsCurrent(view))
+            if (view.Database != held.Database || !IsCurrent(view))
             {
                 return false;
             }
@@ -202,7 +217,16 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
             store.WriteAndPublish(batch, view.Progress with { HasStubs = view.Progress.HasStubs && !map.KeepsAll });
         }
 
-        store.Sync();
+        try
+        {
+            held.Database.SyncWal();
+        }
+        catch (StorageException e)
+        {
+            store.Fail(e);
+            throw;
+        }
+
         return true;
     }
 
