@@ -191,7 +191,7 @@ public static class SettingsReader
             MinFreeDiskBytes = section["Limits:MinFreeDiskBytes"] is null ? null : Number(section, "Limits:MinFreeDiskBytes", 0, 0, 1L << 50),
             BlockCacheBytes = Number(section, "Limits:BlockCacheBytes", NodeSettings.DefaultBlockCacheBytes, 8L << 20, 1L << 40),
             HotRows = (int)Number(section, "Limits:HotRows", NodeSettings.DefaultHotRows, 0, 10_000_000),
-            CacheMaxBytes = Number(section, "Cache:MaxBytes", 1L << 30, 0, 1L << 50),
+            CacheMaxBytes = section["Cache:MaxBytes"] == "0" ? 0 : Number(section, "Cache:MaxBytes", 1L << 30, 1 << 20, 1L << 50),
             MaxQueuedCommands = (int)Number(section, "Limits:MaxQueuedCommands", 65_536, 1, 10_000_000),
             MaxWaiters = (int)Number(section, "Limits:MaxWaiters", 10_000, 1, 10_000_000),
             MaxValueBytes = Number(section, "Limits:MaxValueBytes", 25L << 20, Limits.MaxValueBytes, Limits.MaxLargeValueBytes),
