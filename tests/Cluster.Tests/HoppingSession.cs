@@ -22,6 +22,9 @@ internal sealed class HoppingSession(int number, IReadOnlyDictionary<string, Qui
     private string _place = clients.Keys.First();
     private int _values;
 
+    /// <summary>Values are padded to this length.</summary>
+    public int MinValueBytes { get; init; }
+
     /// <summary>Reads that were refused, and made again: the node did not have what the session had seen, and the hub could not be asked.</summary>
     public int Refused { get; private set; }
 
@@ -93,7 +96,7 @@ internal sealed class HoppingSession(int number, IReadOnlyDictionary<string, Qui
 
     private async Task PutAsync(string key, CancellationToken stop)
     {
-        var value = $"{number}/{++_values}";
+        var value = $"{number}/{++_values}".PadRight(MinValueBytes, '.');
         var put = await clients[_place].Keyspace(keyspace).PutAsync(key, value, cancellation: stop);
         Assert.Equal(CommitStatus.Committed, put.Status);
         Note(SessionStepKind.Put, key, value, put.Revision);

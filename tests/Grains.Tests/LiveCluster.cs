@@ -131,6 +131,8 @@ public sealed class LiveCluster : IAsyncDisposable
 
     public NodeHost this[string node] => _running[node];
 
+    public bool IsRunning(string node) => _running.ContainsKey(node);
+
     public string Gateway(string node) => _settings[node].GatewayText;
 
     public int HttpPort(string node) => _settings[node].Ports.Http;
