@@ -47,7 +47,7 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
     }
 
     /// <summary>One story, because each start of a node costs most of a second.</summary>
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task The_edge_serves_what_a_running_owner_or_the_upstream_has_while_owners_fail_one_by_one()
     {
         await sharded.CreateAgedAsync("s-down");
@@ -144,7 +144,7 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
         Assert.Equal(slow.Select(key => ValueOf(key)), (await Task.WhenAll(misses)).Select(entry => entry!.Text));
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task Cut_off_an_edge_that_lags_the_owners_catches_up_with_them_for_a_read()
     {
         await sharded.CreateAgedAsync("s-uneven");
