@@ -5,7 +5,7 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 /// <summary>
 /// A cluster of hosts under load, and the steps of a test: inject faults, hold them, heal them, wait until all is in sync.
 /// </summary>
-internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, CancellationToken stop)
+internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, CancellationToken stop) : IAsyncDisposable
 {
     private static readonly TimeSpan ProbePeriod = TimeSpan.FromSeconds(1);
 
@@ -27,6 +27,9 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
 
     public HostLoad Load => _load ?? throw new InvalidOperationException("The load is stopped.");
 
+    /// <summary>Null until <see cref="ShardAsync"/>.</summary>
+    public ShardedRegion? Sharded { get; private set; }
+
     public IReadOnlyList<string> Failures => _failures;
 
     /// <summary>Nodes that run without usable data, and so need not serve. Cleared when all is in sync again.</summary>
@@ -43,6 +46,15 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
         await Availability.WritesAsync(Load.Clients, Limits.GiveUp, stop);
         await StatusCheck.HealthyAsync(this);
         journal.Say("started");
+    }
+
+    /// <summary>Makes all nodes of eu owners, and writes values of which each node keeps only a part. From then on the checks include them.</summary>
+    public async Task<ShardedRegion> ShardAsync(long bytes)
+    {
+        Sharded = new(this, bytes);
+        await Sharded.ChangeAsync("set", "--owners", string.Join(',', Sharded.Nodes));
+        await Sharded.FillAsync();
+        return Sharded;
     }
 
     public void StartLoad() => _load = HostLoad.Start(cluster, Log, seed);
@@ -95,6 +107,7 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
     public async Task HoldAsync(TimeSpan duration, Func<TimeSpan, Task>? probe = null)
     {
         var expected = Expectations.Of(cluster, Waiting);
+        var stranded = expected.Stranded.Where(node => Sharded?.FullCopies.Contains(node.Name) == false).ToList();
         var start = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(ProbePeriod);
         var writes = Availability.WritesAsync(Load.At(expected.Writers), Limits.Write, stop);
@@ -102,7 +115,9 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
         {
             while (TimeProvider.System.GetElapsedTime(start) < duration || !writes.IsCompleted)
             {
-                await Availability.LocalReadsAsync(Load.At(expected.Readers), Limits.LocalRead, stop);
+                await Task.WhenAll(
+                    Availability.LocalReadsAsync(Load.At(expected.Readers.Except(stranded)), Limits.LocalRead, stop),
+                    Sharded?.ProbeAsync(expected.Readers, stranded) ?? Task.CompletedTask);
                 await (probe?.Invoke(TimeProvider.System.GetElapsedTime(start)) ?? Task.CompletedTask);
                 CheckExits();
                 await timer.WaitForNextTickAsync(stop);
@@ -148,6 +163,9 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
         }
 
         await Task.WhenAll(Availability.SessionReadsAsync(Load.Clients, Limits.Write, stop), StatusCheck.HealthyAsync(this));
+
+        // The next faults may rely on every copy.
+        await (Sharded?.SettledAsync() ?? Task.CompletedTask);
         CheckExits();
         Waiting.Clear();
         AllowedExits.Clear();
@@ -227,5 +245,12 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
             $"{calls.Count} calls: {acknowledged.Count} acknowledged writes, {acknowledged.Count(Log.IsDropped)} dropped by restores; "
             + $"{calls.Count(call => call.Reply.Outcome == CallOutcome.Unknown)} of unknown outcome; "
             + $"{calls.Count(call => call.Kind != CallKind.Write && call.Reply.IsDone)} answered reads");
+    }
+
+    /// <summary>Stops all clients.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await StopLoadAsync();
+        await (Sharded?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 }

@@ -19,7 +19,9 @@ public abstract class HostTest(bool withStore)
 
     private protected bool HasStore => withStore;
 
-    private protected async Task RunAsync(Func<HostRun, Task> test)
+    /// <param name="names">Of the nodes; null for the usual ones.</param>
+    /// <param name="prepare">Is called before any node starts.</param>
+    private protected async Task RunAsync(Func<HostRun, Task> test, IReadOnlyList<string>? names = null, Func<HostCluster, Task>? prepare = null)
     {
         var missing = HostCluster.Missing(withStore);
         Assert.SkipWhen(missing is not null, $"A cluster of hosts needs {missing}.");
@@ -28,7 +30,8 @@ public abstract class HostTest(bool withStore)
             : new Random().Next();
         var journal = new Journal();
         journal.Say($"{GetType().DeclaringType?.Name}+{GetType().Name}.{TestContext.Current.TestMethod?.MethodName}, seed {seed}");
-        await using var cluster = await HostCluster.CreateAsync(withStore, journal.Say, Stop);
+        await using var cluster = await HostCluster.CreateAsync(withStore, journal.Say, Stop, names);
+        await (prepare?.Invoke(cluster) ?? Task.CompletedTask);
         var run = new HostRun(cluster, journal, seed, Stop);
         try
         {
@@ -42,7 +45,7 @@ public abstract class HostTest(bool withStore)
         }
         finally
         {
-            await run.StopLoadAsync();
+            await run.DisposeAsync();
         }
 
         run.CheckReplies();

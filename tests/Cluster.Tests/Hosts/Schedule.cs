@@ -4,9 +4,13 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 internal sealed class Schedule(int seed, bool withStore)
 {
     private static readonly string[] Members = ["leader", "leader", "hub-0", "hub-1", "hub-2"];
-    private static readonly string[] Nodes = [.. Members, "eu-0", "eu-1", "us-0"];
+    private static readonly string[] Nodes = [.. Members, "eu-0", "eu-1", "eu-2", "us-0"];
+    private static readonly string?[] Owners = ["eu-0,eu-1,eu-2", "eu-0,eu-1", "eu-0,eu-2", "eu-1,eu-2", null];
 
     private readonly Random _random = new(seed);
+
+    /// <summary>The place in <see cref="Owners"/> of the last move. The first is how a run starts.</summary>
+    private int _owners;
 
     /// <summary>Faults that are injected together, and for how long at least.</summary>
     internal sealed record Step(IReadOnlyList<IFault> Faults, TimeSpan Duration);
@@ -21,6 +25,7 @@ internal sealed class Schedule(int seed, bool withStore)
             (1, () => [OfMembers()]),
             (3, () => [OfMembers(), OfNetwork()]),
             (2, () => [OfMembers(), OfProcess()]),
+            (4, WithMove),
             (1, () => [new LostDisk(Any(Nodes))]),
             (1, () => [new Restore(keepsOldDisks: _random.Next(2) == 0)]));
         return new(faults, TimeSpan.FromSeconds(_random.Next(12) == 0 ? _random.Next(20, 31) : _random.Next(3, 9)));
@@ -28,6 +33,22 @@ internal sealed class Schedule(int seed, bool withStore)
 
     /// <summary>A change of the members, and a fault that meets it.</summary>
     public Step NextMemberChange() => new([OfMembers(), _random.Next(3) > 0 ? OfNetwork() : OfProcess()], TimeSpan.FromSeconds(_random.Next(3, 9)));
+
+    /// <summary>A move of shards, and faults that meet it.</summary>
+    public Step NextShardMove() => new(WithMove(), TimeSpan.FromSeconds(_random.Next(3, 9)));
+
+    private IFault[] WithMove()
+    {
+        _owners = (_owners + _random.Next(1, Owners.Length)) % Owners.Length;
+        var isInterrupted = _random.Next(3) > 0;
+        var move = new ShardMove(Owners[_owners], isInterrupted, isCancelled: _random.Next(4) == 0);
+        IFault[] others = Pick<IFault[]>(
+            (2, () => [OfNetwork()]),
+            (2, () => [OfProcess()]),
+            (3, () => [new Cut("eu", "hub store"), new Kill(Any("eu-0", "eu-1", "eu-2"))]),
+            (1, () => [new LostDisk(Any("eu-0", "eu-1", "eu-2"))]));
+        return isInterrupted && _random.Next(2) == 0 ? [move, .. others, move.Resumed] : [move, .. others];
+    }
 
     private Cut OfNetwork() => Pick<Cut>(
         (3, () => Cut.Drop(Any(Nodes))),

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace Quicksilver.Testing.Hosts;
 
 /// <summary>
-/// A cluster as an operator sets it up on several hosts: a hub of three, the region eu with two nodes, us with one, TLS everywhere, and
+/// A cluster as an operator sets it up on several hosts: by default a hub of three, the region eu with two nodes and us with one. TLS everywhere, and
 /// optionally Redis as the membership store of the hub and eu. Each host is a network namespace. One per process at a time; needs root.
 /// </summary>
 public sealed class HostCluster : IAsyncDisposable
@@ -15,22 +15,26 @@ public sealed class HostCluster : IAsyncDisposable
     /// <summary>The one of <see cref="Host.Settings"/> that has the connection string of the store.</summary>
     public const string StoreSetting = "Quicksilver__Membership__Redis";
 
-    /// <summary>Six nodes, the store, and three more hosts for <see cref="ReplaceHubHosts"/>.</summary>
-    private const int Places = 10;
-    private const int StorePlace = 6;
-    private const int FirstSparePlace = 7;
+    /// <summary>Hosts for <see cref="ReplaceHubHosts"/> or <see cref="AddReplicaAsync"/>. Their places follow those of the nodes and the store.</summary>
+    private const int SparePlaces = 3;
     private const int StorePort = 6_380;
 
-    private static readonly string[] Names = ["hub-0", "hub-1", "hub-2", "eu-0", "eu-1", "us-0"];
+    private static readonly string[] DefaultNames = ["hub-0", "hub-1", "hub-2", "eu-0", "eu-1", "us-0"];
 
+    private readonly IReadOnlyList<string> _names;
     private readonly TempDirectory _directory = new();
     private readonly ServiceRules _rules = ServiceRules.OfUnit();
     private readonly List<Host> _hosts = [];
+    private readonly List<MemoryDisk> _disks = [];
     private readonly Action<string> _say;
     private HostHttp? _http;
 
     /// <param name="say">Gets a line for each exit of a process that no caller asked for.</param>
-    private HostCluster(HostNetwork network, Action<string> say) => (Network, _say) = (network, say);
+    private HostCluster(HostNetwork network, IReadOnlyList<string> names, Action<string> say) => (Network, _names, _say) = (network, names, say);
+
+    private int StorePlace => _names.Count;
+
+    private int FirstSparePlace => StorePlace + 1;
 
     /// <summary>What is missing to run one, for people; null if nothing is.</summary>
     public static string? Missing(bool withStore) => MemberNetwork.Missing ?? (withStore ? MembershipServer.Missing("Redis") : null);
@@ -65,14 +69,16 @@ public sealed class HostCluster : IAsyncDisposable
     private string CertificateOf(string name) => Path.Combine(PathOf("certificates"), $"{name}.pem");
 
     /// <summary>Makes the hosts and their certificates. No service runs yet.</summary>
-    public static async Task<HostCluster> CreateAsync(bool withStore, Action<string> say, CancellationToken stop)
+    /// <param name="names">Of the nodes, as REGION-NUMBER, hub members first.</param>
+    public static async Task<HostCluster> CreateAsync(bool withStore, Action<string> say, CancellationToken stop, IReadOnlyList<string>? names = null)
     {
-        var cluster = new HostCluster(new(await MemberNetwork.CreateAsync(Places, stop)), say);
+        names ??= DefaultNames;
+        var cluster = new HostCluster(new(await MemberNetwork.CreateAsync(names.Count + 1 + SparePlaces, stop)), names, say);
         try
         {
             await cluster.MakeCertificatesAsync(stop);
             cluster.Store = withStore ? cluster.AddStore() : null;
-            cluster.Nodes = [.. Names.Select(cluster.AddNode)];
+            cluster.Nodes = [.. names.Select(cluster.AddNode)];
             cluster.ConfigureHub();
             return cluster;
         }
@@ -180,11 +186,25 @@ public sealed class HostCluster : IAsyncDisposable
         return old;
     }
 
+    /// <summary>Adds a host with an empty disk to a region. Its service does not run yet.</summary>
+    public async Task<Host> AddReplicaAsync(string name, CancellationToken stop)
+    {
+        var place = Math.Max(FirstSparePlace, _hosts.Max(host => host.Place) + 1);
+        var node = AddNode(name, place);
+        (await QsAsync([], ["certificates", "node", name, "--region", node.Region, "--host", node.Address], stop)).Success();
+        Nodes = [.. Nodes, node];
+        ConfigureHub();
+        return node;
+    }
+
+    /// <summary>Gives a node that has never run a disk of a fixed size. <see cref="Host.LoseDisk"/> cannot be used then.</summary>
+    public async Task LimitDiskAsync(Host node, long bytes, CancellationToken stop) => _disks.Add(await MemoryDisk.MountAsync(node.Data, bytes, stop));
+
     private async Task MakeCertificatesAsync(CancellationToken stop)
     {
         await MakeAsync("init", "hosts");
         await MakeAsync("application", "store", "--host", Network.AddressOf(StorePlace));
-        foreach (var (place, name) in Names.Index())
+        foreach (var (place, name) in _names.Index())
         {
             var region = name.Split('-')[0];
             string[] spare = region == "hub" ? ["--host", Network.AddressOf(FirstSparePlace + place)] : [];
@@ -253,6 +273,7 @@ public sealed class HostCluster : IAsyncDisposable
         try
         {
             await Task.WhenAll(_hosts.Select(host => host.Service.KillAsync()));
+            await Task.WhenAll(_disks.Select(disk => disk.DisposeAsync().AsTask()));
         }
         finally
         {

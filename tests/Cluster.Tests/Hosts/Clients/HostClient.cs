@@ -6,6 +6,9 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 /// <param name="node">The one node that it talks to; null if it has the gateways of all hub members.</param>
 internal sealed class HostClient(int number, string name, Host? node, IProtocol protocol, CallLog log) : IAsyncDisposable
 {
+    /// <summary>A node of a sharded region keeps every value of up to 64 bytes.</summary>
+    private const int ValueBytes = 80;
+
     private readonly SemaphoreSlim _turn = new(1);
     private int _values;
     private volatile bool _isSuspended;
@@ -66,7 +69,7 @@ internal sealed class HostClient(int number, string name, Host? node, IProtocol 
 
         var (era, called) = (log.Era, TimeProvider.System.GetTimestamp());
         key = $"e{era}/{key}";
-        var value = kind == CallKind.Write ? $"{number}/{Interlocked.Increment(ref _values)}" : null;
+        var value = kind == CallKind.Write ? $"{number}/{Interlocked.Increment(ref _values)}".PadRight(ValueBytes, '.') : null;
         var reply = await (value is null ? protocol.ReadAsync(key, kind) : protocol.WriteAsync(key, value));
         log.Add(new(number, name, era, kind, key, value, reply, called, TimeProvider.System.GetTimestamp()));
         return reply;
