@@ -331,5 +331,23 @@ public sealed class RowCacheTests : IDisposable
         Assert.False(hot.Find([1], RowCache.HashOf([1]), new(9)).Found);
     }
 
+    [Fact]
+    public void A_row_counts_once_for_each_kibibyte()
+    {
+        var hot = new RowCache(capacity: 64);
+        var row = new ByteWriter();
+        DataRow.Write(row, new(9), LogTime.None, default, new byte[2_500]);
+        byte[][] keys = [.. Enumerable.Range(0, 200).Select(i => new byte[] { 0, 0, 0, 1, (byte)i })];
+        foreach (var key in keys.Concat(keys))
+        {
+            hot.Offer(key, RowCache.HashOf(key), row.WrittenSpan, new(9));
+        }
+
+        var found = keys.Count(key => hot.Find(key, RowCache.HashOf(key), new(9)).Found);
+        Assert.Equal((21, 63), (found, hot.Count));
+        Array.ForEach(keys, key => hot.Touch(key, new(10)));
+        Assert.Equal(0, hot.Count);
+    }
+
     public void Dispose() => _directory.Dispose();
 }

@@ -46,7 +46,7 @@ internal sealed class HitRates : IValueSources
     public static async Task MeasureAsync(ShardedNodes nodes, CancellationToken stop)
     {
         await nodes.KillAllAsync();
-        Console.WriteLine($"  not over the network: the product's read path and cache in this process, on the data of the edge; Zipf {Skew} within the keys in use");
+        Console.WriteLine($"  not over the network: the product's read path and cache in this process, on the data of the edge, without the row cache; Zipf {Skew} within the keys in use");
         await Parallel.ForEachAsync(Workloads.Index(), stop, async (numbered, token) =>
         {
             var (workload, path) = (numbered.Item, $"{nodes.DataOf(ShardedNodes.Edge)}.{numbered.Index}");
@@ -55,7 +55,7 @@ internal sealed class HitRates : IValueSources
             using var store = NodeStore.Open(directory, new()
             {
                 Node = NodeId.Parse(ShardedNodes.Edge), Region = RegionName.Parse(ShardedNodes.Region), HasRaftLog = false, BlockCacheBytes = 512L << 20,
-                HotRows = nodes.Values.Count, CacheBytes = nodes.Values.BytesOf(workload.CacheShare),
+                HotRows = 0, CacheBytes = nodes.Values.BytesOf(workload.CacheShare),
             });
             var (first, second) = await new HitRates(store, nodes.KeyspaceId, nodes.Values.Count).RunAsync(workload, nodes.Values, token);
             Console.WriteLine(

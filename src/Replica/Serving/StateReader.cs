@@ -28,6 +28,7 @@ internal static class StateReader
 
             left -= get.Count;
             get.Execute(view);
+            stubs?.OnCached(get.CountResolved());
             found += Pack(get, view, stubs, rows, found > 0, ref deferredBytes);
             if (rows.Length + deferredBytes > Limits.MaxRowsBytes || get.HasPutOff)
             {

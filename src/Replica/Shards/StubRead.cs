@@ -65,11 +65,7 @@ internal sealed class StubRead(ValueResolver resolver, ValueNeed need)
         var wanted = _known is null ? default(WantedValue?) : new(Key.From(key), row.Revision, row.Stub);
         if (!(wanted is { } asked && _known!.TryGetValue(asked, out value)) && (value = resolver.Store.Cache.Find(need.Keyspace, key, row.Stub)) is not null)
         {
-            if (IsFirstRun)
-            {
-                resolver.Counts.Add(ValueSource.Cache);
-            }
-
+            OnCached(1);
             if (wanted is { } found)
             {
                 _known![found] = value;
@@ -88,6 +84,15 @@ internal sealed class StubRead(ValueResolver resolver, ValueNeed need)
 
         row = row.WithValue(value);
         return true;
+    }
+
+    /// <summary>Values were found in a cache: the one on disk, or that of rows.</summary>
+    public void OnCached(int values)
+    {
+        if (IsFirstRun && values > 0)
+        {
+            resolver.Counts.Add(ValueSource.Cache, values);
+        }
     }
 
     /// <summary>A page has ended before the row whose value was missing last.</summary>

@@ -79,14 +79,17 @@ internal sealed unsafe class CacheGeneration : IDisposable
         }
     }
 
-    /// <summary>Begins to write the memtable to a file, which frees its memory.</summary>
+    /// <summary>Begins to write the memtable to a file, which frees its memory. Does nothing while earlier flushes are behind.</summary>
     public void BeginFlush()
     {
         var options = NativeCall.Api.rocksdb_flushoptions_create();
         NativeCall.Api.rocksdb_flushoptions_set_wait(options, 0);
         NativeCall.Api.rocksdb_flush_cf(_handle, options, _family, out var error);
         NativeCall.Api.rocksdb_flushoptions_destroy(options);
-        NativeCall.Check(error, "Cannot flush the cache");
+        if (!NativeCall.IsBusy(error))
+        {
+            NativeCall.Check(error, "Cannot flush the cache");
+        }
     }
 
     private long Property(string name)

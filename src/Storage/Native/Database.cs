@@ -141,6 +141,7 @@ internal sealed class Database
             familyOptions[i] = FamilyOptions((ColumnFamily)i, cache, pinsIndexes, release);
         }
 
+        CompactionSize.Limit(familyOptions[(int)ColumnFamily.Data], CompactionSize.Of(path, node));
         var handles = new IntPtr[Names.Length];
         using var name = new NativePaths(path);
         var db = api.rocksdb_open_column_families(options, name.Pointers[0], Names.Length, Names, familyOptions, handles, out var error);

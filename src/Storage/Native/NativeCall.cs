@@ -44,6 +44,9 @@ internal static class NativeCall
     /// <summary>True if RocksDB left a write out, because it would have had to wait; frees the text then.</summary>
     public static bool IsIncomplete(IntPtr error) => Is(error, "Result incomplete"u8);
 
+    /// <summary>True if RocksDB cannot do it now, and could later; frees the text then.</summary>
+    public static bool IsBusy(IntPtr error) => Is(error, "Operation failed. Try again."u8);
+
     private static unsafe bool Is(IntPtr error, ReadOnlySpan<byte> status)
     {
         if (error == IntPtr.Zero || !MemoryMarshal.CreateReadOnlySpanFromNullTerminated((byte*)error).StartsWith(status))

@@ -46,9 +46,6 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
     /// <summary>Less is not worth a compaction.</summary>
     private const long MinCompactedBytes = 8L << 20;
 
-    /// <summary>About the most that RocksDB writes before it deletes the inputs of a compaction.</summary>
-    private const long CompactionStepBytes = 2L << 30;
-
     private byte[] _next = KeptRows.KeyOf(new(1), default);
 
     public ShardGoal Goal => goal;
@@ -185,7 +182,7 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
         try
         {
             var bytes = database.FileBytesOf(ColumnFamily.Data);
-            if (bytes >= MinCompactedBytes && Math.Min(bytes - DroppedBytes, CompactionStepBytes) < store.Disk.FreeBytes / 2)
+            if (bytes >= MinCompactedBytes && Math.Min(bytes - DroppedBytes, CompactionSize.Of(database.Path, store.Options)) < store.Disk.FreeBytes / 2)
             {
                 database.CompactAll(ColumnFamily.Data, blobShare: 1, cancellation);
             }

@@ -10,11 +10,12 @@ namespace Quicksilver.Storage;
 /// </summary>
 internal readonly struct CachedRow
 {
-    // Where what is in front of the key: when it was made, when it was read, the mark, the length of the key.
+    // Where what is in front of the key: when it was made, when it was read, the mark, whether it is resolved, the length of the key.
     private const int ReadAt = 8;
     private const int Used = 16;
-    private const int KeyLength = 17;
-    private const int Key = 19;
+    private const int Resolved = 17;
+    private const int KeyLength = 18;
+    private const int Key = 20;
 
     private readonly byte[]? _bytes;
 
@@ -23,11 +24,12 @@ internal readonly struct CachedRow
     /// <param name="dataKey">With the keyspace in front.</param>
     /// <param name="value">As the database has it.</param>
     /// <param name="readAt">The View that has it.</param>
-    public static byte[] Create(ReadOnlySpan<byte> dataKey, ReadOnlySpan<byte> value, Revision readAt)
+    public static byte[] Create(ReadOnlySpan<byte> dataKey, ReadOnlySpan<byte> value, Revision readAt, bool isResolved)
     {
         var bytes = new byte[Key + dataKey.Length + value.Length];
         MemoryMarshal.Write(bytes, DataRow.Parse(value).Revision.Value);
         MemoryMarshal.Write(bytes.AsSpan(ReadAt), readAt.Value);
+        bytes[Resolved] = isResolved ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(KeyLength), (ushort)dataKey.Length);
         dataKey.CopyTo(bytes.AsSpan(Key));
         value.CopyTo(bytes.AsSpan(Key + dataKey.Length));
@@ -35,6 +37,12 @@ internal readonly struct CachedRow
     }
 
     public bool Found => _bytes is not null;
+
+    /// <summary>True if the database has a stub for it.</summary>
+    public bool IsResolved => _bytes![Resolved] != 0;
+
+    /// <summary>Its size in <see cref="RowCache.UnitBytes"/>; 0 for none.</summary>
+    public int Units => _bytes is null ? 0 : (_bytes.Length - Key + RowCache.UnitBytes - 1) / RowCache.UnitBytes;
 
     /// <summary>The revision that made it.</summary>
     public Revision Revision => new(MemoryMarshal.Read<long>(_bytes));

@@ -152,6 +152,18 @@ public sealed unsafe class MultiGet : IDisposable
     /// <inheritdoc cref="IsPutOff"/>
     public bool HasPutOff => _putOff != 0;
 
+    /// <summary>How many of the rows were in memory with a value that the database has a stub for.</summary>
+    internal int CountResolved()
+    {
+        var count = 0;
+        foreach (var row in _hot.AsSpan(0, Count))
+        {
+            count += row.Found && row.IsResolved ? 1 : 0;
+        }
+
+        return count;
+    }
+
     /// <summary>The key that was added as number <paramref name="index"/>, without its keyspace.</summary>
     internal ReadOnlySpan<byte> KeyOf(int index) => _keys.WrittenSpan[((index == 0 ? 0 : _ends[index - 1]) + StorageKeys.KeyspaceBytes).._ends[index]];
 

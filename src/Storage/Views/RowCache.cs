@@ -20,7 +20,10 @@ namespace Quicksilver.Storage;
 internal sealed class RowCache
 {
     /// <summary>Larger rows, with their keys, do not enter: they would take the place of many.</summary>
-    public const int MaxRowBytes = 1_024;
+    public const int MaxRowBytes = 4_096;
+
+    /// <summary>A row counts once for each of these that it has begun, so that the capacity also bounds the memory.</summary>
+    public const int UnitBytes = 1_024;
 
     /// <summary>Prefixes that are compared with each row that is found; with more, all rows of their keyspaces go.</summary>
     private const int MaxGonePrefixes = 16;
@@ -86,7 +89,7 @@ internal sealed class RowCache
     /// <summary>False where none are kept: then there is no need to ask.</summary>
     public bool IsOn => _sets.Length > 0;
 
-    /// <summary>Rows that are here now, also those that are not found any more.</summary>
+    /// <summary>Rows that are here now, in <see cref="UnitBytes"/>; also those that are not found any more.</summary>
     public int Count => Volatile.Read(ref _count);
 
     private struct Set
@@ -159,7 +162,8 @@ internal sealed class RowCache
     }
 
     /// <summary>A row that a View at a revision has. It may be kept.</summary>
-    public void Offer(ReadOnlySpan<byte> dataKey, ulong hash, ReadOnlySpan<byte> value, Revision at)
+    /// <param name="isResolved">True if the database has a stub for it.</param>
+    public void Offer(ReadOnlySpan<byte> dataKey, ulong hash, ReadOnlySpan<byte> value, Revision at, bool isResolved = false)
     {
         // A stub can be replaced by its value without a new revision.
         if (dataKey.Length + value.Length > MaxRowBytes || DataRow.IsStubRow(value))
@@ -174,7 +178,7 @@ internal sealed class RowCache
             return;
         }
 
-        var row = CachedRow.Create(dataKey, value, at);
+        var row = CachedRow.Create(dataKey, value, at, isResolved);
 
         // One for which another one goes was asked for twice, and is not the next to go.
         new CachedRow(row).Mark(used: !hasRoom);
@@ -192,14 +196,8 @@ internal sealed class RowCache
                 return;
             }
 
-            if (place < 0 && FreePlaceOf(set) is >= 0 and var free)
-            {
-                place = free;
-                gate.Rows++;
-                Interlocked.Increment(ref _count);
-            }
-
-            place = place >= 0 ? place : TakePlace(set);
+            place = place >= 0 ? place : FreePlaceOf(set) is >= 0 and var free ? free : TakePlace(set);
+            Add(gate, new CachedRow(row).Units - new CachedRow(_rows[place]).Units);
             Volatile.Write(ref _rows[place], row);
             _tags[place] = TagOf(hash);
         }
@@ -213,7 +211,7 @@ internal sealed class RowCache
     private int FreePlaceOf(int set) => Array.IndexOf(_tags, 0u, set * Ways, Ways);
 
     /// <summary>
-    /// One row goes: the next that was not asked for since the hand came by last. Where so many others come before it that they would keep everybody
+    /// Rows go until the others fit: the next that was not asked for since the hand came by last. Where so many others come before it that they would keep everybody
     /// waiting, one of those.
     /// </summary>
     private void Shrink()
@@ -230,7 +228,7 @@ internal sealed class RowCache
                     if (row.Found && (!row.IsUsed || looks >= MaxLooks))
                     {
                         Remove(gate, place);
-                        return;
+                        break;
                     }
 
                     row.Mark(used: false);
@@ -247,10 +245,16 @@ internal sealed class RowCache
     /// <summary>Under the gate.</summary>
     private void Remove(Gate gate, int place)
     {
+        Add(gate, -new CachedRow(_rows[place]).Units);
         Volatile.Write(ref _rows[place], null);
         _tags[place] = 0;
-        gate.Rows--;
-        Interlocked.Decrement(ref _count);
+    }
+
+    /// <summary>Under the gate.</summary>
+    private void Add(Gate gate, int units)
+    {
+        gate.Rows += units;
+        Interlocked.Add(ref _count, units);
     }
 
     /// <summary>Marks a key as asked for. False where it was lately.</summary>

@@ -87,7 +87,7 @@ public sealed class View : IDisposable
             var dataKey = KeptRows.KeyOf(keyspace, key);
             var bytes = new ByteWriter(row.SizeBytes);
             row.WriteTo(bytes);
-            _database.Hot.Offer(dataKey, RowCache.HashOf(dataKey), bytes.WrittenSpan, Position.Revision);
+            _database.Hot.Offer(dataKey, RowCache.HashOf(dataKey), bytes.WrittenSpan, Position.Revision, isResolved: true);
         }
     }
 

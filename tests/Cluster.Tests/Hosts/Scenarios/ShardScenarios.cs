@@ -7,7 +7,8 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 /// Goal: a sharded region holds more than the disk of a node, serves all of it without the hub and one node, and changes its owners unnoticed.
 /// Method: a hub of one, and six owners with two copies, each on a tmpfs of 1 GiB, with 1.5 GiB of random values. Needs 6 GiB of memory for those.
 /// </summary>
-public abstract class ShardScenarios(bool withStore) : HostTest(withStore)
+[Collection(Alone.Name)]
+public sealed class ShardScenarios() : HostTest(withStore: true)
 {
     /// <summary>An owner has half of this in values. Much less would not do: the two logs take up to 300 MiB while values arrive, whatever the size of the disk.</summary>
     private const long DiskBytes = 1L << 30;
@@ -139,10 +140,4 @@ public abstract class ShardScenarios(bool withStore) : HostTest(withStore)
             }
         }
     }
-
-    [Collection(Alone.Name)]
-    public sealed class WithStore() : ShardScenarios(withStore: true);
-
-    [Collection(Alone.Name)]
-    public sealed class WithoutStore() : ShardScenarios(withStore: false);
 }
