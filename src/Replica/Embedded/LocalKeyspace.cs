@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -100,8 +101,20 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
         options.ThrowIfUnusable(nameof(options));
         cancellation.ThrowIfCancellationRequested();
 
-        // The spans of a read are those of the long way.
-        return !Traces.Source.HasListeners() && TryGetAtOnce(key, options, out var entry) ? new(entry) : sdk.GetAsync(key, options, cancellation);
+        // Only afterwards is it known whether this way answers. The long way has spans of its own.
+        var began = Traces.Source.HasListeners() ? replica.Engines?.Node.Time.GetUtcNow() : null;
+        if (!TryGetAtOnce(key, options, out var entry))
+        {
+            return sdk.GetAsync(key, options, cancellation);
+        }
+
+        if (began is { } start)
+        {
+            using var span = Traces.Source.StartActivity(Traces.Get, ActivityKind.Client, default(ActivityContext), startTime: start);
+            span?.SetTag(Traces.KeyspaceTag, name.Value).SetTag(Traces.KeysTag, 1);
+        }
+
+        return new(entry);
     }
 
     /// <summary>A read that has nothing to wait for and nothing to be told but the entry.</summary>
@@ -151,7 +164,7 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
 
     /// <summary>
     /// The row in a View, and the keyspace that it is of; null where that is not in the View, or not held. The caller disposes the row. No managed
-    /// allocation once the keyspace is known.
+    /// allocation once the keyspace is known, unless the row enters the row cache.
     /// </summary>
     private PinnedRow Find(View view, ReadOnlySpan<byte> key, out KeyspaceId? keyspace)
     {
@@ -164,13 +177,13 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
                 if (Holds(view.Progress.Subscription) && view.HasKeyspace(known))
                 {
                     keyspace = known;
-                    return view.Get(known, key);
+                    return view.GetCached(known, key);
                 }
             }
             else
             {
                 // A row proves its keyspace; only where there is none, it has to be asked for.
-                var row = view.Get(known, key);
+                var row = view.GetCached(known, key);
                 if (row.Found || view.HasKeyspace(known))
                 {
                     keyspace = known;
@@ -184,7 +197,7 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
         {
             Volatile.Write(ref _known, found.Id.Value);
             keyspace = found.Id;
-            return view.Get(found.Id, key);
+            return view.GetCached(found.Id, key);
         }
 
         keyspace = null;

@@ -12,6 +12,7 @@ public sealed class View : IDisposable
     private readonly Database _database;
     private readonly IntPtr _snapshot;
     private int _references = 1;
+    private KnownKeyspaces _known;
 
     internal View(Database database, StoreProgress progress)
     {
@@ -66,18 +67,44 @@ public sealed class View : IDisposable
         }
     }
 
-    private PinnedRow Get(IntPtr options, KeyspaceId keyspace, ReadOnlySpan<byte> key)
+    /// <summary>The same through the row cache. It allocates only if the row enters that.</summary>
+    internal PinnedRow GetCached(KeyspaceId keyspace, scoped ReadOnlySpan<byte> key)
     {
-        Span<byte> dataKey = stackalloc byte[StorageKeys.KeyspaceBytes + Limits.MaxKeyBytes];
-        if (key.Length > Limits.MaxKeyBytes)
+        Span<byte> dataKey = stackalloc byte[SizeOfDataKey(key)];
+        StorageKeys.WriteData(dataKey, keyspace, key);
+        var (hot, hash) = (_database.Hot, RowCache.HashOf(dataKey));
+        if (hot.IsOn && hot.Find(dataKey, hash, Position.Revision) is { Found: true } cached)
         {
-            throw new ArgumentException($"The key has {key.Length} bytes; the limit is {Limits.MaxKeyBytes} (Limits.MaxKeyBytes).", nameof(key));
+            return new(cached);
         }
 
-        dataKey = dataKey[..(StorageKeys.KeyspaceBytes + key.Length)];
+        var pinned = Pinned.Get(_database, ReadOptions, ColumnFamily.Data, dataKey);
+        try
+        {
+            if (hot.IsOn && pinned.Found)
+            {
+                hot.Offer(dataKey, hash, pinned.Bytes, Position.Revision);
+            }
+
+            return new(pinned);
+        }
+        catch
+        {
+            pinned.Dispose();
+            throw;
+        }
+    }
+
+    private PinnedRow Get(IntPtr options, KeyspaceId keyspace, ReadOnlySpan<byte> key)
+    {
+        Span<byte> dataKey = stackalloc byte[SizeOfDataKey(key)];
         StorageKeys.WriteData(dataKey, keyspace, key);
         return new(Pinned.Get(_database, options, ColumnFamily.Data, dataKey));
     }
+
+    private static int SizeOfDataKey(ReadOnlySpan<byte> key) => key.Length <= Limits.MaxKeyBytes
+        ? StorageKeys.KeyspaceBytes + key.Length
+        : throw new ArgumentException($"The key has {key.Length} bytes; the limit is {Limits.MaxKeyBytes} (Limits.MaxKeyBytes).", nameof(key));
 
     /// <summary>Offers a stub of this View, together with its value, to the rows in memory.</summary>
     internal void OfferResolved(KeyspaceId keyspace, ReadOnlySpan<byte> key, in DataRow row)
@@ -114,7 +141,9 @@ public sealed class View : IDisposable
     public PastCursor OpenPast(KeyspaceId keyspace) => new(this, keyspace);
 
     /// <summary>State of a keyspace, or null where there is none, or where this store does not hold it.</summary>
-    public KeyspaceState? FindKeyspace(KeyspaceId keyspace)
+    public KeyspaceState? FindKeyspace(KeyspaceId keyspace) => _known.Find(keyspace) ?? _known.Add(ReadKeyspace(keyspace));
+
+    private KeyspaceState? ReadKeyspace(KeyspaceId keyspace)
     {
         Span<byte> key = stackalloc byte[5];
         StorageKeys.WriteKeyspaceState(key, keyspace);
@@ -135,9 +164,19 @@ public sealed class View : IDisposable
     /// </summary>
     public bool HasKeyspace(KeyspaceId keyspace)
     {
+        if (_known.Has(keyspace))
+        {
+            return true;
+        }
+
         Span<byte> key = stackalloc byte[5];
         StorageKeys.WriteKeyspaceState(key, keyspace);
         using var pinned = Pinned.Get(_database, ReadOptions, ColumnFamily.Meta, key);
+        if (pinned.Found)
+        {
+            _known.Add(keyspace);
+        }
+
         return pinned.Found;
     }
 
@@ -154,7 +193,9 @@ public sealed class View : IDisposable
     internal KeyspaceSequence FirstSequence(KeyspaceId keyspace) => (FindCut(keyspace)?.Sequence ?? KeyspaceSequence.None).Next;
 
     /// <summary>The keyspace of a name, or null where there is none.</summary>
-    public KeyspaceInfo? FindKeyspace(KeyspaceName name)
+    public KeyspaceInfo? FindKeyspace(KeyspaceName name) => _known.TryFind(name, out var keyspace) ? keyspace : _known.Add(name, ReadKeyspace(name));
+
+    private KeyspaceInfo? ReadKeyspace(KeyspaceName name)
     {
         Span<byte> key = stackalloc byte[64];
         var length = System.Text.Encoding.ASCII.GetBytes(name.Value, key);
