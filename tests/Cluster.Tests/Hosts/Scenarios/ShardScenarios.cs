@@ -29,7 +29,11 @@ public sealed class ShardScenarios() : HostTest(withStore: true)
             // eu-0 is the relay, if there is one. The node that has left is not needed either.
             await run.InjectAsync(new Cut("eu", "hub store"), new Kill("eu-0 eu-1"));
             await region.ReadAllAsync();
-            await run.HealAndSettleAsync();
+            await run.HealAsync();
+
+            // The limit for getting in sync is made for six processes, and has no room for two to start beside six others.
+            await run.Cluster.ReadyAsync(run.Find("eu-0 eu-1"), Stop);
+            await run.SettleAsync();
         },
         Names,
         async cluster =>
