@@ -9,7 +9,9 @@ internal readonly record struct Cell(double PerSecond, double BytesPerRead)
     private const int Stride = 256;
 
     /// <summary>Lets each thread read keys at random, in a closed loop, for so long; a part of it before counts for nothing.</summary>
-    public static Cell Measure(int threads, TimeSpan duration, Func<IReader> make, int keys, int seed, TimeProvider time)
+    /// <param name="keys">So many different keys are read.</param>
+    /// <param name="step">The distance between their numbers.</param>
+    public static Cell Measure(int threads, TimeSpan duration, Func<IReader> make, int keys, int step, int seed, TimeProvider time)
     {
         var results = new (long Reads, long Bytes, TimeSpan Took)[threads];
         Exception? failure = null;
@@ -19,6 +21,7 @@ internal readonly record struct Cell(double PerSecond, double BytesPerRead)
             try
             {
                 var (reader, random) = (make(), new Random(seed + thread));
+                using var owned = reader as IDisposable;
                 together.SignalAndWait();
                 Read(reader, random, duration / 5);
                 together.SignalAndWait();
@@ -39,12 +42,15 @@ internal readonly record struct Cell(double PerSecond, double BytesPerRead)
 
         (long Reads, long Bytes, TimeSpan Took) Read(IReader reader, Random random, TimeSpan longest)
         {
+            // Knuth's linear congruential generator: a call of Random would be a good part of the fastest reads.
+            var state = (ulong)random.NextInt64();
             var (start, before) = (time.GetTimestamp(), GC.GetAllocatedBytesForCurrentThread());
             for (long reads = 0; ;)
             {
                 for (var i = 0; i < Stride; i++)
                 {
-                    if (!reader.Read(random.Next(keys)))
+                    state = (state * 6_364_136_223_846_793_005) + 1_442_695_040_888_963_407;
+                    if (!reader.Read(step * (int)(((state >> 32) * (ulong)keys) >> 32)))
                     {
                         throw new InvalidOperationException("A value is not what was written.");
                     }

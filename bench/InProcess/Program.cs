@@ -1,16 +1,23 @@
 using System.CommandLine;
 using System.Globalization;
 using Quicksilver.InProcess;
+using Quicksilver.Peers.Results;
 using Quicksilver.Storage.Native;
 
 var keys = new Option<int>("--keys") { Description = "Keys, chosen uniformly.", DefaultValueFactory = _ => 1_000_000 };
+var hotKeys = new Option<int>("--hot-keys") { Description = "Keys of the cell of hot keys, spread over all.", DefaultValueFactory = _ => 1_000 };
 var keyBytes = new Option<int>("--key-bytes") { Description = "Bytes of a key.", DefaultValueFactory = _ => 24 };
 var valueBytes = new Option<int>("--value-bytes") { Description = "Bytes of a value.", DefaultValueFactory = _ => 100 };
 var seconds = new Option<double>("--seconds") { Description = "Measured time of each cell; a fifth of it before is not.", DefaultValueFactory = _ => 5 };
 var rounds = new Option<int>("--rounds") { Description = "How often each way is measured, in turn.", DefaultValueFactory = _ => 3 };
 var basePort = new Option<int>("--base-port") { Description = "First of four ports.", DefaultValueFactory = _ => 23_000 };
 var data = new Option<string>("--data") { Description = "Directory for the data; one below it is made and deleted.", DefaultValueFactory = _ => Path.GetTempPath() };
-var root = new RootCommand("Measures TryGet of a replica in this process beside RocksDB's own gets on the same database.") { keys, keyBytes, valueBytes, seconds, rounds, basePort, data };
+var results = new Option<string?>("--results") { Description = "A file that the ratios are appended to, as lines of JSON." };
+var noBuild = new Option<bool>("--no-build") { Description = "bench/inprocess.sh runs what it has built before." };
+var root = new RootCommand("Measures TryGet of a replica in this process beside RocksDB's own gets on the same database, and beside LMDB.")
+{
+    keys, hotKeys, keyBytes, valueBytes, seconds, rounds, basePort, data, results, noBuild,
+};
 root.SetAction(async (parsed, stop) =>
 {
     var (count, size, length) = (parsed.GetValue(keys), parsed.GetValue(valueBytes), parsed.GetValue(keyBytes));
@@ -18,7 +25,8 @@ root.SetAction(async (parsed, stop) =>
     Directory.CreateDirectory(directory);
     var time = TimeProvider.System;
     int[] threadCounts = [1, 2];
-    bool[] ways = [true, false];
+    string[] ways = ["TryGet", "RocksDB", "LMDB"];
+    (string Name, int Keys, double Goal)[] spreads = [("any key", count, 0.85), ("a hot key", Math.Clamp(parsed.GetValue(hotKeys), 1, count), 8)];
     static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
     var rawOptions = NativeCall.Api.rocksdb_readoptions_create();
     try
@@ -30,32 +38,45 @@ root.SetAction(async (parsed, stop) =>
         var all = new Keys(id, count, length);
         var database = setup.Replica.Engines!.Store.Database;
         var duration = TimeSpan.FromSeconds(parsed.GetValue(seconds));
+        using var lmdb = new Lmdb(Directory.CreateDirectory(Path.Combine(directory, "lmdb")).FullName, all, size);
+        lmdb.Fill(seed: 1);
 
-        // By way and number of threads, one for each round.
-        var cells = new Dictionary<(bool IsRaw, int Threads), List<Cell>>();
+        // One for each round.
+        var cells = new Dictionary<(string Spread, int Threads, string Way), List<Cell>>();
         for (var round = 1; round <= parsed.GetValue(rounds); round++)
         {
-            foreach (var threads in threadCounts)
+            foreach (var (spread, threads, way) in from spread in spreads from threads in threadCounts from way in ways select (spread, threads, way))
             {
-                foreach (var isRaw in ways)
-                {
-                    stop.ThrowIfCancellationRequested();
-                    IReader Make() => isRaw ? new RawReader(database, rawOptions, all, size) : new TryGetReader(keyspace, all, size);
-                    var cell = Cell.Measure(threads, duration, Make, all.Count, 10 * round, time);
-                    cells.TryAdd((isRaw, threads), []);
-                    cells[(isRaw, threads)].Add(cell);
-                    Console.WriteLine(Text($"round {round}, {threads} threads, {(isRaw ? "RocksDB" : "TryGet")}: {cell.PerSecond:0}/s, {cell.BytesPerRead:0.00} bytes allocated each"));
-                }
+                stop.ThrowIfCancellationRequested();
+                IReader Make() => way switch { "TryGet" => new TryGetReader(keyspace, all, size), "RocksDB" => new RawReader(database, rawOptions, all, size), _ => lmdb.NewReader() };
+                var cell = Cell.Measure(threads, duration, Make, spread.Keys, count / spread.Keys, 10 * round, time);
+                cells.TryAdd((spread.Name, threads, way), []);
+                cells[(spread.Name, threads, way)].Add(cell);
+                Console.WriteLine(Text($"round {round}, {spread.Name}, {threads} threads, {way}: {cell.PerSecond:N0}/s, {cell.BytesPerRead:0.00} bytes allocated each"));
             }
         }
 
-        foreach (var threads in threadCounts)
+        var ratios = new List<Ratio>();
+        foreach (var (spread, _, goal) in spreads)
         {
-            Console.WriteLine(Text($"{threads} threads: TryGet at {Middle(cells[(false, threads)].Zip(cells[(true, threads)], (ours, raw) => ours.PerSecond / raw.PerSecond)):0.00} of RocksDB's rate (goal 0.85)"));
+            IEnumerable<double> Rates(int threads, string way, int byThreads, string byWay) =>
+                cells[(spread, threads, way)].Zip(cells[(spread, byThreads, byWay)], (cell, by) => cell.PerSecond / by.PerSecond);
+            foreach (var (threads, peer) in from threads in threadCounts from peer in ways.Skip(1) select (threads, peer))
+            {
+                var what = $"embedded TryGet of {spread}, {threads} {(threads == 1 ? "thread" : "threads")}";
+                ratios.Add(Ratio.Of(what, peer, Rates(threads, "TryGet", threads, peer), peer == "RocksDB" ? goal : null));
+                Console.WriteLine(ratios[^1]);
+            }
+
+            Console.WriteLine($"{spread}, 2 threads to 1: {string.Join(", ", ways.Select(way => Text($"{way} {Middle(Rates(2, way, 1, way)):0.00}")))} (goal for TryGet 1.8)");
+            Console.WriteLine(Text($"{spread}, allocated for a TryGet: {threadCounts.SelectMany(threads => cells[(spread, threads, "TryGet")]).Max(cell => cell.BytesPerRead):0.00} bytes (goal 0)"));
         }
 
-        Console.WriteLine(Text($"2 threads: {Middle(cells[(false, 2)].Zip(cells[(false, 1)], (two, one) => two.PerSecond / one.PerSecond)):0.00} times one (goal 1.8); RocksDB {Middle(cells[(true, 2)].Zip(cells[(true, 1)], (two, one) => two.PerSecond / one.PerSecond)):0.00} times"));
-        Console.WriteLine(Text($"allocated for a TryGet: {cells[(false, 1)].Concat(cells[(false, 2)]).Max(cell => cell.BytesPerRead):0.00} bytes (goal 0)"));
+        if (parsed.GetValue(results) is { } file)
+        {
+            Ratio.Append(file, ratios);
+        }
+
         return 0;
     }
     finally

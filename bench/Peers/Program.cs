@@ -1,90 +1,106 @@
 using System.CommandLine;
-using Quicksilver.Load;
 using Quicksilver.Peers;
 using Quicksilver.Peers.Propagation;
 using Quicksilver.Peers.Reads;
+using Quicksilver.Peers.Results;
 
-var rounds = new Option<int>("--rounds") { Description = "How often each peer is started and measured, in turn.", DefaultValueFactory = _ => 3 };
+var reads = new Option<bool>("--reads") { Description = "Measures reads at a region, beside Redis and Garnet, with and without TLS." };
+var api = new Option<bool>("--api") { Description = "Measures reads by the SDK, over HTTP and over gRPC, beside etcd." };
+var http = new Option<bool>("--http") { Description = "Measures HTTP gets by wrk, beside an empty Kestrel handler." };
+var cli = new Option<bool>("--cli") { Description = "Measures the processor time of qs get." };
+var propagation = new Option<bool>("--propagation") { Description = "Measures when a put is seen at a copy, beside etcd, Redis and NATS." };
+var chart = new Option<string?>("--chart") { Description = "Measures nothing: draws a file of --results as SVG, beside that file." };
+var only = new Option<string[]>("--only") { Description = "The peers, with commas between them. bench/README.md lists them." };
+var cells = new Option<string[]>("--cells")
+{
+    Description = "The cells, with commas between them; N is the number of callers. Reads: get-N, many-N, many-zipf-N, mixed. Writes: put-N, transaction-N.",
+};
+var node = new Option<string?>("--node") { Description = "Another published node, or its directory. It is measured as the peer 'other', by the client of this build." };
+var results = new Option<string?>("--results") { Description = "A file that the ratios are appended to, as lines of JSON." };
+var noBuild = new Option<bool>("--no-build") { Description = "bench/peers.sh runs what it has built and published before." };
+var rounds = new Option<int>("--rounds") { Description = "How often each peer is measured, in turn.", DefaultValueFactory = _ => 3 };
 var seconds = new Option<double>("--seconds") { Description = "Measured time of each cell.", DefaultValueFactory = _ => 4 };
 var warmup = new Option<double>("--warmup") { Description = "Time before, not measured.", DefaultValueFactory = _ => 2 };
-var settle = new Option<double>("--settle") { Description = "Seconds of 64 writers (with --reads: readers) at each way of calling a peer that has just started, before its first cell.", DefaultValueFactory = _ => 6 };
+var settle = new Option<double>("--settle") { Description = "Seconds of 64 callers at each way of calling a peer that has just started, before its first cell.", DefaultValueFactory = _ => 6 };
 var data = new Option<string>("--data") { Description = "Directory for the data of all servers; one below it is made and deleted.", DefaultValueFactory = _ => Path.GetTempPath() };
-var only = new Option<string?>("--only") { Description = "etcd or quicksilver (with --propagation or --reads also redis or nats): measures one of them, and prints no ratios." };
-var propagation = new Option<bool>("--propagation") { Description = "Measures when a put is seen at a copy instead: beside etcd also Redis and NATS." };
-var puts = new Option<int>("--puts") { Description = "Propagation: puts of each peer and round, one after the other.", DefaultValueFactory = _ => 1_000 };
-var reads = new Option<bool>("--reads") { Description = "Measures reads instead: Quicksilver at a region, Redis, etcd and NATS." };
-var api = new Option<bool>("--api") { Description = "Reads: Quicksilver by its SDK, over HTTP and over gRPC, and etcd." };
 var keys = new Option<int>("--keys") { Description = "Reads: keys that each peer is filled with.", DefaultValueFactory = _ => 1_000_000 };
-var root = new RootCommand("Measures etcd and Quicksilver, three members each, in turn on one machine, with the load in this process.")
+var writes = new Option<int>("--writes") { Description = "Reads: puts per second of the cell 'mixed'.", DefaultValueFactory = _ => 2_000 };
+var puts = new Option<int>("--puts") { Description = "Propagation: puts of each peer and round, one after the other.", DefaultValueFactory = _ => 1_000 };
+var port = new Argument<int>("port");
+var empty = new Command(EmptyServer.Command, "Answers every HTTP request on loopback with nothing; --http starts it.") { port };
+empty.SetAction((parsed, stop) => EmptyServer.RunAsync(parsed.GetValue(port), stop));
+var root = new RootCommand("Measures Quicksilver and its peers in turn on one machine. Without a choice of benchmark: writes to three members, beside etcd.")
 {
-    propagation, puts, reads, api, keys, rounds, seconds, warmup, settle, data, only,
+    reads, api, http, cli, propagation, chart, only, cells, node, results, noBuild, rounds, seconds, warmup, settle, data, keys, writes, puts, empty,
 };
 root.SetAction(async (parsed, stop) =>
 {
-    if (parsed.GetValue(propagation))
+    try
     {
-        await PropagationBench.RunAsync(parsed.GetRequiredValue(data), parsed.GetValue(rounds), parsed.GetValue(puts), parsed.GetValue(only), TimeProvider.System, stop);
+        if (parsed.GetValue(chart) is { } file)
+        {
+            Console.WriteLine(Chart.Write(file));
+            return 0;
+        }
+
+        var outcome = await MeasureAsync(parsed, stop);
+        if (outcome.Errors > 0)
+        {
+            await Console.Error.WriteLineAsync($"{outcome.Errors} operations failed: the figures do not count, and no results are written.");
+            return 1;
+        }
+
+        if (parsed.GetValue(results) is { } path)
+        {
+            Ratio.Append(path, outcome.Ratios);
+        }
+
         return 0;
     }
-
-    if (parsed.GetValue(reads) || parsed.GetValue(api))
+    catch (UsageException e)
     {
-        var options = new ReadsOptions
-        {
-            Data = parsed.GetRequiredValue(data), Rounds = parsed.GetValue(rounds), Keys = parsed.GetValue(keys), Duration = TimeSpan.FromSeconds(parsed.GetValue(seconds)),
-            Warmup = TimeSpan.FromSeconds(parsed.GetValue(warmup)), Settle = TimeSpan.FromSeconds(parsed.GetValue(settle)), Only = parsed.GetValue(only),
-            IsOfApi = parsed.GetValue(api),
-        };
-        return await new ReadsBench(options, TimeProvider.System).RunAsync(stop);
+        await Console.Error.WriteLineAsync(e.Message);
+        return 2;
     }
-
-    var peers = new (string Name, Func<IPeer> Make)[] { ("etcd", () => new EtcdPeer()), ("quicksilver", () => new QuicksilverPeer(TimeProvider.System)) }
-        .Where(peer => parsed.GetValue(only) is not { } name || name == peer.Name).ToList();
-    var results = new List<Measured>();
-    for (var round = 1; round <= parsed.GetValue(rounds); round++)
-    {
-        foreach (var (name, make) in peers)
-        {
-            var directory = Path.Combine(parsed.GetRequiredValue(data), $"quicksilver-peers-{Environment.ProcessId}-{name}-{round}");
-            Directory.CreateDirectory(directory);
-            try
-            {
-                await using var peer = make();
-                await peer.StartAsync(directory, stop);
-                foreach (var way in peer.Ways)
-                {
-                    await Driver.RunAsync(Options(64, parsed.GetValue(settle), 0), 64, peer.Put(way), TimeProvider.System, stop);
-                }
-
-                foreach (var way in peer.Ways)
-                {
-                    foreach (var (cell, callers, operation) in new[]
-                    {
-                        ("put", 1, peer.Put(way)), ("put", 64, peer.Put(way)), ("put", 256, peer.Put(way)), ("100 puts", 16, peer.Transaction(way)),
-                    })
-                    {
-                        var result = await Driver.RunAsync(Options(callers, parsed.GetValue(seconds), parsed.GetValue(warmup)), callers, operation, TimeProvider.System, stop);
-                        results.Add(new(name, way, cell, callers, round, result));
-                        await Console.Error.WriteLineAsync($"round {round}, {name} ({way}), {cell}, {callers} callers: {result.PerSecond:0}/s, p50 {result.Latencies[0].P50 / 1000:0.00} ms, p99 {result.Latencies[0].P99 / 1000:0.00} ms, errors {result.Errors}");
-                    }
-                }
-
-                await Console.Error.WriteLineAsync($"round {round}, {name}: the largest server has {peer.LargestResidentBytes() >> 20} MiB");
-            }
-            finally
-            {
-                Directory.Delete(directory, recursive: true);
-            }
-        }
-    }
-
-    LoadOptions Options(int callers, double duration, double before) => new()
-    {
-        Scenario = ScenarioKind.Put, Gateways = [], Concurrency = [callers], Seed = results.Count + 1,
-        Duration = TimeSpan.FromSeconds(duration), Warmup = TimeSpan.FromSeconds(before),
-    };
-
-    Comparison.Write(results);
-    return results.Exists(result => result.Cell.Errors > 0) ? 1 : 0;
 });
-return await root.Parse(args).InvokeAsync();
+
+// After Ctrl+C the servers must be ended: nodes outlive this process.
+return await root.Parse(args).InvokeAsync(new() { ProcessTerminationTimeout = TimeSpan.FromSeconds(30) });
+
+async Task<Outcome> MeasureAsync(ParseResult parsed, CancellationToken stop)
+{
+    Option<bool>[] kinds = [reads, api, http, cli, propagation];
+    if (kinds.Where(kind => parsed.GetValue(kind)).ToList() is [var first, var second, ..])
+    {
+        throw new UsageException($"{first.Name} and {second.Name} are two benchmarks; run one at a time.");
+    }
+
+    Option<int>[] counts = [rounds, keys, writes, puts];
+    if (Array.Find(counts, count => parsed.GetValue(count) < 1) is { } wrong)
+    {
+        throw new UsageException($"{wrong.Name} is {parsed.GetValue(wrong)}; it must be at least 1.");
+    }
+
+    List<string> Names(Option<string[]> option) => [.. (parsed.GetValue(option) ?? []).SelectMany(names => names.Split(',', StringSplitOptions.RemoveEmptyEntries))];
+    var options = new BenchOptions
+    {
+        Data = Path.GetFullPath(Path.Combine(parsed.GetRequiredValue(data), $"quicksilver-peers-{Environment.ProcessId}")),
+        Rounds = parsed.GetValue(rounds), Keys = parsed.GetValue(keys), Duration = TimeSpan.FromSeconds(parsed.GetValue(seconds)),
+        Warmup = TimeSpan.FromSeconds(parsed.GetValue(warmup)), Settle = TimeSpan.FromSeconds(parsed.GetValue(settle)), Only = Names(only), Cells = Names(cells),
+        OtherNode = parsed.GetValue(node) is { } other ? Programs.NodeAt(other) : null,
+    };
+    var time = TimeProvider.System;
+    Directory.CreateDirectory(options.Data);
+    try
+    {
+        return await (parsed.GetValue(reads) || parsed.GetValue(api) ? new ReadsBench(options, parsed.GetValue(api), parsed.GetValue(writes), time).RunAsync(stop)
+            : parsed.GetValue(http) ? HttpBench.RunAsync(options, time, stop)
+            : parsed.GetValue(cli) ? CliBench.RunAsync(options, time, stop)
+            : parsed.GetValue(propagation) ? PropagationBench.RunAsync(options, parsed.GetValue(puts), time, stop)
+            : WritesBench.RunAsync(options, time, stop));
+    }
+    finally
+    {
+        Directory.Delete(options.Data, recursive: true);
+    }
+}

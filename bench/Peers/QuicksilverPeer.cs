@@ -7,10 +7,11 @@ using Quicksilver.Model;
 namespace Quicksilver.Peers;
 
 /// <summary>A hub of three as processes of their own, without regions. Asked through its leader or through any member.</summary>
-internal sealed class QuicksilverPeer(TimeProvider time) : IPeer
+internal sealed class QuicksilverPeer(string executable, TimeProvider time) : IPeer
 {
+    public const string Merged = "leader, merged";
+
     private const string Keyspace = "peers";
-    private const string Merged = "leader, merged";
     private const string Single = "leader, one call each";
     private const string Any = "any member, merged";
 
@@ -21,7 +22,7 @@ internal sealed class QuicksilverPeer(TimeProvider time) : IPeer
 
     public async Task StartAsync(string directory, CancellationToken stop)
     {
-        _cluster = LocalCluster.Create(new() { Hubs = 3, Regions = [], Data = directory, BasePort = 21_000 }, time);
+        _cluster = LocalCluster.Create(new() { Hubs = 3, Regions = [], Data = directory, BasePort = 21_000, Executable = executable }, time);
         foreach (var hub in _cluster.Hubs)
         {
             _cluster.Start(hub);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using HdrHistogram;
+using Quicksilver.Peers.Results;
 using Spectre.Console;
 
 namespace Quicksilver.Peers.Propagation;
@@ -9,23 +10,28 @@ internal static class PropagationBench
 {
     private sealed record Result(string Peer, string Way, int Round, LongHistogram Acknowledged, LongHistogram Visible);
 
-    public static async Task RunAsync(string data, int rounds, int puts, string? only, TimeProvider time, CancellationToken stop)
+    /// <summary>The time until a put is visible by that of etcd, at most.</summary>
+    private static readonly (int Percentile, double Goal)[] Goals = [(50, 1.5), (99, 1.2)];
+
+    public static async Task<Outcome> RunAsync(BenchOptions options, int puts, TimeProvider time, CancellationToken stop)
     {
-        var peers = new (string Name, Func<IPropagator> Make)[]
-        {
-            ("etcd", () => new EtcdPropagator(time)), ("quicksilver", () => new QuicksilverPropagator(time)), ("redis", () => new RedisPropagator(time)),
-            ("nats", () => new NatsPropagator(time)),
-        };
+        var peers = options.Peers(["etcd", "quicksilver", "redis", "nats"]);
         var results = new List<Result>();
-        for (var round = 1; round <= rounds; round++)
+        for (var round = 1; round <= options.Rounds; round++)
         {
-            foreach (var (name, make) in peers.Where(peer => only is null || peer.Name == only))
+            foreach (var name in BenchOptions.InTurn(peers, round))
             {
-                var directory = Path.Combine(data, $"quicksilver-propagation-{Environment.ProcessId}-{name}-{round}");
+                var directory = Path.Combine(options.Data, $"{name}-{round}");
                 Directory.CreateDirectory(directory);
                 try
                 {
-                    await using var peer = make();
+                    await using IPropagator peer = name switch
+                    {
+                        "etcd" => new EtcdPropagator(time),
+                        "redis" => new RedisPropagator(time),
+                        "nats" => new NatsPropagator(time),
+                        _ => new QuicksilverPropagator(options.NodeOf(name), time),
+                    };
                     await peer.StartAsync(directory, stop);
                     var result = new Result(name, peer.Way, round, new(1, 60_000_000, 3), new(1, 60_000_000, 3));
                     var random = new Random(round);
@@ -52,20 +58,28 @@ internal static class PropagationBench
         }
 
         Write(results);
+        var ratios = Ratios(results).ToList();
+        ratios.ForEach(Console.WriteLine);
+        return new(ratios);
     }
+
+    private static IEnumerable<Ratio> Ratios(List<Result> results) =>
+        from aim in Goals
+        from ours in results
+        where ours.Peer == "quicksilver"
+        from theirs in results
+        where theirs.Peer != ours.Peer && theirs.Round == ours.Round
+        group ours.Visible.GetValueAtPercentile(aim.Percentile) / (double)theirs.Visible.GetValueAtPercentile(aim.Percentile) by (theirs.Peer, aim.Percentile, aim.Goal) into cell
+        select Ratio.Of($"put visible in a region, p{cell.Key.Percentile}", cell.Key.Peer, cell, cell.Key.Peer == "etcd" ? cell.Key.Goal : null, isTime: true);
 
     private static void Write(List<Result> results)
     {
-        var table = new Table().Border(TableBorder.Simple).AddColumns("peer", "how", "acknowledged p50 ms", "visible p50 ms", "visible p99 ms", "visible p50 to etcd");
-        var etcd = results.Where(result => result.Peer == "etcd").ToDictionary(result => result.Round);
+        var table = new Table().Border(TableBorder.Simple).AddColumns("peer", "how", "acknowledged p50 ms", "visible p50 ms", "visible p99 ms");
         foreach (var peer in results.GroupBy(result => (result.Peer, result.Way)))
         {
-            var ratios = peer.Where(result => etcd.ContainsKey(result.Round))
-                .Select(result => result.Visible.GetValueAtPercentile(50) / (double)etcd[result.Round].Visible.GetValueAtPercentile(50)).Order().ToList();
-            var middle = peer.OrderBy(result => result.Visible.GetValueAtPercentile(50)).ElementAt(peer.Count() / 2);
-            table.AddRow(
-                peer.Key.Peer, peer.Key.Way, Milliseconds(middle.Acknowledged, 50), Milliseconds(middle.Visible, 50), Milliseconds(middle.Visible, 99),
-                ratios.Count == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"{ratios[ratios.Count / 2]:0.00} ({ratios[0]:0.00} to {ratios[^1]:0.00})"));
+            string Median(Func<Result, LongHistogram> times, double percentile) =>
+                Comparison.Milliseconds(Comparison.Median(peer.Select(result => (double)times(result).GetValueAtPercentile(percentile))));
+            table.AddRow(peer.Key.Peer, peer.Key.Way, Median(result => result.Acknowledged, 50), Median(result => result.Visible, 50), Median(result => result.Visible, 99));
         }
 
         if (Console.IsOutputRedirected)

@@ -6,7 +6,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Peers.Propagation;
 
 /// <summary>A hub of three and a region, processes of their own; put through the leader, a read that waits at the region.</summary>
-internal sealed class QuicksilverPropagator(TimeProvider time) : IPropagator
+internal sealed class QuicksilverPropagator(string executable, TimeProvider time) : IPropagator
 {
     private LocalCluster? _cluster;
     private QuicksilverClient? _hub;
@@ -16,7 +16,7 @@ internal sealed class QuicksilverPropagator(TimeProvider time) : IPropagator
 
     public async Task StartAsync(string directory, CancellationToken stop)
     {
-        _cluster = LocalCluster.Create(new() { Hubs = 3, Regions = ["eu"], Data = directory, BasePort = 21_000 }, time);
+        _cluster = LocalCluster.Create(new() { Hubs = 3, Regions = ["eu"], Data = directory, BasePort = 21_000, Executable = executable }, time);
         foreach (var node in _cluster.Layout.Nodes)
         {
             _cluster.Start(node.Node);

@@ -24,7 +24,7 @@ internal sealed class RedisPropagator(TimeProvider time) : IPropagator
         {
             var data = Directory.CreateDirectory(Path.Combine(directory, Text(port))).FullName;
             _servers.Add(Servers.Start(
-                "redis-server",
+                Programs.Redis,
                 ["--port", Text(port), "--bind", "127.0.0.1", "--dir", data, "--appendonly", "yes", "--appendfsync", "always", "--save", "", "--repl-diskless-sync-delay", "0", .. more]));
             await Servers.ListensAsync(port, stop);
         }

@@ -6,9 +6,8 @@ using Quicksilver.Load;
 namespace Quicksilver.Peers.Reads;
 
 /// <summary>The same servers as <see cref="QuicksilverReader"/>, read by a client that knows only HTTP, or gRPC.</summary>
-internal sealed class ApiReader(ReadKeys keys, TimeProvider time, bool isGrpc) : IReadPeer
+internal sealed class ApiReader(ReadCluster cluster, ReadKeys keys, bool isGrpc) : IReadPeer
 {
-    private readonly QuicksilverReader _peer = new(keys, time);
     private HttpClient? _http;
     private GrpcChannel? _channel;
     private ByteString[] _keys = [];
@@ -16,12 +15,11 @@ internal sealed class ApiReader(ReadKeys keys, TimeProvider time, bool isGrpc) :
 
     public string Way => isGrpc ? "gRPC Get at the HTTP port of a region, one channel" : "GET over HTTP/1.1 at a region, one HttpClient";
 
-    public IReadOnlyList<int> Processes => _peer.Processes;
+    public IReadOnlyList<int> Processes => cluster.Processes;
 
-    public async Task StartAsync(string directory, CancellationToken stop)
+    public Task StartAsync(string directory, CancellationToken stop)
     {
-        await _peer.StartAsync(directory, stop);
-        var address = new Uri($"http://{_peer.RegionHttp}");
+        var address = new Uri($"http://{cluster.Region.Http}");
         if (isGrpc)
         {
             _channel = GrpcChannel.ForAddress(address);
@@ -30,8 +28,10 @@ internal sealed class ApiReader(ReadKeys keys, TimeProvider time, bool isGrpc) :
         else
         {
             _http = new() { BaseAddress = address };
-            _targets = Array.ConvertAll(keys.All, key => $"/v1/{QuicksilverReader.Keyspace}/{Uri.EscapeDataString(System.Text.Encoding.ASCII.GetString(key))}");
+            _targets = Array.ConvertAll(keys.All, key => $"/v1/{ReadCluster.Keyspace}/{Uri.EscapeDataString(System.Text.Encoding.ASCII.GetString(key))}");
         }
+
+        return Task.CompletedTask;
     }
 
     public Operation Get(Func<Random, int> choose)
@@ -41,7 +41,7 @@ internal sealed class ApiReader(ReadKeys keys, TimeProvider time, bool isGrpc) :
             var client = new Api.V1.Quicksilver.QuicksilverClient(_channel);
             return async (random, _) =>
             {
-                var answer = await client.GetAsync(new GetRequest { Keyspace = QuicksilverReader.Keyspace, Keys = { _keys[choose(random)] } });
+                var answer = await client.GetAsync(new GetRequest { Keyspace = ReadCluster.Keyspace, Keys = { _keys[choose(random)] } });
                 return answer.Entries is [{ Value.Length: Sizes.ValueBytes }] ? "get" : throw ReadKeys.Wrong(answer.Entries.Count == 0 ? null : answer.Entries[0].Value.Length);
             };
         }
@@ -55,12 +55,10 @@ internal sealed class ApiReader(ReadKeys keys, TimeProvider time, bool isGrpc) :
 
     public Operation? GetMany(Func<Random, int> choose) => null;
 
-    public Operation? Put(Func<Random, int> choose) => null;
-
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _channel?.Dispose();
         _http?.Dispose();
-        await _peer.DisposeAsync();
+        return ValueTask.CompletedTask;
     }
 }

@@ -80,8 +80,6 @@ internal sealed class EtcdReader(ReadKeys keys, TimeProvider time) : IReadPeer
         }
     }
 
-    public Operation? Put(Func<Random, int> choose) => null;
-
     public async ValueTask DisposeAsync()
     {
         _channel?.Dispose();

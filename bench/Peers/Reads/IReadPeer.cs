@@ -20,7 +20,4 @@ internal interface IReadPeer : IAsyncDisposable
 
     /// <summary>One call that reads <see cref="ReadKeys.PerCall"/> keys; null where there is none.</summary>
     Operation? GetMany(Func<Random, int> choose);
-
-    /// <summary>One put of a key that is there already, through a client of its own, not that of the reads; null where reads beside writes are not measured.</summary>
-    Operation? Put(Func<Random, int> choose);
 }

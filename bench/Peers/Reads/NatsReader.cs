@@ -103,8 +103,6 @@ internal sealed class NatsReader(ReadKeys keys, TimeProvider time) : IReadPeer
 
     public Operation? GetMany(Func<Random, int> choose) => null;
 
-    public Operation? Put(Func<Random, int> choose) => null;
-
     public async ValueTask DisposeAsync()
     {
         foreach (var connection in _connections)

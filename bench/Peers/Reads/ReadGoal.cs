@@ -1,33 +1,31 @@
-using System.Globalization;
-
 namespace Quicksilver.Peers.Reads;
 
-/// <summary>What Quicksilver is to reach beside a peer; null where nothing was set.</summary>
-/// <param name="MinRate">Its keys per second, by the peer's.</param>
-/// <param name="MaxP50">Its median, by the peer's.</param>
-internal sealed record ReadGoal(string What, int Callers, string Peer, double? MinRate = null, double? MaxP50 = null)
+/// <summary>Which peers are compared, and what Quicksilver is to reach beside them.</summary>
+internal static class ReadGoal
 {
-    public const string Get = "get, uniform";
-    public const string ManyUniform = "get 64, uniform";
-    public const string ManyZipf = "get 64, zipf";
-    public const string GetZipf = "get, zipf";
-    public const string GetZipfMixed = "get, zipf, 1 % writes";
+    public const string Get = "get";
+    public const string Many = "get of 64 keys";
+    public const string ManyZipf = "get of 64 keys, zipf";
 
-    /// <summary>The 99th percentile of reads by Zipf's law with 1 % writes at the hub, by that without.</summary>
-    public const double MaxMixedP99 = 1.5;
+    /// <summary>Keys per second by the peer's, at least; null where nothing was set.</summary>
+    public static double? Find(string what, int callers, string ours, string peer) => (what, callers, ours, peer) switch
+    {
+        (Get, 1, "quicksilver", "redis") => 1.0,
+        (Get, 64, "quicksilver", "redis") => 1.5,
+        (Get, 256, "quicksilver", "redis") => 2.5,
+        (Many, 16, "quicksilver", "garnet") => 1.5,
+        (Get, 64, "quicksilver-tls", "redis-tls") => 1.3,
+        _ => null,
+    };
 
-    private static readonly ReadGoal[] All =
-    [
-        new(Get, 1, "redis", MaxP50: 1.4), new(Get, 64, "redis", MinRate: 1.0), new(Get, 256, "redis", MinRate: 1.5),
-        new(Get, 64, "etcd", MinRate: 20), new(Get, 64, "nats", MinRate: 2),
-        new(ManyUniform, 1, "redis", MinRate: 0.75), new(ManyUniform, 16, "redis", MinRate: 0.75),
-        new(ManyZipf, 1, "redis", MinRate: 1.5), new(ManyZipf, 16, "redis", MinRate: 1.5),
-    ];
+    /// <summary>This build is compared with other products, TLS with TLS, and with the other build by the same kind of client.</summary>
+    public static bool AreCompared(string ours, string peer) => IsOurs(ours) && !IsOurs(peer)
+        && (BenchOptions.IsOther(peer) ? Variant(ours) == Variant(peer) : HasTls(ours) == HasTls(peer));
 
-    public static ReadGoal? Find(string what, int callers, string peer) =>
-        Array.Find(All, goal => (goal.What, goal.Callers, goal.Peer) == (what, callers, peer));
+    public static bool HasTls(string peer) => Variant(peer) is not null;
 
-    public string RateText => MinRate is { } rate ? string.Create(CultureInfo.InvariantCulture, $"at least {rate}") : "";
+    /// <summary><c>tls</c>, <c>certificate</c> or null.</summary>
+    public static string? Variant(string peer) => peer.Split('-').ElementAtOrDefault(1);
 
-    public string P50Text => MaxP50 is { } p50 ? string.Create(CultureInfo.InvariantCulture, $"at most {p50}") : "";
+    private static bool IsOurs(string peer) => peer.StartsWith("quicksilver", StringComparison.Ordinal);
 }

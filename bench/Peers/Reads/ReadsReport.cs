@@ -1,4 +1,5 @@
 using System.Globalization;
+using Quicksilver.Peers.Results;
 using Spectre.Console;
 
 namespace Quicksilver.Peers.Reads;
@@ -9,33 +10,24 @@ namespace Quicksilver.Peers.Reads;
 /// </summary>
 internal static class ReadsReport
 {
-    private const string Ours = "quicksilver";
-
-    public static void Write(Dictionary<string, string> ways, List<MeasuredRead> reads, List<MixedReads> mixed)
+    /// <summary>Prints the tables, and returns their ratios of rates.</summary>
+    public static List<Ratio> Write(List<MeasuredRead> reads, List<MixedReads> mixed, int writesPerSecond)
     {
         if (Console.IsOutputRedirected)
         {
-            AnsiConsole.Profile.Width = 200;
-        }
-
-        foreach (var (peer, way) in ways)
-        {
-            Console.WriteLine($"{peer}: {way}");
+            AnsiConsole.Profile.Width = 220;
         }
 
         WriteFigures(reads);
-        WriteRatios(reads);
-        if (mixed.Count > 0)
-        {
-            WriteMixed(mixed);
-        }
+        return [.. WriteRatios(reads), .. WriteMixed(mixed, writesPerSecond)];
     }
 
     /// <summary>Beside rates and times what a call costs: what binds has to be told from it.</summary>
     private static void WriteFigures(List<MeasuredRead> reads)
     {
         var table = new Table().Border(TableBorder.Simple).AddColumns(
-            "what", "callers", "peer", "keys/s", "p50 ms", "p99 ms", "client bytes a call", "client CPU µs a call", "servers CPU µs a call", "client cores", "servers cores", "errors");
+            "what", "callers", "peer", "keys/s", "p50 ms", "p99 ms", "client bytes a call", "client CPU µs a call", "servers CPU µs a call", "client cores", "servers cores",
+            "idle peers cores", "errors");
         foreach (var cell in reads.GroupBy(read => (read.What, read.Callers)))
         {
             foreach (var peer in cell.GroupBy(read => read.Peer))
@@ -45,47 +37,83 @@ internal static class ReadsReport
                     Comparison.Milliseconds(Comparison.Median(peer.Select(read => read.P50)), "0.000"), Comparison.Milliseconds(Comparison.Median(peer.Select(read => read.P99)), "0.000"),
                     Comparison.Text(Comparison.Median(peer.Select(read => read.Used.AllocatedBytes / read.Calls))),
                     Short(Comparison.Median(peer.Select(read => read.Used.Client.TotalMicroseconds / read.Calls))),
-                    Short(Comparison.Median(peer.Select(read => read.Used.Servers.TotalMicroseconds / read.Calls))),
+                    Short(Comparison.Median(peer.Select(read => read.Servers.TotalMicroseconds / read.Calls))),
                     Short(Comparison.Median(peer.Select(read => read.Used.Client.TotalSeconds / read.Cell.Seconds))),
-                    Short(Comparison.Median(peer.Select(read => read.Used.Servers.TotalSeconds / read.Cell.Seconds))),
+                    Short(Comparison.Median(peer.Select(read => read.Servers.TotalSeconds / read.Cell.Seconds))),
+                    Short(Comparison.Median(peer.Select(read => read.Idle.TotalSeconds / read.Cell.Seconds))),
                     Comparison.Text(peer.Sum(read => read.Cell.Errors)));
             }
         }
 
-        AnsiConsole.Write(table);
+        Show(table);
     }
 
-    private static void WriteRatios(List<MeasuredRead> reads)
+    private static List<Ratio> WriteRatios(List<MeasuredRead> reads)
     {
-        var table = new Table().Border(TableBorder.Simple).AddColumns("what", "callers", "Quicksilver to", "keys/s", "goal", "p50", "goal", "p99");
-        foreach (var cell in reads.GroupBy(read => (read.What, read.Callers)))
+        var table = new Table().Border(TableBorder.Simple).AddColumns("what", "callers", "of", "to", "keys/s", "goal", "p50", "p99");
+        var ratios = new List<Ratio>();
+        var cells =
+            from ours in reads
+            from theirs in reads
+            where ReadGoal.AreCompared(ours.Peer, theirs.Peer) && (ours.What, ours.Callers, ours.Round) == (theirs.What, theirs.Callers, theirs.Round)
+            group (Ours: ours, Theirs: theirs) by (ours.What, ours.Callers, ours.Peer, Against: theirs.Peer);
+        foreach (var cell in cells)
         {
-            var ours = cell.Where(read => read.Peer == Ours).ToDictionary(read => read.Round);
-            foreach (var peer in cell.Where(read => read.Peer != Ours && ours.ContainsKey(read.Round)).GroupBy(read => read.Peer))
+            var (what, callers, peer, against) = cell.Key;
+            var way = ReadGoal.Variant(peer) switch { null => "", "tls" => ", credentials", _ => ", certificate" };
+            var rate = Ratio.Of(
+                $"{what}{way}, {CellName.CallersText(callers)}", against, cell.Select(pair => pair.Ours.KeysPerSecond / pair.Theirs.KeysPerSecond),
+                ReadGoal.Find(what, callers, peer, against));
+            ratios.Add(rate);
+            table.AddRow(
+                what, Comparison.Text(callers), peer, against, rate.Range(), rate.Verdict(),
+                Comparison.Ratios([.. cell.Select(pair => pair.Ours.P50 / pair.Theirs.P50)]), Comparison.Ratios([.. cell.Select(pair => pair.Ours.P99 / pair.Theirs.P99)]));
+        }
+
+        Show(table);
+        return ratios;
+    }
+
+    private static List<Ratio> WriteMixed(List<MixedReads> mixed, int writesPerSecond)
+    {
+        var table = new Table().Border(TableBorder.Simple).AddColumns(
+            "peer", "64 readers, zipf, at", "puts/s", "keys/s", "p99 ms", "keys/s to alone", "p99 to alone", "client cores", "hub cores", "region cores", "control cores");
+        var ratios = new List<Ratio>();
+        foreach (var rounds in mixed.GroupBy(round => (round.Alone.Peer, round.IsControl)))
+        {
+            var (peer, isControl) = rounds.Key;
+            var rate = Ratio.Of(
+                $"get beside {Comparison.Text(writesPerSecond)} puts/s{(isControl ? ", control region" : "")}{(BenchOptions.IsOther(peer) ? ", other build" : "")}", "no puts",
+                rounds.Select(round => round.Mixed.KeysPerSecond / round.Alone.KeysPerSecond));
+            ratios.Add(rate);
+            AddRow(round => round.Alone, "0", "", "");
+            AddRow(
+                round => round.Mixed, Comparison.Text(Comparison.Median(rounds.Select(round => round.Writes.PerSecond))), rate.Range(),
+                Comparison.Ratios([.. rounds.Select(round => round.Mixed.P99 / round.Alone.P99)]));
+
+            void AddRow(Func<MixedReads, MeasuredRead> half, string puts, string rates, string tails)
             {
-                var goal = ReadGoal.Find(cell.Key.What, cell.Key.Callers, peer.Key);
-                table.AddRow(
-                    cell.Key.What, Comparison.Text(cell.Key.Callers), peer.Key,
-                    Comparison.Ratios([.. peer.Select(read => ours[read.Round].KeysPerSecond / read.KeysPerSecond)]), goal?.RateText ?? "",
-                    Comparison.Ratios([.. peer.Select(read => ours[read.Round].P50 / read.P50)]), goal?.P50Text ?? "",
-                    Comparison.Ratios([.. peer.Select(read => ours[read.Round].P99 / read.P99)]));
+                double Median(Func<MeasuredRead, double> figure) => Comparison.Median(rounds.Select(half).Select(figure));
+                string[] cells =
+                [
+                    peer, isControl ? "the control" : "the region", puts, Comparison.Text(Median(read => read.KeysPerSecond)),
+                    Comparison.Milliseconds(Median(read => read.P99), "0.000"), rates, tails, Short(Median(read => read.Used.Client.TotalSeconds / read.Cell.Seconds)),
+                    .. rounds.First().Nodes.Select(node => Short(Median(read => read.Used.Servers[node].TotalSeconds / read.Cell.Seconds))),
+                ];
+                table.AddRow(cells);
             }
         }
 
+        Show(table);
+        return ratios;
+    }
+
+    private static void Show(Table table)
+    {
         if (table.Rows.Count > 0)
         {
             AnsiConsole.Write(table);
         }
-    }
-
-    private static void WriteMixed(List<MixedReads> mixed)
-    {
-        var ratios = Comparison.Ratios([.. mixed.Select(round => round.Mixed.P99 / round.Alone.P99)]);
-        var rate = Comparison.Text(Comparison.Median(mixed.Select(round => round.Writes.PerSecond)));
-        var share = Comparison.Median(mixed.Select(round => round.Writes.PerSecond / round.Mixed.Cell.PerSecond));
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"p99 of reads by Zipf's law with {rate} puts/s at the hub ({share:0.0 %} of the reads beside them) to that without: {ratios} (goal: at most {ReadGoal.MaxMixedP99}). Puts that nobody was free for: {mixed.Sum(round => round.Writes.NotBegun)}"));
     }
 
     private static string Short(double number) => number.ToString("0.00", CultureInfo.InvariantCulture);

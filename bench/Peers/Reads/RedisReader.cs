@@ -1,18 +1,21 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Security.Cryptography.X509Certificates;
 using Quicksilver.Load;
+using Quicksilver.Model;
 using StackExchange.Redis;
 
 namespace Quicksilver.Peers.Reads;
 
-/// <summary>One Redis server that writes nothing to disk. StackExchange.Redis over one multiplexer, which pipelines what callers ask at the same time.</summary>
-internal sealed class RedisReader(ReadKeys keys) : IReadPeer
+/// <summary>One server of Redis or Garnet that writes nothing to disk. StackExchange.Redis over one multiplexer, which pipelines what callers ask at the same time.</summary>
+/// <param name="peer"><c>redis</c>, <c>redis-tls</c> or <c>garnet</c>.</param>
+internal sealed class RedisReader(string peer, ReadKeys keys, TimeProvider time) : IReadPeer
 {
     private readonly List<Process> _servers = [];
     private RedisKey[] _keys = [];
     private ConnectionMultiplexer? _connection;
 
-    public string Way => "GET and MGET, one server without a disk, StackExchange.Redis over one multiplexer";
+    public string Way => "GET and MGET, one server without a disk, StackExchange.Redis over one multiplexer" + (ReadGoal.HasTls(peer) ? ", TLS without a password" : "");
 
     public IReadOnlyList<int> Processes => _servers.ConvertAll(server => server.Id);
 
@@ -22,10 +25,13 @@ internal sealed class RedisReader(ReadKeys keys) : IReadPeer
     {
         var port = Servers.FreePort();
         var text = port.ToString(CultureInfo.InvariantCulture);
-        _servers.Add(Servers.Start(
-            "redis-server", "--port", text, "--bind", "127.0.0.1", "--dir", directory, "--appendonly", "no", "--save", ""));
+        var client = ConfigurationOptions.Parse($"127.0.0.1:{text}");
+        string[] listening = ReadGoal.HasTls(peer) ? ["--port", "0", "--tls-port", text, .. Secure(directory, client)] : ["--port", text];
+        _servers.Add(peer == "garnet"
+            ? Servers.Start(Programs.Garnet, [.. listening, "--bind", "127.0.0.1", "--checkpointdir", directory])
+            : Servers.Start(Programs.Redis, [.. listening, "--bind", "127.0.0.1", "--dir", directory, "--appendonly", "no", "--save", ""]));
         await Servers.ListensAsync(port, stop);
-        _connection = await ConnectionMultiplexer.ConnectAsync($"127.0.0.1:{text}");
+        _connection = await ConnectionMultiplexer.ConnectAsync(client);
         _keys = Array.ConvertAll(keys.All, key => (RedisKey)key);
         var database = Database;
         await keys.FillAsync(
@@ -40,10 +46,22 @@ internal sealed class RedisReader(ReadKeys keys) : IReadPeer
 
                 if (!await database.StringSetAsync(pairs, When.Always, CommandFlags.None))
                 {
-                    throw new InvalidOperationException("Redis refused an MSET.");
+                    throw new InvalidOperationException($"{peer} refused an MSET.");
                 }
             },
             stop);
+    }
+
+    /// <summary>Makes a certificate of the kind that nodes have, lets the client trust it, and returns the arguments of the server.</summary>
+    private string[] Secure(string directory, ConfigurationOptions client)
+    {
+        var files = Path.Combine(directory, "certificates");
+        CertificateAuthority.Create(files, "redis", time).IssueApplication("redis", ["localhost"], CertificateAuthority.DefaultLife).Dispose();
+        var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        trust.CustomTrustStore.ImportFromPemFile(Path.Combine(files, CertificateAuthority.CertificateFile));
+        client.Ssl = true;
+        client.SslClientAuthenticationOptions = _ => new() { TargetHost = "localhost", CertificateChainPolicy = trust };
+        return ["--tls-cert-file", Path.Combine(files, "redis.pem"), "--tls-key-file", Path.Combine(files, "redis.key"), "--tls-auth-clients", "no"];
     }
 
     public Operation Get(Func<Random, int> choose)
@@ -79,8 +97,6 @@ internal sealed class RedisReader(ReadKeys keys) : IReadPeer
             return values.Length == wanted.Length ? "multi-get" : throw new InvalidOperationException($"An MGET ended with {values.Length} values.");
         };
     }
-
-    public Operation? Put(Func<Random, int> choose) => null;
 
     public async ValueTask DisposeAsync()
     {

@@ -34,6 +34,9 @@ public sealed record ClusterOptions
 
     /// <summary>The container image that the nodes are started from; null for processes of this build.</summary>
     public string? Image { get; init; }
+
+    /// <summary>The program that the nodes are started from, such as a published one; null for that of this build.</summary>
+    public string? Executable { get; init; }
 }
 
 /// <summary>One node as <c>cluster.json</c> lists it.</summary>
@@ -46,9 +49,10 @@ public sealed record ClusterOptions
 /// <param name="Certificate">The node's certificate; null where it has none.</param>
 /// <param name="Image">The container image that it is started from; null for a process of this build.</param>
 /// <param name="Configuration">File that it was last started with; null where it never was, or by an earlier version.</param>
+/// <param name="Executable">The program that it is started from; null for that of this build.</param>
 public sealed record ClusterNode(
     string Node, string Role, string Region, int Pid, string Gateway, string Http, string? Raft, string? Upstream, string Log, string? Certificate = null,
-    string? Image = null, string? Configuration = null);
+    string? Image = null, string? Configuration = null, string? Executable = null);
 
 /// <summary>
 /// Where everything of a local cluster is: nodes with their ports and files. Written to <c>cluster.json</c>, so that a later
@@ -101,7 +105,7 @@ public sealed record ClusterLayout(IReadOnlyList<ClusterNode> Nodes)
 
         return new([.. names.Select((name, i) => new ClusterNode(
             name.Node, name.Role, name.Region, 0, At(options, i, 0), At(options, i, 1), name.Role == "hub" ? At(options, i, 2) : null, name.Upstream,
-            Path.GetFullPath(Path.Combine(options.Data, "logs", $"{name.Node}.log")), Image: options.Image))]);
+            Path.GetFullPath(Path.Combine(options.Data, "logs", $"{name.Node}.log")), Image: options.Image, Executable: options.Executable))]);
     }
 
     /// <summary>A node of another name in the place of one, on four ports of its own.</summary>

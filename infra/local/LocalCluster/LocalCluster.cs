@@ -212,7 +212,7 @@ public sealed class LocalCluster
     private void Launch(ClusterNode planned, IEnumerable<string> under)
     {
         var configuration = ConfigurationOf(planned.Node);
-        string[] command = [.. under, .. planned.Image is null ? [SiloExecutable, "--config", configuration] : NodeContainer.Prepare(planned, Data, configuration)];
+        string[] command = [.. under, .. planned.Image is null ? [planned.Executable ?? SiloExecutable, "--config", configuration] : NodeContainer.Prepare(planned, Data, configuration)];
         _logged[planned.Node] = File.Exists(planned.Log) ? new FileInfo(planned.Log).Length : 0;
         Record(planned with { Pid = NodeProcess.Start(command[0], command[1..], planned.Log), Configuration = configuration });
     }
