@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+using System.Runtime.Loader;
 using LightningDB;
 
 namespace Quicksilver.InProcess;
@@ -10,6 +12,9 @@ internal sealed class Lmdb(string directory, Keys keys, int valueBytes) : IDispo
 
     private readonly LightningEnvironment _environment = new(directory, new EnvironmentConfiguration { MapSize = 1L << 36 });
     private LightningDatabase? _database;
+
+    // The library in the package needs glibc 2.38, which Debian 12 has not. Where it does not load, that of the system is taken.
+    static Lmdb() => AssemblyLoadContext.Default.ResolvingUnmanagedDll += (_, name) => name == "lmdb" && NativeLibrary.TryLoad("liblmdb.so.0", out var library) ? library : 0;
 
     public void Fill(int seed)
     {

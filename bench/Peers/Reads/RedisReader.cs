@@ -56,7 +56,7 @@ internal sealed class RedisReader(string peer, ReadKeys keys, TimeProvider time)
     private string[] Secure(string directory, ConfigurationOptions client)
     {
         var files = Path.Combine(directory, "certificates");
-        CertificateAuthority.Create(files, "redis", time).IssueApplication("redis", ["localhost"], CertificateAuthority.DefaultLife).Dispose();
+        CertificateAuthority.Create(files, "peers", time).IssueApplication("redis", ["localhost"], CertificateAuthority.DefaultLife).Dispose();
         var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
         trust.CustomTrustStore.ImportFromPemFile(Path.Combine(files, CertificateAuthority.CertificateFile));
         client.Ssl = true;
