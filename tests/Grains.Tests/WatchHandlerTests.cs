@@ -158,7 +158,8 @@ public sealed class WatchHandlerTests : IDisposable
     {
         foreach (var (state, isRow, isChange) in new[]
         {
-            (RowState.Absent, true, true), (RowState.AskAgain, true, false), (RowState.PrefixDeleted, false, true), ((RowState)4, false, false),
+            (RowState.Absent, true, true), (RowState.AskAgain, true, false), (RowState.PrefixDeleted, false, true), (RowState.Deferred, true, false),
+            ((RowState)5, false, false),
         })
         {
             byte[] block = [(byte)state];

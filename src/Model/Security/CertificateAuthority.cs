@@ -215,6 +215,12 @@ public sealed class CertificateAuthority
             throw new IOException($"The name '{name.Name}' is taken by the files of the authority. Use another one.");
         }
 
+        // Its subject would be its issuer, and TLS libraries would take it for self-signed.
+        if (name.Name.Value == Cluster)
+        {
+            throw new IOException($"The name '{name.Name}' is that of the cluster. Use another one.");
+        }
+
         if (File.Exists(file))
         {
             using var there = ReadAll(file)[0];

@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Cli;
@@ -86,8 +87,7 @@ public sealed class SteeringTests : IAsyncLifetime
         Assert.Equal((before, NodeCondition.Paused), (_cluster["eu"].Status.Position, _cluster["eu"].Status.Condition));
         Assert.Null(_cluster["eu"].NotReady);
         Assert.Contains("paused", _cluster["eu"].Services.GetRequiredService<INodeMonitor>().NotPreferred, StringComparison.Ordinal);
-        using var http = new HttpClient();
-        Assert.Matches(@"quicksilver_replication_paused\{.*\} 1", await http.GetStringAsync(new Uri($"http://127.0.0.1:{_cluster.HttpPort("eu")}/metrics"), Stop));
+        Assert.Contains(1, PausedGauges());
 
         // Without the hub, the session is told why it cannot read its write.
         var network = _cluster.Network("eu");
@@ -105,6 +105,24 @@ public sealed class SteeringTests : IAsyncLifetime
         await UntilAsync("eu", status => status.Steering!.Source is not null, "with a link");
         SteeringOf("eu").Resume("test");
         await _cluster.LevelAsync("eu", Stop);
+    }
+
+    /// <summary>Not by <c>/metrics</c>: other clusters in this process have a node of the same name, whose value may replace this one's there.</summary>
+    private static List<int> PausedGauges()
+    {
+        var values = new List<int>();
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, listening) =>
+        {
+            if (instrument.Name == "quicksilver.replication.paused")
+            {
+                listening.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<int>((_, value, _, _) => values.Add(value));
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return values;
     }
 
     private async Task PinToDeadSourceAsync()
