@@ -6,6 +6,9 @@ namespace Quicksilver.Client;
 /// <summary>Asks the node behind a gateway, through its grains.</summary>
 internal sealed class GrainCalls(IGrainFactory grains) : INodeCalls
 {
+    private readonly GrainReferences<IShardGrain> _shards = new(grains);
+    private readonly GrainReferences<IKeyspaceGrain> _keyspaces = new(grains);
+
     /// <summary>The grains of the node's cluster.</summary>
     public IGrainFactory Grains => grains;
 
@@ -22,22 +25,22 @@ internal sealed class GrainCalls(IGrainFactory grains) : INodeCalls
 
     /// <inheritdoc/>
     public ValueTask<GetManyAnswer> GetManyAsync(ShardId shard, GetManyRequest request, CancellationToken cancellation) =>
-        grains.GetGrain<IShardGrain>(shard.ToGrainKey()).GetMany(request, cancellation);
+        _shards[shard.ToGrainKey()].GetMany(request, cancellation);
 
     /// <inheritdoc/>
     public ValueTask<ScanAnswer> ScanAsync(KeyspaceId keyspace, ScanRequest request, CancellationToken cancellation) =>
-        grains.GetGrain<IKeyspaceGrain>(keyspace.Value).Scan(request, cancellation);
+        _keyspaces[keyspace.Value].Scan(request, cancellation);
 
     /// <inheritdoc/>
     public ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation) =>
-        grains.GetGrain<IKeyspaceGrain>(keyspace.Value).Watch(request, cancellation);
+        _keyspaces[keyspace.Value].Watch(request, cancellation);
 
     /// <inheritdoc/>
     public async ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation)
     {
         try
         {
-            return await grains.GetGrain<IKeyspaceGrain>(keyspace.Value).History(request, cancellation).ConfigureAwait(false);
+            return await _keyspaces[keyspace.Value].History(request, cancellation).ConfigureAwait(false);
         }
         catch (TypeLoadException e)
         {
@@ -61,7 +64,7 @@ internal sealed class GrainCalls(IGrainFactory grains) : INodeCalls
 
     /// <inheritdoc/>
     public ValueTask<CommitManyAnswer> CommitAsync(ShardId shard, CommitManyRequest request, CancellationToken cancellation) =>
-        grains.GetGrain<IShardGrain>(shard.ToGrainKey()).CommitMany(request, cancellation);
+        _shards[shard.ToGrainKey()].CommitMany(request, cancellation);
 
     /// <inheritdoc/>
     public ValueTask<CommitManyAnswer> CommitKeyspacesAsync(CommitManyRequest request, CancellationToken cancellation) =>
