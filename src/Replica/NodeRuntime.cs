@@ -55,6 +55,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
         {
             Time = time, MaxValueBytes = settings.Role == NodeRole.Hub ? settings.MaxValueBytes : Limits.MaxLargeValueBytes, Steering = steering,
         };
+        Admitter = IsEmbedded ? new(store, time) : null;
         if (!IsEmbedded)
         {
             Func<NodeId, PeerProof?, bool>? isAdmitted = settings.Link.Transport is { } transport
@@ -114,6 +115,9 @@ internal sealed class NodeRuntime : IAsyncDisposable
 
     /// <summary>Null on a hub node and for an embedded replica, which keep every value.</summary>
     public NodeShards? Shards { get; }
+
+    /// <summary>Fills the row cache of an embedded replica; null on other nodes, whose reads do that themselves.</summary>
+    public RowAdmitter? Admitter { get; }
 
     /// <summary>What other nodes pull from; null for an embedded replica.</summary>
     public LogSource? Source { get; }
@@ -205,6 +209,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _instruments.Dispose();
+        Admitter?.Dispose();
         Store.EndWaits();
         await _stopping.CancelAsync().ConfigureAwait(false);
         _stopping.Dispose();

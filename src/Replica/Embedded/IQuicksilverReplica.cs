@@ -29,7 +29,7 @@ public interface IQuicksilverReplica : IQuicksilverClient
 public interface ILocalKeyspace : IKeyspace
 {
     /// <summary>
-    /// Appends the value of a key to <paramref name="value"/>, without allocation unless the row enters the row cache. It waits for nothing but the disk, if the value is not in memory.
+    /// Appends the value of a key to <paramref name="value"/>, without allocation. It waits for nothing but the disk, if the value is not in memory.
     /// Returns false, and appends nothing, if the key does not exist.
     /// This is an eventual read: it returns the newest revision that the replica has, which may not include the application's last writes. Consecutive
     /// calls never go back in time. For a session read, or for metadata and revision, use <see cref="IKeyspace.GetAsync"/>.

@@ -164,11 +164,11 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
 
     /// <summary>
     /// The row in a View, and the keyspace that it is of; null where that is not in the View, or not held. The caller disposes the row. No managed
-    /// allocation once the keyspace is known, unless the row enters the row cache.
+    /// allocation once the keyspace is known.
     /// </summary>
     private PinnedRow Find(View view, ReadOnlySpan<byte> key, out KeyspaceId? keyspace)
     {
-        var known = new KeyspaceId(Volatile.Read(ref _known));
+        var (known, admitter) = (new KeyspaceId(Volatile.Read(ref _known)), replica.Engines?.Admitter);
         if (known != KeyspaceId.Catalog)
         {
             if (!view.Progress.Subscription.IsAll)
@@ -177,13 +177,13 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
                 if (Holds(view.Progress.Subscription) && view.HasKeyspace(known))
                 {
                     keyspace = known;
-                    return view.GetCached(known, key);
+                    return view.GetCached(known, key, admitter);
                 }
             }
             else
             {
                 // A row proves its keyspace; only where there is none, it has to be asked for.
-                var row = view.GetCached(known, key);
+                var row = view.GetCached(known, key, admitter);
                 if (row.Found || view.HasKeyspace(known))
                 {
                     keyspace = known;
@@ -197,7 +197,7 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
         {
             Volatile.Write(ref _known, found.Id.Value);
             keyspace = found.Id;
-            return view.GetCached(found.Id, key);
+            return view.GetCached(found.Id, key, admitter);
         }
 
         keyspace = null;

@@ -208,6 +208,9 @@ internal sealed class RowCache
         }
     }
 
+    /// <summary>True if an offer of a row that is not here would be taken. Counts as a read of it.</summary>
+    public bool Wants(ulong hash, int bytes) => IsOn && bytes <= MaxRowBytes && (!IsFirst(hash) || Count < _capacity);
+
     private int FreePlaceOf(int set) => Array.IndexOf(_tags, 0u, set * Ways, Ways);
 
     /// <summary>

@@ -67,8 +67,8 @@ public sealed class View : IDisposable
         }
     }
 
-    /// <summary>The same through the row cache. It allocates only if the row enters that.</summary>
-    internal PinnedRow GetCached(KeyspaceId keyspace, scoped ReadOnlySpan<byte> key)
+    /// <summary>The same through the row cache. No managed allocation: <paramref name="admitter"/> is told of a row that should enter it.</summary>
+    internal PinnedRow GetCached(KeyspaceId keyspace, scoped ReadOnlySpan<byte> key, RowAdmitter? admitter)
     {
         Span<byte> dataKey = stackalloc byte[SizeOfDataKey(key)];
         StorageKeys.WriteData(dataKey, keyspace, key);
@@ -79,20 +79,12 @@ public sealed class View : IDisposable
         }
 
         var pinned = Pinned.Get(_database, ReadOptions, ColumnFamily.Data, dataKey);
-        try
+        if (pinned.Found && hot.Wants(hash, dataKey.Length + pinned.Bytes.Length))
         {
-            if (hot.IsOn && pinned.Found)
-            {
-                hot.Offer(dataKey, hash, pinned.Bytes, Position.Revision);
-            }
+            admitter?.Note(dataKey);
+        }
 
-            return new(pinned);
-        }
-        catch
-        {
-            pinned.Dispose();
-            throw;
-        }
+        return new(pinned);
     }
 
     private PinnedRow Get(IntPtr options, KeyspaceId keyspace, ReadOnlySpan<byte> key)

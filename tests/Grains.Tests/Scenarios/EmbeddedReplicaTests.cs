@@ -158,6 +158,30 @@ public sealed class EmbeddedReplicaTests(SharedCluster shared) : IDisposable
     }
 
     [Fact]
+    public async Task A_row_that_TryGet_reads_enters_the_row_cache_and_leaves_it_when_it_changes()
+    {
+        await using var replica = await StartAsync("hot", Cluster.Gateway("hub"));
+        await replica.Catalog.CreateAsync("embedded-hot", cancellation: Stop);
+        var keyspace = replica.Keyspace("embedded-hot");
+        var value = new ArrayBufferWriter<byte>();
+        foreach (var text in new[] { "old", "new" })
+        {
+            await keyspace.PutAsync("k", text, cancellation: Stop);
+            await ReachAsync(replica, replica.Session);
+            await Eventually.TrueAsync(
+                () =>
+                {
+                    var isCached = replica.Engines!.Store.Database.Hot.Count == 1;
+                    value.ResetWrittenCount();
+                    Assert.True(keyspace.TryGet("k"u8, value));
+                    Assert.Equal(text, Encoding.UTF8.GetString(value.WrittenSpan));
+                    return isCached;
+                },
+                "the row to be cached", Stop);
+        }
+    }
+
+    [Fact]
     public async Task TryGet_allocates_nothing_whether_the_key_is_there_or_not()
     {
         const int Calls = 100_000;
