@@ -261,6 +261,10 @@ public sealed class CertificateTests : IDisposable
     }
 
     [Fact]
+    public void A_certificate_cannot_have_the_name_of_its_cluster() => Assert.Contains(
+        "that of the cluster", Assert.Throws<IOException>(() => _authority.IssueApplication(_authority.Cluster, CertificateAuthority.DefaultLife)).Message, StringComparison.Ordinal);
+
+    [Fact]
     public void Names_that_would_share_files_are_refused()
     {
         Node().Dispose();
