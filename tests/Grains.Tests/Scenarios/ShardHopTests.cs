@@ -22,13 +22,9 @@ public sealed class ShardHopTests(ShardedCluster sharded)
     private LiveCluster Cluster => sharded.Cluster;
 
     [Fact(Explicit = true)]
-    public Task Sessions_keep_their_guarantees_while_an_owner_stops_shards_move_and_values_are_evicted() => RunAsync("s-hops", seed: 1, rounds: 1, isPaced: true);
+    public Task Sessions_keep_their_guarantees_through_many_stops_and_moves() => RunAsync("s-hops-soak", RandomNumberGenerator.GetInt32(1 << 30), Soak.Rounds(20));
 
-    [Fact(Explicit = true)]
-    public Task Sessions_keep_their_guarantees_through_many_stops_and_moves() => RunAsync("s-hops-soak", RandomNumberGenerator.GetInt32(1 << 30), Soak.Rounds(20), isPaced: false);
-
-    /// <param name="isPaced">True to save processor time: sessions rest between their reads, and the second one has fewer clients.</param>
-    private async Task RunAsync(string keyspace, int seed, int rounds, bool isPaced)
+    private async Task RunAsync(string keyspace, int seed, int rounds)
     {
         await sharded.HealAsync();
         var checker = new SessionGuarantees();
@@ -36,7 +32,7 @@ public sealed class ShardHopTests(ShardedCluster sharded)
 
         // While its node is down, a client uses the edge or the hub.
         string[] all = [.. Region, "hub"];
-        var clients = new[] { all, isPaced ? [Edge, "hub"] : all }
+        var clients = new[] { all, all }
             .Select(places => places.ToDictionary(node => node, node => sharded.Connect([.. new[] { node, Edge, "hub" }.Distinct()]))).ToList();
         var sessions = clients.Select((own, i) => new HoppingSession(seed + i, own, keyspace, KeyCount) { MinValueBytes = ValueBytes }).ToList();
         clients.ForEach(own => own.Values.First().Session = sharded.Hub.Session);
@@ -50,7 +46,6 @@ public sealed class ShardHopTests(ShardedCluster sharded)
                 do
                 {
                     await session.RunAsync(25, () => Interlocked.Increment(ref reads), Stop);
-                    await Task.WhenAny(faulting, Task.Delay(isPaced ? 200 : 0, Stop));
                 }
                 while (!faulting.IsCompleted);
             }).Append(faulting));
