@@ -2,12 +2,13 @@
 # Builds everything in Release and runs the tests. As root on Debian, it installs what they need. Otherwise it skips the tests
 # that lack something, and lists them. With CI=true it installs through sudo if necessary, and a skipped test is a failure.
 #   ./test.sh               the fast tests
-#   ./test.sh --soak [N]    the long ones, each with N rounds or its own default
+#   ./test.sh --soak [N]    the long ones, each with N rounds, or with one
+#   ./test.sh --soak full   the long ones, each with its own number of rounds
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
 usage() {
-    echo "usage: ./test.sh [--soak [N]]" >&2
+    echo "usage: ./test.sh [--soak [N|full]]" >&2
     exit 2
 }
 
@@ -17,9 +18,9 @@ packages=(publicsuffix strace curl nginx chromium-headless-shell protobuf-compil
 if [ "${1:-}" = --soak ]; then
     explicit=only
     packages+=(nftables iproute2 libfaketime redis-server postgresql buildah podman runc wine wine64)
-    [[ "${2:-1}" =~ ^[1-9][0-9]*$ ]] || usage
+    [[ "${2:-1}" =~ ^([1-9][0-9]*|full)$ ]] || usage
     [ $# -le 2 ] || usage
-    export QS_SOAK="${2:-1}"
+    if [ "${2:-}" = full ]; then unset QS_SOAK; else export QS_SOAK="${2:-1}"; fi
 elif [ $# -gt 0 ]; then
     usage
 fi
@@ -104,7 +105,7 @@ echo "Built in $((SECONDS - start)) s."
 
 # Runs one project and leaves "passed failed skipped" in a file of its name, and beside it a line "reason<tab>test" for each skipped test.
 run_project() {
-    local name=$1 explicit=$2 work=$3 runner start=$SECONDS limit="" threads="" output code line
+    local name=$1 explicit=$2 work=$3 runner start=$SECONDS limit threads="" output code line
     runner="artifacts/bin/$name/release/$name"
     [ -x "$runner" ] || { echo "$name was not built: add it to the solution." >&2; echo "0 1 0" >"$work/$name"; return; }
 
@@ -115,9 +116,17 @@ run_project() {
     # These wait for networks and timers most of the time.
     [ "$name" = Grains.Tests ] && threads="-maxThreads 4"
     # Far above what any takes: one that hangs must not hang everything in silence. At an interrupt it ends its nodes, which would go on without it.
-    [ "$explicit" = off ] && limit="timeout --foreground -s INT -k 60 2400 env --default-signal=INT"
-    output=$($limit "$runner" -noColor -explicit "$explicit" $threads 2>&1)
-    code=$?
+    limit="timeout --foreground -s INT -k 60 2400 env --default-signal=INT"
+    if [ "$explicit" = only ]; then
+        # A project takes up to hours, so each test is shown when it ends, and a failure at once.
+        "$runner" -noColor -explicit only -reporter verbose $threads 2>&1 | tee "$work/$name.log" |
+            grep --line-buffered -E '\[FAIL\]$|\[FINISHED\] Time: ([1-9]|0\.)'
+        code=${PIPESTATUS[0]}
+        output=$(grep -vE '\[(STARTING|NOT RUN)\]$|\[FINISHED\] Time: ' "$work/$name.log")
+    else
+        output=$($limit "$runner" -noColor -explicit off $threads 2>&1)
+        code=$?
+    fi
     line=$(grep -oE "Total: [0-9]+, Errors: [0-9]+, Failed: [0-9]+, Skipped: [0-9]+, Not Run: [0-9]+" <<<"$output" | tail -n 1)
     if [ -z "$line" ]; then
         printf '%s\n%s ended with code %d and no result.\n' "$output" "$name" "$code"
