@@ -141,7 +141,7 @@ internal sealed partial class GrpcService(IApiNode node, AnswerMemory memory, IH
             await foreach (var told in Pulse.OfAsync(client.Keyspace(request.Keyspace).WatchAsync(options, stop.Token), time, stop.Token).ConfigureAwait(false))
             {
                 await node.CheckAsync(context.GetHttpContext()).ConfigureAwait(false);
-                var response = told is null ? new V1.WatchResponse { Cursor = cursor, Progress = new() } : Messages.ToResponse(told, request.WithoutLargeValues);
+                var response = told is null ? Messages.ToSignOfLife(cursor) : Messages.ToResponse(told, request.WithoutLargeValues);
                 response.Selected = request.WithInitialState || request.Prefixes.Count > 0;
                 cursor = response.Cursor;
 

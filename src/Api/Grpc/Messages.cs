@@ -112,6 +112,10 @@ internal static class Messages
         Revision = result.Revision.Value, FailedCondition = Math.Max(result.FailedCondition, 0), Operation = result.OperationId.ToString(), Session = session,
     };
 
+    /// <param name="cursor">That of the last response; empty if there was none.</param>
+    public static V1.WatchResponse ToSignOfLife(string cursor) =>
+        new() { Cursor = cursor, Progress = new() { Revision = Parameters.ReadCursor(cursor)?.Position.Revision.Value ?? 0 } };
+
     public static V1.WatchResponse ToResponse(WatchEvent told, bool withoutLargeValues)
     {
         var response = new V1.WatchResponse { Cursor = told.Cursor == default ? "" : told.Cursor.ToString() };
