@@ -15,10 +15,10 @@ public sealed partial class AccessTests
         /// <summary>What needs a cluster of its own, or a node that is not ready.</summary>
         public bool IsForFaults => Verb is not ("create" or "drop" or "live" or "gateway" or "readiness" or "health");
 
-        /// <summary>What a region does without the hub. It cannot write, and knows all the same who may not.</summary>
+        /// <summary>What a region does without the hub. It cannot write, and knows all the same who may not. A <c>replace</c> first reads at the hub.</summary>
         public bool IsOfRegion => Verb is "get" or "scan" or "watch" or "list" or "resolve" or "catalog" or "ping" or "status" or "metrics" or "access"
             ? !Operation.EndsWith("linearizable", StringComparison.Ordinal)
-            : Expected == "." && Verb != "put-at-eu" && !Operation.Contains(AccessPolicy.Keyspace.Value, StringComparison.Ordinal);
+            : Expected == "." && Verb is not ("put-at-eu" or "replace") && !Operation.Contains(AccessPolicy.Keyspace.Value, StringComparison.Ordinal);
     }
 
     private static List<Cell> CellsForFaults() =>
