@@ -38,5 +38,5 @@ internal static class BrowserGuard
 
     /// <summary>Whether a host is an address, or a name that every machine gives itself.</summary>
     public static bool IsOwnName(string host) =>
-        IPAddress.TryParse(host, out _) || host.Equals("localhost", StringComparison.OrdinalIgnoreCase) || host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);
+        IPAddress.IsValid(host) || host.Equals("localhost", StringComparison.OrdinalIgnoreCase) || host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);
 }

@@ -12,7 +12,9 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     private readonly ILink _link;
     private readonly WriteLink? _writes;
     private readonly PeerTransport? _transport;
-    private readonly ConcurrentDictionary<KeyspaceName, KeyspaceClient> _keyspaces = new();
+
+    // Starts small, because a node makes a client for each HTTP request.
+    private readonly ConcurrentDictionary<KeyspaceName, KeyspaceClient> _keyspaces = new(concurrencyLevel: 1, capacity: 1);
 
     /// <summary>
     /// Creates a client, which connects in the background. Throws <see cref="ArgumentException"/> for invalid options.

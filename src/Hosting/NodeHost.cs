@@ -201,6 +201,9 @@ public sealed partial class NodeHost : IAsyncDisposable
         var app = builder.Build();
         settings.Consul?.Map(app, time);
         app.MapQuicksilverApi();
+
+        // After the API, whose requests need no route. By default it would come first.
+        app.UseRouting();
         app.MapGrpcService<GrpcHealth>();
         app.MapMethods(Health.LivePath, Health.Methods, Health.LiveAsync);
         app.MapMethods(Health.ReadyPath, Health.Methods, context => Health.ReadyAsync(context, settings, engines.Monitor.NotReady));

@@ -104,7 +104,8 @@ public sealed class SettingsInputTests : IDisposable
     [InlineData("Other=Trace", "Quicksilver.Hosting", LogLevel.Information)]
     [InlineData("Default=Debug", "Quicksilver.Hosting", LogLevel.Debug)]
     [InlineData("Default=Error", "Quicksilver.Hosting", LogLevel.Error)]
-    [InlineData("Default=Debug", "Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.Warning)]
+    [InlineData("Default=Debug", "Microsoft.AspNetCore.Server.Kestrel", LogLevel.Warning)]
+    [InlineData("Default=Debug", "Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None)]
     [InlineData("Microsoft=Debug", "Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.Debug)]
     [InlineData("quicksilver=debug", "Quicksilver.Grains.NodeService", LogLevel.Debug)]
     [InlineData("Quicksilver=Debug", "Orleans.Runtime", LogLevel.Error)]
@@ -112,7 +113,7 @@ public sealed class SettingsInputTests : IDisposable
     public void Log_levels_replace_the_defaults_of_the_categories_that_they_cover(string level, string category, LogLevel least)
     {
         using var loggers = LoggerFactory.Create(logging => LogSettings.Configure(logging, Of($"Logging:LogLevel:{level}"), CancellationToken.None));
-        Assert.Equal(least, Enum.GetValues<LogLevel>().First(loggers.CreateLogger(category).IsEnabled));
+        Assert.Equal(least, Enum.GetValues<LogLevel>().FirstOrDefault(loggers.CreateLogger(category).IsEnabled, LogLevel.None));
     }
 
     [Fact]

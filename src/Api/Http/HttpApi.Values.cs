@@ -15,8 +15,8 @@ internal sealed partial class HttpApi
         ByteRange? range = null;
 
         // A range of a value that has changed since would be put behind the beginning of the old one.
-        var tag = EntityTag.Of(entry).ToString();
-        if (context.Request.Method == "GET" && parameters.Header("Range") is { } asked && (parameters.Header("If-Range") ?? tag) == tag)
+        if (context.Request.Method == "GET" && parameters.Header("Range") is { } asked
+            && (parameters.Header("If-Range") is not { } tag || tag == EntityTag.Of(entry).ToString()))
         {
             range = ByteRange.Parse(asked, entry.Length, out var isPossible);
             if (!isPossible)

@@ -22,11 +22,17 @@ internal sealed class Parameters(HttpContext context, IReadOnlyList<(string Name
     /// <summary>With these, libraries send one method in the name of another.</summary>
     private static readonly string[] Overrides = ["X-HTTP-Method-Override", "X-HTTP-Method", "X-Method-Override"];
 
-    private readonly HashSet<string> _known = [];
-    private readonly HashSet<string> _heeded = [];
+    // Null where there is nothing to check: without a query, and in a read. Most requests are both.
+    private readonly HashSet<string>? _known = query.Count > 0 ? [] : null;
+    private readonly HashSet<string>? _heeded = context.Request.Method is "GET" or "HEAD" ? null : [];
 
     public byte[]? Bytes(string name)
     {
+        if (_known is null)
+        {
+            return null;
+        }
+
         _known.Add(name);
         byte[]? found = null;
         foreach (var (other, value) in query)
@@ -42,14 +48,14 @@ internal sealed class Parameters(HttpContext context, IReadOnlyList<(string Name
 
     public List<Key> Keys(string name)
     {
-        _known.Add(name);
+        _known?.Add(name);
         return [.. query.Where(parameter => parameter.Name == name).Select(parameter => Key.From(parameter.Value))];
     }
 
     /// <summary>All values of a parameter that may be repeated.</summary>
     public List<ReadOnlyMemory<byte>> All(string name)
     {
-        _known.Add(name);
+        _known?.Add(name);
         return [.. query.Where(parameter => parameter.Name == name).Select(parameter => (ReadOnlyMemory<byte>)parameter.Value)];
     }
 
@@ -91,7 +97,7 @@ internal sealed class Parameters(HttpContext context, IReadOnlyList<(string Name
 
     public string? Header(string name)
     {
-        _heeded.Add(name);
+        _heeded?.Add(name);
         return context.Request.Headers.TryGetValue(name, out var value) ? value.ToString() : null;
     }
 
@@ -173,7 +179,7 @@ internal sealed class Parameters(HttpContext context, IReadOnlyList<(string Name
     {
         foreach (var (name, _) in query)
         {
-            if (!_known.Contains(name))
+            if (!_known!.Contains(name))
             {
                 throw new BadRequestException($"There is no parameter '{name}' here. Known: {string.Join(", ", _known.Order())}.");
             }
@@ -192,7 +198,7 @@ internal sealed class Parameters(HttpContext context, IReadOnlyList<(string Name
             throw new BadRequestException($"The header {MetadataHeader} is not possible here. In a transaction, each mutation has its metadata.");
         }
 
-        if (context.Request.Method is not ("GET" or "HEAD") && Array.Find(Conditions, name => !_heeded.Contains(name) && context.Request.Headers.ContainsKey(name)) is { } ignored)
+        if (_heeded is not null && Array.Find(Conditions, name => !_heeded.Contains(name) && context.Request.Headers.ContainsKey(name)) is { } ignored)
         {
             throw new BadRequestException($"The header {ignored} is not possible here.");
         }

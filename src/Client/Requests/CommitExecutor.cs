@@ -13,9 +13,11 @@ namespace Quicksilver.Client;
 /// <param name="writes">The link of writes, which learns from answers where they should go; null where they go as reads do.</param>
 internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, WriteLink? writes, Session session, QuicksilverClientOptions settings)
 {
+    /// <summary>One for the process: a node makes a client for each HTTP request.</summary>
+    private static readonly OperationIds s_ids = new();
+
     private readonly ILink _link = writes ?? reads;
-    private readonly ConcurrentDictionary<(KeyspaceId Keyspace, LinkSession Session), CommitMerger> _mergers = new();
-    private readonly OperationIds _ids = new();
+    private readonly ConcurrentDictionary<(KeyspaceId Keyspace, LinkSession Session), CommitMerger>? _mergers = settings.MergeCommits ? new() : null;
 
     /// <summary>Commits one command for an application.</summary>
     /// <param name="operation">What its span is called.</param>
@@ -103,7 +105,7 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
             logTime = context.LogTime;
         }
 
-        return random is { } known ? new(logTime, known.High, known.Low) : _ids.Next(logTime);
+        return random is { } known ? new(logTime, known.High, known.Low) : s_ids.Next(logTime);
     }
 
     /// <summary>
@@ -188,7 +190,7 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
     private CommitMerger MergerOf(LinkSession link, WriteCommand command)
     {
         var shard = command.Shard;
-        if (!settings.MergeCommits || command.IsPart || !command.OnlyIn.IsNone)
+        if (_mergers is null || command.IsPart || !command.OnlyIn.IsNone)
         {
             return NewMerger(link, shard, command.OnlyIn);
         }

@@ -84,6 +84,12 @@ internal static class LogSettings
 
         // Logs the path of each request, and so keys: only for an operator who names it.
         AddDefault("Microsoft.AspNetCore", LogLevel.Warning, yieldsToDefault: false);
+        if (!Telemetry.NeedsRequestTraces)
+        {
+            // While this category is on at any level, the web server starts an Activity and a scope for each request.
+            AddDefault("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None, yieldsToDefault: false);
+        }
+
         logging.AddConfiguration(configuration.GetSection(SectionName));
     }
 }

@@ -23,6 +23,9 @@ internal static partial class Telemetry
     private static readonly OtlpSignal s_metrics = new("METRICS", Environment.GetEnvironmentVariable);
     private static readonly OtlpSignal s_traces = new("TRACES", Environment.GetEnvironmentVariable);
 
+    /// <summary>True if spans or log records are exported, which continue the trace that an HTTP request names.</summary>
+    public static bool NeedsRequestTraces => s_traces.IsOn || s_logs.IsOn;
+
     /// <summary>The variables that are set and have no effect, with the reason.</summary>
     public static List<(string Variable, string Why)> FindIgnored() => [.. s_logs.Ignored.Union(s_metrics.Ignored).Union(s_traces.Ignored)];
 
