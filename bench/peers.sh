@@ -58,7 +58,7 @@ if needs garnet; then
     ln -sf "garnet-$garnet_version/garnet-server" "$peers/garnet-server"
     echo "Garnet $garnet_version"
 fi
-if needs etcd; then
+if needs etcd || needs etcd-tls; then
     debian etcd-server
     etcd --version | sed -n 1p
 fi

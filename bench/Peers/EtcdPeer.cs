@@ -8,14 +8,15 @@ using Quicksilver.Load;
 namespace Quicksilver.Peers;
 
 /// <summary>Three members of etcd on loopback, as they come: every write is synced by a majority. Asked through their leader.</summary>
-internal sealed class EtcdPeer : IPeer
+/// <param name="certificate">For TLS to clients and between the members; null for none.</param>
+internal sealed class EtcdPeer(PeerCertificate? certificate = null) : IPeer
 {
     private readonly List<Process> _servers = [];
     private List<int> _ports = [];
     private GrpcChannel? _channel;
     private KV.KVClient? _client;
 
-    public IReadOnlyList<string> Ways { get; } = ["leader"];
+    public string Way => "leader";
 
     /// <summary>Asks the leader.</summary>
     public KV.KVClient Client => _client!;
@@ -24,20 +25,28 @@ internal sealed class EtcdPeer : IPeer
     public List<int> Processes => _servers.ConvertAll(server => server.Id);
 
     /// <summary>A way to a member that does not lead.</summary>
-    public GrpcChannel Follower() => GrpcChannel.ForAddress($"http://127.0.0.1:{_ports.First(port => $"127.0.0.1:{port}" != _channel!.Target)}");
+    public GrpcChannel Follower() => Connect(_ports.First(port => $"127.0.0.1:{port}" != _channel!.Target));
+
+    private string Url(int port) => $"{(certificate is null ? "http" : "https")}://127.0.0.1:{port}";
+
+    private GrpcChannel Connect(int port) => GrpcChannel.ForAddress(
+        Url(port), new() { HttpHandler = new SocketsHttpHandler { EnableMultipleHttp2Connections = true, SslOptions = certificate?.Trust() ?? new() } });
 
     public async Task StartAsync(string directory, CancellationToken stop)
     {
         var ports = Servers.FreePorts(6);
-        var cluster = string.Join(',', Enumerable.Range(0, 3).Select(i => $"e{i}=http://127.0.0.1:{ports[i]}"));
+        var cluster = string.Join(',', Enumerable.Range(0, 3).Select(i => $"e{i}={Url(ports[i])}"));
+        string[] tls = certificate is null ? [] : ["--cert-file", certificate.File, "--key-file", certificate.KeyFile, "--peer-auto-tls"];
         for (var i = 0; i < 3; i++)
         {
             _servers.Add(Servers.Start(
                 "etcd",
-                "--name", $"e{i}", "--data-dir", Path.Combine(directory, $"e{i}"), "--log-level", "error", "--quota-backend-bytes", "4294967296",
-                "--listen-peer-urls", $"http://127.0.0.1:{ports[i]}", "--initial-advertise-peer-urls", $"http://127.0.0.1:{ports[i]}",
-                "--listen-client-urls", $"http://127.0.0.1:{ports[3 + i]}", "--advertise-client-urls", $"http://127.0.0.1:{ports[3 + i]}",
-                "--initial-cluster", cluster, "--initial-cluster-state", "new"));
+                [
+                    "--name", $"e{i}", "--data-dir", Path.Combine(directory, $"e{i}"), "--log-level", "error", "--quota-backend-bytes", "4294967296",
+                    "--listen-peer-urls", Url(ports[i]), "--initial-advertise-peer-urls", Url(ports[i]),
+                    "--listen-client-urls", Url(ports[3 + i]), "--advertise-client-urls", Url(ports[3 + i]),
+                    "--initial-cluster", cluster, "--initial-cluster-state", "new", .. tls,
+                ]));
         }
 
         _ports = [.. ports.Skip(3)];
@@ -45,16 +54,13 @@ internal sealed class EtcdPeer : IPeer
         _client = new(_channel);
     }
 
-    private static async Task<GrpcChannel> LeaderAsync(IReadOnlyList<int> ports, CancellationToken stop)
+    private async Task<GrpcChannel> LeaderAsync(IReadOnlyList<int> ports, CancellationToken stop)
     {
         for (var tries = 0; ; tries++)
         {
             foreach (var port in ports)
             {
-                var channel = GrpcChannel.ForAddress($"http://127.0.0.1:{port}", new()
-                {
-                    HttpHandler = new SocketsHttpHandler { EnableMultipleHttp2Connections = true },
-                });
+                var channel = Connect(port);
                 try
                 {
                     var status = await new Maintenance.MaintenanceClient(channel).StatusAsync(new(), cancellationToken: stop);
@@ -75,13 +81,13 @@ internal sealed class EtcdPeer : IPeer
         }
     }
 
-    public Operation Put(string way) => async (random, _) =>
+    public Operation Put() => async (random, _) =>
     {
         await _client!.PutAsync(new() { Key = ByteString.CopyFrom(Sizes.Key(random)), Value = ByteString.CopyFrom(Sizes.Value(random)) });
         return "put";
     };
 
-    public Operation Transaction(string way) => async (random, _) =>
+    public Operation Transaction() => async (random, _) =>
     {
         var request = new TxnRequest();
         foreach (var key in Sizes.DistinctKeys(random))

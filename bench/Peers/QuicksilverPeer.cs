@@ -7,47 +7,48 @@ using Quicksilver.Model;
 namespace Quicksilver.Peers;
 
 /// <summary>A hub of three as processes of their own, without regions. Asked through its leader or through any member.</summary>
-internal sealed class QuicksilverPeer(string executable, TimeProvider time) : IPeer
+/// <param name="variant"><c>tls</c>, <c>unmerged</c>, <c>any</c> or null.</param>
+internal sealed class QuicksilverPeer(string executable, string? variant, TimeProvider time) : IPeer
 {
-    public const string Merged = "leader, merged";
-
     private const string Keyspace = "peers";
-    private const string Single = "leader, one call each";
-    private const string Any = "any member, merged";
 
-    private readonly Dictionary<string, List<QuicksilverClient>> _clients = [];
+    private readonly List<QuicksilverClient> _clients = [];
     private LocalCluster? _cluster;
 
-    public IReadOnlyList<string> Ways { get; } = [Merged, Single, Any];
+    public string Way => variant switch
+    {
+        "unmerged" => "leader, one call each",
+        "any" => "any member, merged",
+        _ => "leader, merged",
+    };
+
+    private string? Certificate => variant == "tls" ? _cluster!.Administrator : null;
 
     public async Task StartAsync(string directory, CancellationToken stop)
     {
-        _cluster = LocalCluster.Create(new() { Hubs = 3, Regions = [], Data = directory, BasePort = 21_000, Executable = executable }, time);
+        _cluster = LocalCluster.Create(new() { Hubs = 3, Regions = [], Data = directory, BasePort = 21_000, Executable = executable, Tls = variant == "tls" }, time);
         foreach (var hub in _cluster.Hubs)
         {
             _cluster.Start(hub);
         }
 
         await _cluster.ReadyAsync(_cluster.Hubs, TimeSpan.FromSeconds(60), stop);
-        var inspector = new ClusterInspector([.. _cluster.Layout.Nodes.Select(node => node.Gateway)], time, NullLoggerFactory.Instance);
+        var inspector = new ClusterInspector([.. _cluster.Layout.Nodes.Select(node => node.Gateway)], time, NullLoggerFactory.Instance) { Certificate = Certificate };
         var leader = (await inspector.StatusAsync(stop)).Nodes.First(node => node.RaftRole == Contracts.RaftRole.Leader).Node.Value;
-        var gateway = _cluster[leader].Gateway;
-        _clients.Add(Merged, [Connect(gateway, merges: true)]);
-        _clients.Add(Single, [Connect(gateway, merges: false)]);
-        _clients.Add(Any, [.. _cluster.Layout.Nodes.Select(node => Connect(node.Gateway, merges: true))]);
-        await _clients[Merged][0].Catalog.CreateAsync(Keyspace, cancellation: stop);
+        _clients.AddRange(_cluster.Layout.Nodes.Where(node => variant == "any" || node.Node == leader).Select(node => Connect(node.Gateway)));
+        await _clients[0].Catalog.CreateAsync(Keyspace, cancellation: stop);
     }
 
-    private QuicksilverClient Connect(string gateway, bool merges)
+    private QuicksilverClient Connect(string gateway)
     {
-        var options = new QuicksilverClientOptions { MergeCommits = merges };
+        var options = new QuicksilverClientOptions { MergeCommits = variant != "unmerged", Certificate = Certificate };
         options.Gateways.Add(gateway);
         return new(options, time, NullLoggerFactory.Instance);
     }
 
-    public Operation Put(string way)
+    public Operation Put()
     {
-        var keyspaces = _clients[way].ConvertAll(client => client.Keyspace(Keyspace));
+        var keyspaces = _clients.ConvertAll(client => client.Keyspace(Keyspace));
         return async (random, _) =>
         {
             await keyspaces[random.Next(keyspaces.Count)].PutAsync(Key.From(Sizes.Key(random)), Sizes.Value(random), cancellation: CancellationToken.None);
@@ -55,9 +56,9 @@ internal sealed class QuicksilverPeer(string executable, TimeProvider time) : IP
         };
     }
 
-    public Operation Transaction(string way)
+    public Operation Transaction()
     {
-        var keyspaces = _clients[way].ConvertAll(client => client.Keyspace(Keyspace));
+        var keyspaces = _clients.ConvertAll(client => client.Keyspace(Keyspace));
         return async (random, _) =>
         {
             var mutations = Sizes.DistinctKeys(random).Select(key => Mutation.Put(Key.From(key), Sizes.Value(random))).ToList();
@@ -70,7 +71,7 @@ internal sealed class QuicksilverPeer(string executable, TimeProvider time) : IP
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var client in _clients.Values.SelectMany(clients => clients))
+        foreach (var client in _clients)
         {
             await client.DisposeAsync();
         }

@@ -1,4 +1,5 @@
 using Quicksilver.Load;
+using Quicksilver.Peers.Reads;
 using Quicksilver.Peers.Results;
 
 namespace Quicksilver.Peers;
@@ -13,7 +14,7 @@ internal static class WritesBench
 
     public static async Task<Outcome> RunAsync(BenchOptions options, TimeProvider time, CancellationToken stop)
     {
-        var peers = options.Peers(["etcd", "quicksilver"]);
+        var peers = options.Peers(["etcd", "quicksilver", "etcd-tls", "quicksilver-tls"], "quicksilver-unmerged", "quicksilver-any");
         var cells = (options.Cells.Count > 0 ? options.Cells : UsualCells).Distinct().Select(name => CellName.Parse(name, "put", "transaction")).ToList();
         var results = new List<Measured>();
         for (var round = 1; round <= options.Rounds; round++)
@@ -33,22 +34,20 @@ internal static class WritesBench
 
         async Task MeasureAsync(string name, string directory, int round)
         {
-            await using IPeer peer = name == "etcd" ? new EtcdPeer() : new QuicksilverPeer(options.NodeOf(name), time);
+            await using IPeer peer = name switch
+            {
+                "etcd" => new EtcdPeer(),
+                "etcd-tls" => new EtcdPeer(new(directory, time)),
+                _ => new QuicksilverPeer(options.NodeOf(name), ReadGoal.Variant(name), time),
+            };
             await peer.StartAsync(directory, stop);
-            foreach (var way in peer.Ways)
+            await DriveAsync(64, options.Settle, TimeSpan.Zero, peer.Put());
+            foreach (var (kind, callers) in cells)
             {
-                await DriveAsync(64, options.Settle, TimeSpan.Zero, peer.Put(way));
-            }
-
-            foreach (var way in peer.Ways)
-            {
-                foreach (var (kind, callers) in cells)
-                {
-                    var (what, operation) = kind == "put" ? ("put", peer.Put(way)) : ("100 puts", peer.Transaction(way));
-                    var result = await DriveAsync(callers, options.Duration, options.Warmup, operation);
-                    results.Add(new(name, way, what, callers, round, result));
-                    await Console.Error.WriteLineAsync($"round {round}, {name} ({way}), {what}, {callers} callers: {result.PerSecond:0}/s, p50 {result.Latencies[0].P50 / 1000:0.00} ms, p99 {result.Latencies[0].P99 / 1000:0.00} ms, errors {result.Errors}");
-                }
+                var (what, operation) = kind == "put" ? ("put", peer.Put()) : ("100 puts", peer.Transaction());
+                var result = await DriveAsync(callers, options.Duration, options.Warmup, operation);
+                results.Add(new(name, peer.Way, what, callers, round, result));
+                await Console.Error.WriteLineAsync($"round {round}, {name}, {what}, {callers} callers: {result.PerSecond:0}/s, p50 {result.Latencies[0].P50 / 1000:0.00} ms, p99 {result.Latencies[0].P99 / 1000:0.00} ms, errors {result.Errors}");
             }
 
             await Console.Error.WriteLineAsync($"round {round}, {name}: the largest server has {peer.LargestResidentBytes() >> 20} MiB");
@@ -62,9 +61,8 @@ internal static class WritesBench
     /// <summary>Of a client with default options at the leader, where etcd is asked too.</summary>
     private static IEnumerable<Ratio> Ratios(List<Measured> results) =>
         from ours in results
-        where ours is { Peer: "quicksilver", Way: QuicksilverPeer.Merged }
         from theirs in results
-        where theirs is { Peer: "etcd" } or { Peer: "other", Way: QuicksilverPeer.Merged }
+        where (ours.Peer, theirs.Peer) is ("quicksilver", "etcd" or "other") or ("quicksilver-tls", "etcd-tls")
         where (theirs.What, theirs.Callers, theirs.Round) == (ours.What, ours.Callers, ours.Round)
         group ours.Cell.PerSecond / theirs.Cell.PerSecond by (ours.What, ours.Callers, theirs.Peer) into cell
         select Ratio.Of(

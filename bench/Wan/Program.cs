@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Quicksilver.Local;
 using Quicksilver.Wan;
 
 var delay = new Option<double>("--delay") { Description = "One-way delay between two tiers, milliseconds.", DefaultValueFactory = _ => 40 };
@@ -9,9 +10,10 @@ var warmup = new Option<double>("--warmup") { Description = "Time before, not me
 var basePort = new Option<int>("--base-port") { Description = "First of 12 ports.", DefaultValueFactory = _ => 20_600 };
 var data = new Option<string>("--data") { Description = "Directory for the data; one below it is made and deleted.", DefaultValueFactory = _ => Path.GetTempPath() };
 var loss = new Option<double?>("--loss") { Description = "Percent of packets that are lost: a network of packets (root only) instead of a delayed connection, and one region." };
+var tls = new Option<bool>("--tls") { Description = "Gives all nodes and clients certificates." };
 var root = new RootCommand("Measures how long after its acknowledgement a put is visible in a region far away, and in one behind that, and what it takes on the wire.")
 {
-    delay, loss, rate, seconds, warmup, basePort, data,
+    delay, loss, tls, rate, seconds, warmup, basePort, data,
 };
 root.SetAction(async (parsed, stop) =>
 {
@@ -20,9 +22,10 @@ root.SetAction(async (parsed, stop) =>
     try
     {
         var oneWay = TimeSpan.FromMilliseconds(parsed.GetValue(delay));
+        var cluster = new ClusterOptions { Hubs = 1, Data = directory, BasePort = parsed.GetValue(basePort), Tls = parsed.GetValue(tls) };
         await using var tiers = parsed.GetValue(loss) is { } percent
-            ? await Tiers.StartAsync(directory, parsed.GetValue(basePort), oneWay, percent / 100, TimeProvider.System, stop)
-            : await Tiers.StartAsync(directory, parsed.GetValue(basePort), oneWay, TimeProvider.System, stop);
+            ? await Tiers.StartAsync(cluster, oneWay, percent / 100, TimeProvider.System, stop)
+            : await Tiers.StartAsync(cluster, oneWay, TimeProvider.System, stop);
         await tiers.RunAsync(parsed.GetValue(rate), TimeSpan.FromSeconds(parsed.GetValue(warmup)), stop);
         var measured = await tiers.RunAsync(parsed.GetValue(rate), TimeSpan.FromSeconds(parsed.GetValue(seconds)), stop);
         string Ms(double value) => value.ToString("0.0", CultureInfo.InvariantCulture);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using HdrHistogram;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -36,15 +37,18 @@ internal sealed class Tiers : IAsyncDisposable
 
     private Tiers(LocalCluster cluster, string[] regions, TapWay? packets, TimeProvider time) => (_cluster, _regions, _packets, _time) = (cluster, regions, packets, time);
 
+    /// <summary>That of the clients; null without TLS.</summary>
+    private string? Certificate => _cluster["hub-0"].Certificate is null ? null : _cluster.Administrator;
+
     /// <summary>Packets that were lost, of how many; none where there is no way of packets.</summary>
     public (long Lost, long Of) Packets => _packets?.Packets ?? default;
 
     /// <summary>A hub and a region, with a way of packets between them that loses some.</summary>
-    public static async Task<Tiers> StartAsync(string directory, int basePort, TimeSpan delay, double loss, TimeProvider time, CancellationToken stop)
+    public static async Task<Tiers> StartAsync(ClusterOptions cluster, TimeSpan delay, double loss, TimeProvider time, CancellationToken stop)
     {
         var way = TapWay.Create(delay, loss, time);
         var tiers = new Tiers(
-            LocalCluster.Create(new() { Hubs = 1, Regions = ["eu"], Data = directory, BasePort = basePort, Addresses = [TapWay.Near, TapWay.Far] }, time), ["eu-0"], way, time);
+            LocalCluster.Create(cluster with { Regions = ["eu"], Addresses = [TapWay.Near, TapWay.Far] }, time), ["eu-0"], way, time);
         try
         {
             tiers._cluster.Start("hub-0");
@@ -59,9 +63,9 @@ internal sealed class Tiers : IAsyncDisposable
         }
     }
 
-    public static async Task<Tiers> StartAsync(string directory, int basePort, TimeSpan delay, TimeProvider time, CancellationToken stop)
+    public static async Task<Tiers> StartAsync(ClusterOptions cluster, TimeSpan delay, TimeProvider time, CancellationToken stop)
     {
-        var tiers = new Tiers(LocalCluster.Create(new() { Hubs = 1, Regions = ["eu", "ap:eu"], Data = directory, BasePort = basePort }, time), ["eu-0", "ap-0"], null, time);
+        var tiers = new Tiers(LocalCluster.Create(cluster with { Regions = ["eu", "ap:eu"] }, time), ["eu-0", "ap-0"], null, time);
         try
         {
             tiers._cluster.Start("hub-0");
@@ -88,7 +92,7 @@ internal sealed class Tiers : IAsyncDisposable
         await _cluster.ReadyAsync(["hub-0", .. _regions], Limit, stop);
         foreach (var node in _regions.Append("hub-0"))
         {
-            var options = new QuicksilverClientOptions { Deadline = Limit };
+            var options = new QuicksilverClientOptions { Deadline = Limit, Certificate = Certificate };
             options.Gateways.Add(_cluster[node].Gateway);
             _clients[node] = new(options, _time, NullLoggerFactory.Instance);
         }
@@ -229,8 +233,17 @@ internal sealed class Tiers : IAsyncDisposable
     /// <summary>Bytes of records that the hub has sent, by its own metrics.</summary>
     private async Task<(long Raw, long Sent)> SentAsync(CancellationToken stop)
     {
-        using var http = new HttpClient();
-        var metrics = await http.GetStringAsync(new Uri($"http://{_cluster["hub-0"].Http}/metrics"), stop);
+        using var own = Certificate is { } file ? X509Certificate2.CreateFromPemFile(file, Path.ChangeExtension(file, ".key")) : null;
+        using var handler = new SocketsHttpHandler();
+        if (own is not null)
+        {
+            var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            trust.CustomTrustStore.ImportFromPemFile(Path.Combine(_cluster.Certificates, CertificateAuthority.CertificateFile));
+            handler.SslOptions = new() { ClientCertificates = [own], CertificateChainPolicy = trust };
+        }
+
+        using var http = new HttpClient(handler);
+        var metrics = await http.GetStringAsync(new Uri($"{(own is null ? "http" : "https")}://{_cluster["hub-0"].Http}/metrics"), stop);
         long Of(string name) => long.Parse(
             metrics.Split('\n').First(line => line.StartsWith(name, StringComparison.Ordinal)).Split('}')[1].Trim().Split(' ')[0], CultureInfo.InvariantCulture);
         return (Of("quicksilver_pages_records_bytes_total"), Of("quicksilver_pages_sent_bytes_total"));

@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Security.Cryptography.X509Certificates;
 using Quicksilver.Load;
-using Quicksilver.Model;
 using StackExchange.Redis;
 
 namespace Quicksilver.Peers.Reads;
@@ -55,13 +53,10 @@ internal sealed class RedisReader(string peer, ReadKeys keys, TimeProvider time)
     /// <summary>Makes a certificate of the kind that nodes have, lets the client trust it, and returns the arguments of the server.</summary>
     private string[] Secure(string directory, ConfigurationOptions client)
     {
-        var files = Path.Combine(directory, "certificates");
-        CertificateAuthority.Create(files, "peers", time).IssueApplication("redis", ["localhost"], CertificateAuthority.DefaultLife).Dispose();
-        var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-        trust.CustomTrustStore.ImportFromPemFile(Path.Combine(files, CertificateAuthority.CertificateFile));
+        var certificate = new PeerCertificate(directory, time);
         client.Ssl = true;
-        client.SslClientAuthenticationOptions = _ => new() { TargetHost = "localhost", CertificateChainPolicy = trust };
-        return ["--tls-cert-file", Path.Combine(files, "redis.pem"), "--tls-key-file", Path.Combine(files, "redis.key"), "--tls-auth-clients", "no"];
+        client.SslClientAuthenticationOptions = _ => certificate.Trust();
+        return ["--tls-cert-file", certificate.File, "--tls-key-file", certificate.KeyFile, "--tls-auth-clients", "no"];
     }
 
     public Operation Get(Func<Random, int> choose)
