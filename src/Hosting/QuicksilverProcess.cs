@@ -47,6 +47,9 @@ public static class QuicksilverProcess
         }
 
         using var stop = new CancellationTokenSource();
+
+        // Also cancelled if the process ends for a fault.
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
         void OnSignal(PosixSignalContext signal)
         {
             // The second signal ends the process at once.
@@ -75,7 +78,7 @@ public static class QuicksilverProcess
 
             void Log(ILoggingBuilder logging, NodeSettings node)
             {
-                LogSettings.Configure(logging, configuration, stop.Token);
+                LogSettings.Configure(logging, configuration, ending.Token);
                 Telemetry.AddLogs(logging, node.NodeId.Value);
             }
 
@@ -122,6 +125,7 @@ public static class QuicksilverProcess
         }
         finally
         {
+            await ending.CancelAsync();
             await (dashboard?.DisposeAsync() ?? ValueTask.CompletedTask);
             started.Reverse();
             foreach (var node in started)
