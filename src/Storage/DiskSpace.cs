@@ -16,13 +16,17 @@ public enum DiskRoom
 
 /// <summary>
 /// The free space that a node keeps on the disk of its data directory. RocksDB needs room to give room back, and where it has none it waits without
-/// an error: so new data is refused before. Any thread may ask; the disk is asked at most four times a second.
+/// an error: so new data is refused before. Any thread may ask; the disk is asked four times a second, and again whenever
+/// the node has written a part of the minimum.
 /// </summary>
 public sealed class DiskSpace
 {
     /// <summary>Part of the disk that is kept free by default, and the most of it.</summary>
     private const int DefaultShare = 20;
     private const long MaxDefaultBytes = 512L << 20;
+
+    /// <summary>Looks at the disk while the node writes as many bytes as the minimum: a fast disk takes all of a small one in one period.</summary>
+    private const int LooksPerMinimum = 16;
 
     private static readonly TimeSpan LookPeriod = TimeSpan.FromMilliseconds(250);
 
@@ -32,6 +36,7 @@ public sealed class DiskSpace
     private readonly TimeProvider _time;
     private long _free = long.MaxValue;
     private long _lookedAt;
+    private long _writtenSince;
 
     internal DiskSpace(string directory, NodeStoreOptions options)
     {
@@ -62,6 +67,9 @@ public sealed class DiskSpace
         ? $"'{_node}' takes no new data: its disk has {free >> 20} MiB left, and MinFreeDiskBytes is {MinFreeBytes >> 20} MiB. Free disk space"
         : null;
 
+    /// <summary>Counts bytes that the node has written.</summary>
+    internal void OnWritten(int bytes) => Interlocked.Add(ref _writtenSince, bytes);
+
     private static long DefaultOf(string directory)
     {
         try
@@ -77,9 +85,10 @@ public sealed class DiskSpace
     private long Look()
     {
         var (now, last) = (_time.GetTimestamp(), Volatile.Read(ref _lookedAt));
-        if (last == 0 || _time.GetElapsedTime(last, now) >= LookPeriod)
+        if (last == 0 || _time.GetElapsedTime(last, now) >= LookPeriod || (MinFreeBytes > 0 && Volatile.Read(ref _writtenSince) > MinFreeBytes / LooksPerMinimum))
         {
             Volatile.Write(ref _lookedAt, now);
+            Volatile.Write(ref _writtenSince, 0);
             try
             {
                 Volatile.Write(ref _free, FreeBytes);

@@ -256,6 +256,7 @@ public sealed class NodeStore : IDisposable
         {
             AwaitRoom(batch.Bytes.Length);
             _database.Write(batch);
+            Disk.OnWritten(batch.Bytes.Length);
         }
         catch (StorageException e)
         {

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 using Quicksilver.Testing;
@@ -109,6 +110,23 @@ public sealed class WriteStallTests : IDisposable
         Assert.Equal(
             room == DiskRoom.Enough ? null : $"'hub-0' takes no new data: its disk has {mebibytes} MiB left, and MinFreeDiskBytes is 100 MiB. Free disk space",
             store.Disk.Problem);
+    }
+
+    [Fact]
+    public void Fast_writes_do_not_use_up_the_minimum_between_two_looks_at_the_disk()
+    {
+        var free = 20L << 20;
+        using var data = DataDirectory.Take(_directory.Path);
+        using var store = NodeStore.Open(
+            data, StoreOptions.For(NodeId.Parse("hub-0")) with { MinFreeDiskBytes = 8L << 20, FreeBytes = () => free, Time = new FakeTimeProvider() });
+        for (byte i = 0; free > 0 && store.Disk.Room == DiskRoom.Enough; i++, free -= RowBytes)
+        {
+            var batch = new WriteBatchBuilder();
+            batch.Put(store.Database.FamilyId(ColumnFamily.Data), [i], new byte[RowBytes]);
+            store.Commit(batch, store.Progress);
+        }
+
+        Assert.Equal(7L << 20, free);
     }
 
     [Fact]
