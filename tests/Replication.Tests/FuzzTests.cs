@@ -1,5 +1,5 @@
-using System.Globalization;
 using CsCheck;
+using Quicksilver.Testing;
 
 namespace Quicksilver.Replication.Tests;
 
@@ -41,7 +41,7 @@ public sealed class FuzzTests(FuzzCorpus corpus) : IClassFixture<FuzzCorpus>
     [Fact(Explicit = true)]
     public void Changed_bytes_are_read_or_refused_as_promised_a_million_times()
     {
-        var runs = long.Parse(Environment.GetEnvironmentVariable("QS_SOAK") ?? "1000000", CultureInfo.InvariantCulture);
+        var runs = Math.Max(1_000_000, Soak.Rounds(1));
         foreach (var name in FuzzCorpus.Names)
         {
             RunChanged(name, 1 + (runs / FuzzCorpus.Names.Length));

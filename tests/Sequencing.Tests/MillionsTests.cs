@@ -79,9 +79,9 @@ public sealed class MillionsTests : IDisposable
         var numbers = 0UL;
         await using var engine = await HubEngine.OpenAsync(store, raft, null, new(), TimeProvider.System, () => Interlocked.Increment(ref numbers), NullLoggerFactory.Instance, Stop);
         await Eventually.TrueAsync(() => !store.Progress.Cluster.IsNone && engine.Sequencer.Leadership.IsLeader, "a formed hub", Stop);
-        await engine.Sequencer.CommitAsync([new Commands(engine.Clock.Now).Create("flags"), new Commands(engine.Clock.Now.Add(TimeSpan.FromMilliseconds(1))).Create("other")], Stop);
-
         var load = new Commands(engine.Clock.Now);
+        await engine.Sequencer.CommitAsync([load.Create("flags"), load.Create("other")], Stop);
+
         var ends = new List<(string Last, long At)>();
         var begun = TimeProvider.System.GetTimestamp();
         for (var first = 0; first < Keys; first += Batch)
