@@ -41,7 +41,9 @@ internal static class WritesBench
                 _ => new QuicksilverPeer(options.NodeOf(name), ReadGoal.Variant(name), time),
             };
             await peer.StartAsync(directory, stop);
-            await DriveAsync(64, options.Settle, TimeSpan.Zero, peer.Put());
+
+            // Nodes compile their code meanwhile, which etcd need not.
+            await DriveAsync(64, peer is EtcdPeer ? options.Warmup : options.Settle, TimeSpan.Zero, peer.Put());
             foreach (var (kind, callers) in cells)
             {
                 var (what, operation) = kind == "put" ? ("put", peer.Put()) : ("100 puts", peer.Transaction());

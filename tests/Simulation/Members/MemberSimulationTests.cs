@@ -26,8 +26,9 @@ public sealed class MemberSimulationTests
     [Fact]
     public async Task Histories_of_the_members_keep_every_promise() => await RunAsync(1, 600);
 
+    /// <summary>From the first seed on, because a thousand others may lack a rare transition.</summary>
     [Fact(Explicit = true)]
-    public async Task Many_histories_keep_every_promise() => await RunAsync(1_000, 1_000 * Soak.Rounds(100));
+    public async Task Many_histories_keep_every_promise() => await RunAsync(1, 1_000 * Soak.Rounds(100));
 
     private static async Task RunAsync(int first, int count)
     {
