@@ -467,7 +467,7 @@ public sealed class FuzzCorpus : IDisposable
         return rows.Select(row => new FuzzInput(row, bytes =>
         {
             var read = DataRow.Parse(bytes);
-            Assert.True(read.Metadata.Length + read.Value.Length < bytes.Length);
+            Assert.True(read.Metadata.Length + (read.IsStub ? 0 : read.Value.Length) < bytes.Length);
             Assert.True(read.Revision.Value >= 0);
         }));
     }
