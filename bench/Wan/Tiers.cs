@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using HdrHistogram;
@@ -239,7 +240,13 @@ internal sealed class Tiers : IAsyncDisposable
         {
             var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
             trust.CustomTrustStore.ImportFromPemFile(Path.Combine(_cluster.Certificates, CertificateAuthority.CertificateFile));
-            handler.SslOptions = new() { ClientCertificates = [own], CertificateChainPolicy = trust };
+            handler.SslOptions = new()
+            {
+                ClientCertificates = [own], CertificateChainPolicy = trust,
+
+                // The certificates of a local cluster name no host.
+                RemoteCertificateValidationCallback = static (_, _, _, errors) => (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None,
+            };
         }
 
         using var http = new HttpClient(handler);
