@@ -35,7 +35,9 @@ public sealed class StartingTests : IDisposable
         return (answer.StatusCode, await answer.Content.ReadAsStringAsync(Stop));
     }
 
-    private static bool IsRefused(HttpRequestException e) => e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+    /// <summary>A node first listens for a moment to check that the port is free. A connection that comes then is reset.</summary>
+    private static bool IsRefused(HttpRequestException e) =>
+        e.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused or SocketError.ConnectionReset or SocketError.Shutdown };
 
     [Fact]
     public async Task A_member_that_waits_for_its_hub_is_live_and_says_why_it_is_not_ready()
