@@ -25,7 +25,7 @@ public sealed class DiskSpace
     private const int DefaultShare = 20;
     private const long MaxDefaultBytes = 512L << 20;
 
-    /// <summary>Looks at the disk while the node writes as many bytes as the minimum: a fast disk takes all of a small one in one period.</summary>
+    /// <summary>Checks of the disk while the node writes <see cref="MinFreeBytes"/>: it can write that much within one period.</summary>
     private const int LooksPerMinimum = 16;
 
     private static readonly TimeSpan LookPeriod = TimeSpan.FromMilliseconds(250);
@@ -85,7 +85,8 @@ public sealed class DiskSpace
     private long Look()
     {
         var (now, last) = (_time.GetTimestamp(), Volatile.Read(ref _lookedAt));
-        if (last == 0 || _time.GetElapsedTime(last, now) >= LookPeriod || (MinFreeBytes > 0 && Volatile.Read(ref _writtenSince) > MinFreeBytes / LooksPerMinimum))
+        var hasWrittenMuch = MinFreeBytes > 0 && Volatile.Read(ref _writtenSince) > MinFreeBytes / LooksPerMinimum;
+        if (last == 0 || hasWrittenMuch || _time.GetElapsedTime(last, now) >= LookPeriod)
         {
             Volatile.Write(ref _lookedAt, now);
             Volatile.Write(ref _writtenSince, 0);

@@ -28,12 +28,7 @@ internal sealed class Parameters(HttpContext context, IReadOnlyList<(string Name
 
     public byte[]? Bytes(string name)
     {
-        if (_known is null)
-        {
-            return null;
-        }
-
-        _known.Add(name);
+        _known?.Add(name);
         byte[]? found = null;
         foreach (var (other, value) in query)
         {
