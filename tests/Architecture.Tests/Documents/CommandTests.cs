@@ -123,7 +123,7 @@ public sealed class CommandTests
         ["dotnet run --project samples/PublicSuffix -- import"] = "The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again",
         ["dotnet run --project samples/PublicSuffix -- lookup www.example.co.uk --gateway 127.0.0.1:30001"] = "The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again",
         ["dotnet run --project samples/Shop"] = "The_shop_follows_its_settings_its_flag_and_its_route",
-        ["infra/image/build.sh registry.example.com/quicksilver:0.2.0"] = "Needs buildah, and takes a minute.",
+        ["infra/image/build.sh registry.example.com/quicksilver:0.3.0"] = "Needs buildah, and takes a minute.",
         ["kubectl apply -k infra/kubernetes/namespace"] = "Manifests_have_only_known_fields_and_settings_and_a_certificate_for_each_node",
         ["kubectl apply -k infra/kubernetes/test"] = "Manifests_have_only_known_fields_and_settings_and_a_certificate_for_each_node",
         ["kubectl apply -k infra/kubernetes/azure/hub"] = "Manifests_have_only_known_fields_and_settings_and_a_certificate_for_each_node",
