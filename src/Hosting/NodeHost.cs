@@ -119,9 +119,10 @@ public sealed partial class NodeHost : IAsyncDisposable
                 }
             }
 
-            engines = await NodeEngines.OpenAsync(settings, registration, time, loggers, starting.Report, cancellation);
+            NodeSilo? silo = null;
+            engines = await NodeEngines.OpenAsync(settings, registration, peer => silo?.FindPeer(peer), time, loggers, starting.Report, cancellation);
             starting.Report("opening its gateway");
-            var silo = new NodeSilo(settings, engines, registration, time, loggers);
+            silo = new NodeSilo(settings, engines, registration, time, loggers);
             var app = Build(settings, engines, silo, http, time, logging);
             try
             {

@@ -26,6 +26,9 @@ internal sealed record RuntimeSettings(NodeId NodeId, RegionName Region, string 
 
     public long? MinFreeDiskBytes { get; init; }
 
+    /// <summary>Measures the free disk space; null for the file system's figure. For tests, which fill a disk under a running node.</summary>
+    public Func<long>? FreeBytes { get; init; }
+
     public int MaxWaiters { get; init; }
 
     /// <summary>

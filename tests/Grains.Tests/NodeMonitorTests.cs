@@ -1,4 +1,4 @@
-using Quicksilver.Hosting;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains.Tests;
 
@@ -15,7 +15,7 @@ public sealed class NodeMonitorTests
     [InlineData(10, 4, 1, false)]
     public void A_node_that_is_connected_and_hears_nothing_is_not_ready(int? connected, int? silence, int maxLag, bool isSaid)
     {
-        var said = NodeMonitor.SilenceOf(Seconds(connected), Seconds(silence), TimeSpan.FromSeconds(maxLag));
+        var said = ReplicaRole.SilenceOf(Seconds(connected), Seconds(silence), TimeSpan.FromSeconds(maxLag));
         Assert.Equal(isSaid, said is not null);
     }
 

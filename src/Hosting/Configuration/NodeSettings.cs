@@ -93,6 +93,9 @@ public sealed record NodeSettings
     /// <summary>Free disk space below which the node takes no new data, bytes. Null, the default, is a twentieth of the disk, at most 512 MiB.</summary>
     public long? MinFreeDiskBytes { get; init; }
 
+    /// <inheritdoc cref="RuntimeSettings.FreeBytes"/>
+    internal Func<long>? FreeBytes { get; init; }
+
     /// <summary>Memory for table blocks of the database, their indexes and filters, bytes. Default <see cref="DefaultBlockCacheBytes"/>.</summary>
     public long BlockCacheBytes { get; init; } = DefaultBlockCacheBytes;
 
@@ -152,6 +155,7 @@ public sealed record NodeSettings
         HotRows = HotRows,
         CacheBytes = CacheMaxBytes,
         MinFreeDiskBytes = MinFreeDiskBytes,
+        FreeBytes = FreeBytes,
         MaxWaiters = MaxWaiters,
         Patience = Patience,
         MaxValueBytes = MaxValueBytes,

@@ -190,6 +190,11 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
         const string Scheme = "Bearer ";
         if (request.Request.Headers.Authorization.ToString() is { Length: > 0 } header)
         {
+            if (_engines.Node.IsEmpty)
+            {
+                throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"{ReadHandler.NoData}. It cannot check credentials before.");
+            }
+
             return header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
                 ? await _tokens.FindPrincipalAsync(header[Scheme.Length..].Trim(), _engines.Node.Store.Progress.Cluster, request.Request.IsHttps).ConfigureAwait(false)
                 : throw new QuicksilverException(

@@ -38,11 +38,13 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
     public NodeSilo(NodeSettings settings, NodeEngines engines, NodeRegistration? registration, TimeProvider time, ILoggerFactory loggers)
     {
         (_settings, _engines, _registration, _time, _loggers) = (settings, engines, registration, time, loggers);
-        Answers = engines.Answer(node => _running is { } silo ? silo.Nodes.Current(node, silo.Services) : null);
     }
 
     /// <summary>What answers the SDK, for the grains and for the HTTP port.</summary>
-    public NodeAnswers Answers { get; }
+    public NodeAnswers Answers => _engines.Answers;
+
+    /// <summary>Another hub member, if it can be called now.</summary>
+    public Peer? FindPeer(NodeId node) => _running is { } silo ? silo.Nodes.Current(node, silo.Services) : null;
 
     /// <summary>Completes with the first failure of the silo.</summary>
     public Task<Exception> Fault => _fault.Fault;

@@ -128,7 +128,7 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
 
         try
         {
-            using var view = engines.Answers!.Reads.TryAdmit(session.Require(options));
+            using var view = engines.Answers.Reads.TryAdmit(session.Require(options));
             if (view is null || (options.Position is not null && session.HasLeft(engines.Node.Answer(view.Progress))))
             {
                 return false;
@@ -168,7 +168,7 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
     /// </summary>
     private PinnedRow Find(View view, ReadOnlySpan<byte> key, out KeyspaceId? keyspace)
     {
-        var (known, admitter) = (new KeyspaceId(Volatile.Read(ref _known)), replica.Engines?.Admitter);
+        var (known, admitter) = (new KeyspaceId(Volatile.Read(ref _known)), replica.Admitter);
         if (known != KeyspaceId.Catalog)
         {
             if (!view.Progress.Subscription.IsAll)

@@ -3,7 +3,9 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Grains;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;
@@ -65,6 +67,9 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
     /// <summary>The engines, from the start until the replica is disposed.</summary>
     internal NodeRuntime? Engines => Volatile.Read(ref _engines);
 
+    /// <summary>Fills the row cache; null before the start. On other nodes the reads do that themselves.</summary>
+    internal RowAdmitter? Admitter { get; private set; }
+
     /// <inheritdoc/>
     public ILocalKeyspace Keyspace(string name) => _keyspaces.GetOrAdd(
         KeyspaceName.Parse(name), static (name, replica) => new(name, replica, (KeyspaceClient)replica._client.Keyspace(name.Value), replica._client.SessionState), this);
@@ -78,7 +83,12 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
     internal View AcquireView()
     {
         var engines = Engines ?? throw NotRunning();
-        if (engines.Withheld is { } why)
+        if (engines.Node.IsEmpty)
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"{ReadHandler.NoData}.");
+        }
+
+        if (engines.Role.Withheld is { } why)
         {
             throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"The embedded replica cannot serve reads: {why}.");
         }
@@ -114,15 +124,17 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
         // Not on the caller's thread, nor in its context: opening reads the disk, and what is started goes on for long.
         var engines = await Task.Run(() => OpenAsync(), CancellationToken.None).ConfigureAwait(false);
         var isEmpty = engines.Store.Progress.Cluster.IsNone;
+        Admitter = new(engines.Store, _time);
         Volatile.Write(ref _engines, engines);
         if (Volatile.Read(ref _isDisposed) != 0 && Interlocked.Exchange(ref _engines, null) is { } unwanted)
         {
             // Disposed while it started, and nobody else has them.
+            Admitter.Dispose();
             await unwanted.DisposeAsync().ConfigureAwait(false);
         }
 
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed) != 0, this);
-        _link.Open(engines.Answers!.Calls, _settings);
+        _link.Open(engines.Answers.Calls, _settings);
         LogStarted(_settings.NodeId.Value, _settings.DataDirectory, engines.Store.Progress.Position.Revision.Value);
         if (isEmpty)
         {
@@ -147,7 +159,8 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
         try
         {
             store = NodeRuntime.OpenStore(settings, directory);
-            engines = new(settings, directory, store, hub: null, () => settings.Upstreams, _time, _loggers);
+            var role = new ReplicaRole(settings, store, new(() => settings.Upstreams, IsDownstream: _ => false, Region: null), _time, _loggers);
+            engines = new(settings, directory, role, downstreams: null, notice: () => null, _time, _loggers);
             engines.Start();
             return engines;
         }
@@ -184,8 +197,7 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
     {
         if (Engines is { } engines)
         {
-            await engines.StopWaitsAsync().ConfigureAwait(false);
-            await engines.StopPullingAsync().ConfigureAwait(false);
+            await engines.StopAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -202,6 +214,7 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
         await _client.DisposeAsync().ConfigureAwait(false);
         if (engines is not null)
         {
+            Admitter?.Dispose();
             await engines.DisposeAsync().ConfigureAwait(false);
         }
 

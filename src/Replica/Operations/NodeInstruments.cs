@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Quicksilver.Grains;
+using Quicksilver.Replica;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
 
@@ -20,7 +21,7 @@ internal sealed class NodeInstruments : IDisposable
 
     public RequestTimes Requests { get; }
 
-    public NodeInstruments(NodeContext node, NodeMonitor monitor, Replicator? replicator, UpstreamLink? link, LogSource? source, Scrubber scrubber, TimeProvider time)
+    public NodeInstruments(NodeContext node, NodeMonitor monitor, Scrubber scrubber, TimeProvider time)
     {
         _meter = new(new MeterOptions(MeterName) { Tags = [new("node", node.Node.Value), new("region", node.Region.Value)] });
         Requests = new(_meter, time);
@@ -43,46 +44,24 @@ internal sealed class NodeInstruments : IDisposable
         _meter.CreateObservableGauge("quicksilver.storage.stalled", () => node.Store.IsStalled ? 1 : 0, description: "1 while writes wait for compactions or flushes.");
         _meter.CreateObservableCounter("quicksilver.storage.stalls", () => node.Store.Stalled.TotalSeconds, unit: "s", description: "Time that writes have waited for compactions and flushes.");
         _meter.CreateObservableCounter("quicksilver.storage.errors", () => node.Store.BackgroundErrors, description: "Failed compactions and flushes.");
-        _meter.CreateObservableGauge("quicksilver.lag.revisions", () => Measure(monitor.LagRevisions, Source(replicator)), description: "Revisions that the upstream has and this node has not applied, by upstream.");
-        _meter.CreateObservableGauge("quicksilver.lag", () => Measure(monitor.Lag?.TotalSeconds, Source(replicator)), unit: "s", description: "Time since this node was last caught up with the hub, by upstream.");
         _meter.CreateObservableCounter("quicksilver.scrub.bytes", () => scrubber.Bytes, unit: "By", description: "Rows and records checked by the scrub.");
         _meter.CreateObservableCounter("quicksilver.scrub.passes", () => scrubber.Passes, description: "Completed scrubs that found no corruption.");
         _meter.CreateObservableGauge("quicksilver.scrub.damaged", () => scrubber.Damage is null ? 0 : 1, description: "1 if corruption was found and is not repaired yet.");
-        if (source is not null)
-        {
-            _meter.CreateObservableGauge("quicksilver.children", () => source.Children.Count, description: "Downstream nodes that replicate from this node.");
-            _meter.CreateObservableGauge(
-                "quicksilver.backup.age", () => Measure(source.LastBackup?.AgeIn(node.Store.Progress.Position.History)?.TotalSeconds), unit: "s",
-                description: "Age of the last backup that was completed from this node.");
-            _meter.CreateObservableCounter("quicksilver.pages.records", () => source.Bytes.Raw, unit: "By", description: "Records sent to downstream nodes, before compression.");
-            _meter.CreateObservableCounter("quicksilver.pages.sent", () => source.Bytes.Sent, unit: "By", description: "Records sent to downstream nodes, as sent.");
-        }
+    }
 
-        if (node.Steering is { } steering)
-        {
-            _meter.CreateObservableGauge("quicksilver.replication.paused", () => steering.Paused is null ? 0 : 1, description: "1 while an operator has paused replication.");
-            _meter.CreateObservableGauge("quicksilver.replication.pinned", () => steering.Pinned is null ? 0 : 1, description: "1 while an operator has pinned the upstream.");
-        }
-
-        if (link is not null)
-        {
-            _meter.CreateObservableGauge("quicksilver.upstream.connected", () => link.Session is null ? 0 : 1, description: "1 if connected to an upstream.");
-        }
-
-        if (replicator is not null)
-        {
-            _meter.CreateObservableGauge("quicksilver.replication.state", () => (int)replicator.Status.State, description: "0 disconnected, 1 waiting, 2 probing, 3 pulling, 4 stopped, 5 bootstrapping.");
-            _meter.CreateObservableCounter("quicksilver.replication.sessions", () => replicator.Status.Sessions, description: "Replication sessions opened.");
-            _meter.CreateObservableCounter("quicksilver.replication.pages", () => replicator.Status.AppliedPages, description: "Replication pages applied.");
-            _meter.CreateObservableCounter("quicksilver.replication.bytes", () => replicator.Status.ReceivedBytes, unit: "By", description: "Records applied, as received.");
-            _meter.CreateObservableCounter("quicksilver.replication.records", () => replicator.Status.AppliedRecords, description: "Records applied.");
-            _meter.CreateObservableCounter("quicksilver.replication.bootstraps", () => replicator.Status.Bootstraps, description: "Snapshots installed.");
-            _meter.CreateObservableCounter("quicksilver.replication.refused", () => replicator.Status.RefusedPages, description: "Replication pages rejected by a check.");
-        }
+    /// <param name="upstream">The tags that name the node's upstream.</param>
+    public static void AddLag(Meter meter, INodeRole role, Func<KeyValuePair<string, object?>[]> upstream)
+    {
+        meter.CreateObservableGauge(
+            "quicksilver.lag.revisions", () => Measure(role.LagRevisions, upstream()),
+            description: "Revisions that the upstream has and this node has not applied, by upstream.");
+        meter.CreateObservableGauge(
+            "quicksilver.lag", () => Measure(role.Node.Clock.Age?.TotalSeconds, upstream()), unit: "s",
+            description: "Time since this node was last caught up with the hub, by upstream.");
     }
 
     /// <summary>A gauge whose value may be unknown shows nothing then, instead of a number that means something else.</summary>
-    private static IEnumerable<Measurement<T>> Measure<T>(T? value, params KeyValuePair<string, object?>[] tags)
+    public static IEnumerable<Measurement<T>> Measure<T>(T? value, params KeyValuePair<string, object?>[] tags)
         where T : struct
     {
         if (value is { } known)
@@ -90,10 +69,6 @@ internal sealed class NodeInstruments : IDisposable
             yield return new(known, tags);
         }
     }
-
-    /// <summary>Whom a replica pulls from; a hub node nobody.</summary>
-    private static KeyValuePair<string, object?>[] Source(Replicator? replicator) =>
-        replicator is null ? [] : [new("source", replicator.Path is [var source, ..] ? source.Value : "none")];
 
     /// <summary>True for instruments of the node of this exporter.</summary>
     public static bool BelongsTo(Instrument instrument, string node) =>

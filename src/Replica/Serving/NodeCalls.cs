@@ -41,7 +41,7 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
     /// <summary>In a region that cannot ask the hub: whether a principal has no right to a keyspace, as far as is known here. He need not wait for the hub.</summary>
     private bool IsHidden(string? principal, KeyspaceName keyspace)
     {
-        if (principal is null || node.Role == NodeRole.Hub)
+        if (principal is null || node.Role == NodeRole.Hub || node.IsEmpty)
         {
             return false;
         }

@@ -23,13 +23,16 @@ public sealed record NodeContext(
     internal ReadCounter Reads { get; } = new();
 
     /// <summary>Finds the values behind stubs; null on a node that keeps every value.</summary>
-    internal ValueResolver? Values { get; set; }
+    internal ValueResolver? Values { get; init; }
 
     /// <summary>Null on a hub node.</summary>
     internal PullSteering? Steering { get; init; }
 
     /// <summary>Why a revision that this node lacks will not come soon; null if it is not paused.</summary>
     internal string? PauseProblem => Steering?.PauseNotice is { } pause ? $"The node does not have the revision that this read requires: {pause}" : null;
+
+    /// <summary>True if the node cannot tell what exists. A replica that is caught up with a hub that has nothing yet has all there is.</summary>
+    internal bool IsEmpty => Store.Progress.Cluster.IsNone && (Role == NodeRole.Hub || Clock.Age is null);
 
     /// <summary>What an answer from a View says beside its result.</summary>
     public AnswerContext Answer(StoreProgress progress) => new(progress.Cluster, progress.Position, Clock.Now, null);

@@ -25,6 +25,8 @@ public sealed record ReadHandlerOptions
 /// </summary>
 public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOptions options, TimeProvider time)
 {
+    internal const string NoData = "This node has no data yet; it replicates as soon as an upstream is reachable";
+
     /// <summary>What became of a read at the gate: a View to read (the caller disposes it), or a status, or the hub's own answer.</summary>
     private readonly record struct Admission(ReadStatus Status, View? View, bool AskHub);
 
@@ -52,6 +54,12 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
         }
 
         var progress = node.Store.Progress;
+        if (node.IsEmpty)
+        {
+            // Invariant: a node without data never says that something does not exist.
+            return await ForwardAsync(forward, cancellation).ConfigureAwait(false) ?? refuse(ReadStatus.Unavailable, node.Answer(progress), NoData);
+        }
+
         if (IsReplaced(requirement, progress))
         {
             // At once: the data of the new history comes with a snapshot, which takes longer than a read may wait.
@@ -192,7 +200,7 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
     /// </summary>
     public View? TryAdmit(in ReadRequirement requirement)
     {
-        var view = Withheld() is null && IsKnown(requirement) ? AcquireFreshEnough(requirement) : null;
+        var view = Withheld() is null && IsKnown(requirement) && !node.IsEmpty ? AcquireFreshEnough(requirement) : null;
         if (view is null || Fits(requirement, view.Progress))
         {
             return view;

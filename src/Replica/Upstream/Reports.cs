@@ -7,9 +7,9 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>Reports over the link that a replica pulls by. On a secured cluster they are signed, and come from the region that they tell of.</summary>
-/// <param name="upstream">Null on a hub node.</param>
+/// <param name="upstream">The session with the upstream; null while there is none, and on a hub node.</param>
 /// <param name="transport">Null without certificates.</param>
-internal sealed partial class Reports(NodeContext node, UpstreamLink? upstream, PeerTransport? transport, TimeProvider time, ILogger<Reports> logger) : IReports
+internal sealed partial class Reports(NodeContext node, Func<LinkSession?> upstream, PeerTransport? transport, TimeProvider time, ILogger<Reports> logger) : IReports
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
 
@@ -26,7 +26,7 @@ internal sealed partial class Reports(NodeContext node, UpstreamLink? upstream, 
     /// <inheritdoc/>
     public async ValueTask<ReportAnswer?> SendAsync(RegionOverview[]? regions)
     {
-        if (upstream?.Session is not { } session || session.Hello.Region == node.Region || session.FindOverview() is not { } above)
+        if (upstream() is not { } session || session.Hello.Region == node.Region || session.FindOverview() is not { } above)
         {
             return null;
         }

@@ -28,11 +28,12 @@ public sealed class NewRegionTests : IAsyncLifetime
         TimeProvider.System, logging => logging.SetMinimumLevel(LogLevel.None), Stop);
 
     [Fact]
-    public async Task A_read_at_a_revision_ends_as_not_yet_where_nothing_tells_the_history()
+    public async Task A_read_at_a_revision_says_that_the_node_has_no_data()
     {
-        var run = await QsRun.StartAsync("get", "flags", "k", "--at-least", "5", "--gateway", Gateway, "--timeout", "60");
+        var run = await Eventually.AnswerAsync(
+            () => QsRun.StartAsync("get", "flags", "k", "--at-least", "5", "--gateway", Gateway, "--timeout", "1"), "the cause", Stop,
+            run => run.Errors.Contains("no data yet", StringComparison.Ordinal));
         Assert.Equal((ExitCodes.Unavailable, ""), (run.ExitCode, run.Output));
-        Assert.Contains("revision 5", run.Errors, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,0 +1,162 @@
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.DependencyInjection;
+using Quicksilver.Client;
+using Quicksilver.Contracts;
+using Quicksilver.Grains;
+using Quicksilver.Model;
+using Quicksilver.Replica;
+using Quicksilver.Sequencing;
+using Quicksilver.Storage;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>A member of the hub: owns the engine that takes part in Raft, and the route to the leader.</summary>
+internal sealed class HubRole : INodeRole
+{
+    private const string Copying = "copying the data of another hub member";
+
+    /// <summary>Longer than an election takes.</summary>
+    private static readonly TimeSpan MaxLeaderless = TimeSpan.FromSeconds(3);
+
+    private readonly HubEngine _hub;
+    private readonly HandOverWait _handOver;
+    private readonly HubRouter _router;
+
+    /// <param name="hub">Running; disposed with this.</param>
+    /// <param name="findPeer">Another member, if it can be called now.</param>
+    public HubRole(NodeSettings settings, NodeStore store, HubEngine hub, Func<NodeId, Peer?> findPeer, TimeProvider time)
+    {
+        _hub = hub;
+        var runtime = settings.ToRuntime();
+        Node = new(runtime.NodeId, runtime.Role, runtime.Region, runtime.Gateway, runtime.Upstreams, store, hub.Clock)
+        {
+            Time = time, MaxValueBytes = runtime.MaxValueBytes,
+        };
+        _handOver = new(() => hub.Raft.Leaderless, time);
+        _router = new(Node, hub.Sequencer, findPeer, _handOver, time);
+        Fault = Task.WhenAny(hub.Fault, ReplacedAsync(store)).Unwrap();
+    }
+
+    public NodeContext Node { get; }
+
+    public ICommitRouter Commits => _router;
+
+    public IHubReader Hub => _router;
+
+    public LinkSession? Upstream => null;
+
+    public NodeId[] Path => [];
+
+    public Task<Exception> Fault { get; }
+
+    public long? LagRevisions => 0;
+
+    public string Repair => "repair this member";
+
+    public string? Withheld => null;
+
+    /// <summary>
+    /// A member that has just started is not ready until it has caught up: a rolling restart continues when one member is ready, and
+    /// would otherwise take the majority away. A low disk is no reason, because the member still applies what the others commit.
+    /// </summary>
+    public string? NotReady
+    {
+        get
+        {
+            if (Node.Store.Fence.IsReplaced)
+            {
+                return "the hub was restored from a backup, and this node has the data from before";
+            }
+
+            if (_hub.HasCaughtUp)
+            {
+                return null;
+            }
+
+            return _hub.IsCopying ? $"the node is {Copying}" : "the node has not caught up with the hub since it started";
+        }
+    }
+
+    public string? NotPreferred =>
+        RaftRole == RaftRole.Candidate && Node.Clock.Age > MaxLeaderless ? "this hub member has no leader" : _router.CheckLeaderLink();
+
+    private RaftRole RaftRole => RoleOf(_hub.Sequencer.Leadership);
+
+    private static RaftRole RoleOf(Leadership leadership) => leadership switch
+    {
+        { IsLeader: true } => RaftRole.Leader,
+        { Leader: not null } => RaftRole.Follower,
+        _ => RaftRole.Candidate,
+    };
+
+    private static async Task<Exception> ReplacedAsync(NodeStore store)
+    {
+        await store.Fence.Replaced;
+        return MemberRemovedException.Restored();
+    }
+
+    public (NodeCondition Condition, string Sentence) Describe() => RaftRole switch
+    {
+        _ when _hub.IsCopying => (NodeCondition.Bootstrapping, Copying),
+        RaftRole.Leader => (NodeCondition.Leading, "leading"),
+        RaftRole.Follower => (NodeCondition.Following, "following"),
+        _ => (NodeCondition.NoLeader, "no leader"),
+    };
+
+    public NodeStatus Complete(NodeStatus status)
+    {
+        // Read once, so that role and term belong together.
+        var leadership = _hub.Sequencer.Leadership;
+        return status with
+        {
+            RaftRole = RoleOf(leadership), Term = leadership.Term, QueuedCommands = _hub.Sequencer.QueuedCommands,
+            Members = [.. _hub.Agreed.Members.Select(member => member.Node.Value)], SupportedFeatureLevel = EntryApplier.SupportedFeatureLevel,
+        };
+    }
+
+    public Term? TermOf(LogIndex index) => _hub.Raft.TermOf(index);
+
+    public void OnCorrupted(string problem, bool isRepeated)
+    {
+        // An operator repairs a member, because it leaves the hub for that.
+    }
+
+    public void AddTo(Meter meter)
+    {
+        NodeInstruments.AddLag(meter, this, () => []);
+        meter.CreateObservableGauge(
+            "quicksilver.sequencer.queue", () => _hub.Sequencer.QueuedCommands, description: "Commands that wait for a Raft entry.");
+        meter.CreateObservableCounter(
+            "quicksilver.sequencer.refused", () => _hub.Sequencer.RefusedCommands, description: "Commands rejected because the queue was full.");
+        meter.CreateObservableGauge("quicksilver.raft.entries", () => _hub.Raft.LogEntries, description: "Entries in the Raft log.");
+        meter.CreateObservableGauge("quicksilver.raft.members", () => _hub.Agreed.Members.Count, description: "Voting members.");
+        meter.CreateObservableGauge(
+            "quicksilver.operations.remembered", () => _hub.Applier.RememberedOperations, description: "Operation ids kept to deduplicate retries.");
+        meter.CreateObservableGauge(
+            "quicksilver.raft.leader", () => _hub.Sequencer.Leadership.IsLeader ? 1 : 0, description: "1 if this node is the hub leader.");
+        meter.CreateObservableGauge("quicksilver.raft.term", () => _hub.Sequencer.Leadership.Term.Value, description: "Raft term.");
+    }
+
+    public void AddTo(IServiceCollection services)
+    {
+        services.AddSingleton(new HubServices(_hub.Sequencer, _hub) { TermOf = TermOf });
+        services.AddSingleton<ISequencer>(_hub.Sequencer);
+    }
+
+    public void Start()
+    {
+        // The engine has run since it was opened: the store gets its data through Raft.
+    }
+
+    public async Task StopAsync(CancellationToken cancellation)
+    {
+        var hasLed = _hub.Raft.Leadership.IsLeader;
+        await _hub.StopAsync(cancellation);
+        if (hasLed && _hub.Raft.Leadership.Leader is { } successor && successor != Node.Node)
+        {
+            await _handOver.DrainAsync(cancellation);
+        }
+    }
+
+    public ValueTask DisposeAsync() => _hub.DisposeAsync();
+}

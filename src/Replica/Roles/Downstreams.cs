@@ -1,0 +1,58 @@
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.Logging;
+using Quicksilver.Contracts;
+using Quicksilver.Hosting;
+using Quicksilver.Model;
+using Quicksilver.Replication;
+using Quicksilver.Storage;
+
+namespace Quicksilver.Replica;
+
+/// <summary>Serves the change log and snapshots to the nodes that replicate from this one. An embedded replica does not have it.</summary>
+internal sealed class Downstreams : IDisposable
+{
+    private readonly NodeStore _store;
+
+    public Downstreams(RuntimeSettings settings, INodeRole role, string directory, TimeProvider time, ILoggerFactory loggers)
+    {
+        _store = role.Node.Store;
+        Func<NodeId, PeerProof?, bool>? isAdmitted = settings.Link.Transport is { } transport
+            ? new ChildIdentity(transport, time, loggers.CreateLogger<ChildIdentity>()).IsAdmitted
+            : null;
+        Log = new(settings.NodeId, _store, role.Node.Clock, new(), time, () => role.Path, isAdmitted) { LastBackup = new(directory, time) };
+        Snapshots = new(settings.NodeId, _store, settings.Role == NodeRole.Hub ? role.TermOf : null, new(), time, isAdmitted);
+    }
+
+    public LogSource Log { get; }
+
+    public SnapshotSource Snapshots { get; }
+
+    public ChildStatus[] Status => [.. Log.Children.Select(child => new ChildStatus(child.Node, child.Region, child.Gateway, child.Applied))];
+
+    /// <summary>What they still need of the change log. A node that pulls already has its snapshot.</summary>
+    public List<RetentionHold> FindHolds()
+    {
+        var holds = Log.Children.Select(child => new RetentionHold(child.Node, child.Applied.Next)).ToList();
+        holds.AddRange(Snapshots.Holds.Where(copying => !holds.Exists(pulling => pulling.Child == copying.Child)));
+        return holds;
+    }
+
+    public void AddTo(Meter meter)
+    {
+        meter.CreateObservableGauge(
+            "quicksilver.children", () => Log.Children.Count, description: "Downstream nodes that replicate from this node.");
+        meter.CreateObservableGauge(
+            "quicksilver.backup.age", () => NodeInstruments.Measure(Log.LastBackup?.AgeIn(_store.Progress.Position.History)?.TotalSeconds),
+            unit: "s", description: "Age of the last backup that was completed from this node.");
+        meter.CreateObservableCounter(
+            "quicksilver.pages.records", () => Log.Bytes.Raw, unit: "By", description: "Records sent to downstream nodes, before compression.");
+        meter.CreateObservableCounter(
+            "quicksilver.pages.sent", () => Log.Bytes.Sent, unit: "By", description: "Records sent to downstream nodes, as sent.");
+    }
+
+    public void Dispose()
+    {
+        Log.Dispose();
+        Snapshots.Dispose();
+    }
+}
