@@ -43,6 +43,10 @@ public interface IUpstream
     /// <param name="age">How long ago it was level with the hub; null where it does not know.</param>
     void Heard(UpstreamConnection connection, TimeSpan? age, LogPosition position) => Heard(connection, age, position.Revision);
 
+    /// <summary>The same, and whether an operator has paused that source.</summary>
+    internal void Heard(UpstreamConnection connection, TimeSpan? age, LogPosition position, bool isPaused) =>
+        Heard(connection, age, position);
+
     /// <summary>The same for those that need no history.</summary>
     void Heard(UpstreamConnection connection, TimeSpan? age, Revision revision)
     {

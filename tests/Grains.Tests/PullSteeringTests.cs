@@ -27,18 +27,17 @@ public sealed class PullSteeringTests : IDisposable
     [Fact]
     public void A_pause_ends_by_itself_and_wakes_the_pull()
     {
-        var running = _steering.Changed;
+        var told = new List<bool>();
+        _steering.PauseChanged += told.Add;
         Assert.Null(_steering.Pause(Minute, "ada"));
-        Assert.True(running.IsCancellationRequested);
         Assert.Equal(new("ada", _time.GetUtcNow() + Minute, null), _steering.Paused);
 
-        var paused = _steering.Changed;
         _time.Advance(Minute - TimeSpan.FromTicks(1));
         Assert.NotNull(_steering.Paused);
-        Assert.False(paused.IsCancellationRequested);
+        Assert.Equal([true], told);
         _time.Advance(TimeSpan.FromTicks(1));
         Assert.Null(_steering.Paused);
-        Assert.True(paused.IsCancellationRequested);
+        Assert.Equal([true, false], told);
     }
 
     [Fact]
@@ -81,14 +80,16 @@ public sealed class PullSteeringTests : IDisposable
     [Fact]
     public void A_pin_takes_only_a_candidate_that_is_not_a_downstream_and_ends_by_itself()
     {
+        var told = new List<string?>();
+        _steering.PinChanged += told.Add;
         Assert.Contains("a:1, b:1", _steering.Pin("other:1", Minute, "ada"), StringComparison.Ordinal);
         Assert.Contains("loop", _steering.Pin("child:1", Minute, "ada"), StringComparison.Ordinal);
-        Assert.False(_steering.Excludes("a:1"));
+        Assert.Empty(told);
 
         Assert.Null(_steering.Pin("B:1", Minute, "ada"));
-        Assert.Equal((true, false), (_steering.Excludes("a:1"), _steering.Excludes("b:1")));
+        Assert.Equal(["b:1"], told);
         _time.Advance(Minute);
-        Assert.False(_steering.Excludes("a:1"));
+        Assert.Equal(["b:1", null], told);
     }
 
     [Fact]

@@ -387,7 +387,7 @@ public sealed class ReplicatorTests : IDisposable
     }
 
     [Fact]
-    public async Task Replica_without_disk_space_pauses_and_follows_when_there_is_space()
+    public async Task Replica_without_disk_space_pauses_knows_its_lag_and_follows_when_there_is_space()
     {
         using var replica = new ReplicaStore(_directory.Sub("replica")) { FreeBytes = 0 };
         using var upstream = new Upstream(_source);
@@ -395,6 +395,8 @@ public sealed class ReplicatorTests : IDisposable
         await using var replicator = Start(replica, upstream, logger: log);
         await Eventually.TrueAsync(() => log.Errors.Count > 0, "the pause", Stop);
         Write(20, 10);
+        await Eventually.TrueAsync(() => replicator.Status.SourcePosition == _hub.Store.Progress.Position, "news of the upstream", Stop);
+        Assert.Equal(PullState.Paused, replicator.Status.State);
         Assert.Contains("takes no new data", Assert.Single(log.Errors), StringComparison.Ordinal);
         Assert.Equal(0, replica.Rows());
 

@@ -9,10 +9,6 @@ namespace Quicksilver.Hosting;
 internal sealed class GrainLogSource(LinkSession session) : ILogSource
 {
     private readonly ILogSourceGrain _grain = session.Grains.GetGrain<ILogSourceGrain>(session.Hello.Node.Value);
-    private volatile bool _isPaused;
-
-    /// <summary>True if the last page said that the source is paused.</summary>
-    public bool IsPaused => _isPaused;
 
     public async ValueTask<OpenPullAnswer> OpenAsync(OpenPullRequest request, CancellationToken cancellation) =>
         await _grain.Open(request with { Proof = session.Prove(request.Child) }).AsTask().WaitAsync(cancellation).ConfigureAwait(false);
@@ -25,8 +21,6 @@ internal sealed class GrainLogSource(LinkSession session) : ILogSource
     public async ValueTask<LogPage> NextAsync(NextPageRequest request, CancellationToken cancellation)
     {
         CarriedTrace.SetCurrent();
-        var page = await _grain.Next(request, CancellationToken.None).AsTask().WaitAsync(cancellation).ConfigureAwait(false);
-        _isPaused = page.IsSourcePaused;
-        return page;
+        return await _grain.Next(request, CancellationToken.None).AsTask().WaitAsync(cancellation).ConfigureAwait(false);
     }
 }

@@ -6,7 +6,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// The pause and the pin that operators have set on the pull of a replica; <see cref="SteeredUpstream"/> carries them out. Safe for concurrent use.
+/// The pause and the pin that operators have set on the pull of a replica. Safe for concurrent use.
 /// Invariant: each ends by a monotonic timer, and neither is stored, so a restart ends both.
 /// </summary>
 /// <param name="candidates">The gateways that the node can pull from now, best first.</param>
@@ -21,8 +21,6 @@ internal sealed partial class PullSteering(
     private volatile Active? _pause;
     private volatile Active? _pin;
 
-    // Never disposed once it is replaced: it has no timer, and its token may still be linked.
-    private volatile CancellationTokenSource _changed = new();
     private long _pausedAt;
     private (long At, TimeSpan Lasted)? _resumed;
 
@@ -34,17 +32,17 @@ internal sealed partial class PullSteering(
     /// <summary>Null if the node selects its source.</summary>
     public PullOverride? Pinned => _pin?.Shown;
 
-    /// <summary>Cancelled after the next pause, end of a pause, or pin. Read it before <see cref="Paused"/> and <see cref="Pinned"/>, and no change is missed.</summary>
-    public CancellationToken Changed => _changed.Token;
+    /// <summary>A pause has begun or ended. Raised under a lock, so that the order is kept: a handler must not block.</summary>
+    public event Action<bool>? PauseChanged;
+
+    /// <summary>The pinned gateway, or null at the end of a pin. Raised as <see cref="PauseChanged"/>.</summary>
+    public event Action<string?>? PinChanged;
 
     /// <summary>As sessions name their gateways, best first.</summary>
     public string[] Candidates => [.. candidates().Select(gateway => GatewayAddress.Parse(gateway).ToString()).Distinct()];
 
     /// <summary>The pause as clients are told of it, without the name of the operator; null if there is none.</summary>
     public string? PauseNotice => Paused is { } pause ? $"an operator has paused the replication of this node until {SteeringText.Time(pause.Until)}" : null;
-
-    /// <summary>True for a gateway that a pin rules out.</summary>
-    public bool Excludes(string gateway) => Pinned is { } pin && pin.Source != gateway;
 
     /// <summary>
     /// True if a pause explains why the node lags: during it, and afterwards until the node has caught up, at most as long again. Otherwise all nodes of a
@@ -73,10 +71,10 @@ internal sealed partial class PullSteering(
             _pausedAt = _pause is null ? time.GetTimestamp() : _pausedAt;
             _pause?.Timer.Dispose();
             _pause = new(pause, time.CreateTimer(_ => EndPause(pause, ByTimer), null, duration, Timeout.InfiniteTimeSpan));
+            PauseChanged?.Invoke(true);
         }
 
         LogPaused(pause.By, SteeringText.Time(pause.Until));
-        Signal();
         return null;
     }
 
@@ -95,10 +93,10 @@ internal sealed partial class PullSteering(
             active.Timer.Dispose();
             _resumed = (time.GetTimestamp(), time.GetElapsedTime(_pausedAt));
             _pause = null;
+            PauseChanged?.Invoke(false);
         }
 
         LogResumed(by);
-        Signal();
     }
 
     /// <summary>Returns why it is refused, or null.</summary>
@@ -126,16 +124,15 @@ internal sealed partial class PullSteering(
         {
             _pin?.Timer.Dispose();
             _pin = new(pin, time.CreateTimer(_ => EndPin(pin, ByTimer), null, duration, Timeout.InfiniteTimeSpan));
+            PinChanged?.Invoke(found);
         }
 
         LogPinned(found, pin.By, SteeringText.Time(pin.Until));
-        Signal();
         return null;
     }
 
     public void Unpin(string? by) => EndPin(Pinned, NameOf(by));
 
-    /// <summary>The pull is not interrupted: the node fails back as it always does.</summary>
     private void EndPin(PullOverride? pin, string by)
     {
         lock (_gate)
@@ -147,13 +144,11 @@ internal sealed partial class PullSteering(
 
             active.Timer.Dispose();
             _pin = null;
+            PinChanged?.Invoke(null);
         }
 
         LogUnpinned(by);
     }
-
-    /// <summary>Not under the lock: it runs what waits for the token.</summary>
-    private void Signal() => Interlocked.Exchange(ref _changed, new()).Cancel();
 
     private static string? ProblemOf(TimeSpan duration) => duration >= TimeSpan.FromSeconds(1) && duration <= PullOverride.MaxDuration
         ? null

@@ -24,7 +24,7 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
     private SessionMerger? _merger;
 
     /// <param name="candidates">The gateways of all sources as they are known now, best first.</param>
-    /// <param name="isDownstream">True for the gateway of a node that pulls from this one, or that must not be tried for another reason.</param>
+    /// <param name="isDownstream">True for the gateway of a node that pulls from this one.</param>
     public UpstreamLink(
         NodeId self, GatewayLinkOptions options, Func<IReadOnlyList<string>> candidates, Func<string, bool> isDownstream, NodeStore store,
         SourceOptions sources, Random random, TimeProvider time, ILoggerFactory loggers)
@@ -105,7 +105,16 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
             try
             {
                 session = await _link.ConnectAsync(TimeSpan.FromMinutes(1), cancellation).ConfigureAwait(false);
-                return new(new GrainLogSource(session), new GrainSnapshotSource(session), session.Hello.Node, session.Gateway, session.Lost);
+                if (!DropIfExcluded(session))
+                {
+                    return new(
+                        new GrainLogSource(session), new GrainSnapshotSource(session), session.Hello.Node, session.Gateway, session.Lost);
+                }
+
+                // It was being opened when the pin came.
+                using var ended = CancellationTokenSource.CreateLinkedTokenSource(session.Lost, cancellation);
+                await Task.Delay(_retryPeriod, _time, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                cancellation.ThrowIfCancellationRequested();
             }
             catch (QuicksilverException)
             {
@@ -135,17 +144,32 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
         }
     }
 
-    /// <summary>Gives up a session without counting it against its source.</summary>
-    public void Drop(LinkSession? session)
+    /// <summary>
+    /// Uses only this gateway from now on, or any for null. The end of a pin interrupts nothing: the link fails back as it
+    /// always does.
+    /// </summary>
+    public void Pin(string? gateway)
     {
-        if (session is not null)
+        _policy.Pin(gateway);
+        if (_link.Current is { } session)
         {
-            _link.Drop(session);
+            DropIfExcluded(session);
         }
     }
 
-    /// <inheritdoc/>
-    public void Heard(UpstreamConnection connection, TimeSpan? age, LogPosition position) => _policy.OnHeard(connection.Gateway, age, position);
+    private bool DropIfExcluded(LinkSession session)
+    {
+        var isExcluded = _policy.Excludes(session.Gateway);
+        if (isExcluded)
+        {
+            _link.Drop(session);
+        }
+
+        return isExcluded;
+    }
+
+    void IUpstream.Heard(UpstreamConnection connection, TimeSpan? age, LogPosition position, bool isPaused) =>
+        _policy.OnHeard(connection.Gateway, age, position, isPaused);
 
     public async ValueTask DisposeAsync()
     {

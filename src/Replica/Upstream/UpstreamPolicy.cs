@@ -29,6 +29,12 @@ internal sealed class UpstreamPolicy(
 
     public int Others => Locked(() => _chooser.Others);
 
+    /// <inheritdoc cref="UpstreamChooser.Pin"/>
+    public void Pin(string? gateway) => Locked(() => _chooser.Pin = gateway);
+
+    /// <inheritdoc cref="UpstreamChooser.Excludes"/>
+    public bool Excludes(string gateway) => Locked(() => _chooser.Excludes(gateway));
+
     /// <inheritdoc/>
     public override TimeSpan? Period => Locked(() => _chooser.Period);
 
@@ -55,12 +61,12 @@ internal sealed class UpstreamPolicy(
     public void OnBehind() => Locked(() => _chooser.OnBehind(Now));
 
     /// <summary>A source said how far it is.</summary>
-    public void OnHeard(string gateway, TimeSpan? age, LogPosition position)
+    public void OnHeard(string gateway, TimeSpan? age, LogPosition position, bool isPaused = false)
     {
         // For every page.
         lock (_gate)
         {
-            _chooser.OnHeard(gateway, age, position, Now);
+            _chooser.OnHeard(gateway, age, position, Now, isPaused);
         }
     }
 

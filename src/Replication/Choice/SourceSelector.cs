@@ -49,6 +49,7 @@ public sealed class SourceSelector(SourceOptions options, Random random)
     private TimeSpan _heardAt;
     private TimeSpan? _age;
     private LogPosition _position;
+    private bool _isPaused;
 
     // Since when the current source has not known its age, or has been too old.
     private TimeSpan? _staleSince;
@@ -76,7 +77,7 @@ public sealed class SourceSelector(SourceOptions options, Random random)
     {
         (_upSince, _heardAt, _age, _position, _staleSince) = (now, now, null, default, null);
         _selector.OnConnected(source, now, isReturn: source == _better, ++_ups <= 2 ? options.FirstReturnAfter : options.ReturnAfter);
-        (_better, _behindAt) = (null, null);
+        (_better, _behindAt, _isPaused) = (null, null, false);
     }
 
     /// <summary>The current source is not linked any more.</summary>
@@ -94,6 +95,9 @@ public sealed class SourceSelector(SourceOptions options, Random random)
     /// <summary>The same where the source is still of the history that it had.</summary>
     [OverloadResolutionPriority(-1)]
     public void OnHeard(TimeSpan? age, Revision revision, TimeSpan now) => OnHeard(age, _position with { Revision = revision }, now);
+
+    /// <summary>Whether an operator has paused the current source. It is stale then, whatever its age.</summary>
+    internal void SetPaused(bool isPaused) => _isPaused = isPaused;
 
     /// <summary>The current source was given up.</summary>
     public void OnLeft(string source, SourceFault fault, TimeSpan now)
@@ -126,7 +130,7 @@ public sealed class SourceSelector(SourceOptions options, Random random)
 
     internal bool IsBehind(TimeSpan now) => now - _behindAt is { } since && since >= BehindAfter && since < 2 * options.LookPeriod + BehindAfter;
 
-    internal bool IsStale(TimeSpan now) => AgeAt(now) > options.StaleAfter || IsBehind(now);
+    internal bool IsStale(TimeSpan now) => _isPaused || AgeAt(now) > options.StaleAfter || IsBehind(now);
 
     /// <summary>Age of the current source now: what it said last, and the time since. One that never knew its age is as old as the link.</summary>
     private TimeSpan AgeAt(TimeSpan now) => _age is { } age ? age + (now - _heardAt) : now - (_staleSince ?? _upSince);
@@ -159,7 +163,8 @@ public sealed class SourceSelector(SourceOptions options, Random random)
         // Revisions of two histories say nothing of each other: the one that the hub was restored to is further.
         var isFurther = seen.Position.History.Replaces(_position.History)
             || seen.Position.Revision > _position.Revision
-            || (seen.Position.Revision == _position.Revision && theirs is { } other && other + (options.StaleAfter / 2) < age);
+            || (seen.Position.Revision == _position.Revision && theirs is { } other
+                && (_isPaused || other + (options.StaleAfter / 2) < age));
         if (isFurther && (IsStale(now) || (!_position.History.IsNone && seen.Position.History.Replaces(_position.History))))
         {
             OnLeft(current, SourceFault.Stale, now);

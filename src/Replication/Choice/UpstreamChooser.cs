@@ -37,7 +37,16 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
     private bool _isAtHub;
     private bool _looksInTrouble;
 
+    /// <summary>
+    /// Also those that a pin rules out: with no other source, the replica would stop for good at a pinned one that is wrong.
+    /// </summary>
     public int Others => choice.Others;
+
+    /// <summary>The only gateway that the link may use, as an operator has set it; null for any.</summary>
+    public string? Pin { get; set; }
+
+    /// <summary>True for a gateway that the pin rules out. A link to it is to be dropped, which is not the fault of that source.</summary>
+    public bool Excludes(string gateway) => Pin is not null && Pin != gateway;
 
     /// <summary>Between two calls of <see cref="TakeProbes"/>.</summary>
     public TimeSpan Period => IsWatched ? Tick : TimeSpan.FromSeconds(1);
@@ -50,7 +59,7 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
     public IReadOnlyList<string> Order(IReadOnlyList<string> candidates, Func<string, bool> isDownstream, TimeSpan now)
     {
         choice.SetCandidates(candidates);
-        return [.. choice.Order(now).Where(gateway => !isDownstream(gateway))];
+        return [.. choice.Order(now).Where(gateway => !Excludes(gateway) && !isDownstream(gateway))];
     }
 
     /// <summary>A source was given up, or could not be used.</summary>
@@ -70,11 +79,13 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
     public void OnBehind(TimeSpan now) => choice.OnBehind(now);
 
     /// <summary>A page of a source said how far it is.</summary>
-    public void OnHeard(string gateway, TimeSpan? age, LogPosition position, TimeSpan now)
+    /// <param name="isPaused">An operator has paused that source.</param>
+    public void OnHeard(string gateway, TimeSpan? age, LogPosition position, TimeSpan now, bool isPaused = false)
     {
         if (choice.Current == gateway)
         {
             choice.OnHeard(age, position, now);
+            choice.SetPaused(isPaused);
             _pulse.OnPage(age, now);
         }
     }
@@ -104,7 +115,7 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
         choice.SetCandidates(candidates);
         _looksInTrouble = IsInTrouble(now) || choice.IsBehind(now);
         IReadOnlyList<string> probes = _looksInTrouble ? choice.NextLooksInTrouble(now) : choice.NextLook(now) is { } look ? [look] : [];
-        return [.. probes.Where(gateway => !isDownstream(gateway))];
+        return [.. probes.Where(gateway => !Excludes(gateway) && !isDownstream(gateway))];
     }
 
     /// <summary>
@@ -114,6 +125,11 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
     /// <param name="cluster">That of this replica's data.</param>
     public bool? IsBetter(SourceLook look, SourceDescription seen, ClusterUuid cluster, TimeSpan now)
     {
+        if (Excludes(look.Gateway))
+        {
+            return false;
+        }
+
         if (!IsInTrouble(now) || seen.Cluster.IsNone || seen.Cluster != cluster || seen.Node == self)
         {
             return IsPreferred(look, seen, cluster, now);

@@ -10,7 +10,7 @@ internal sealed class PullLink(IUpstream upstream, UpstreamConnection connection
 
     public string Gateway => connection.Gateway;
 
-    public void Heard(TimeSpan? age, LogPosition position) => upstream.Heard(connection, age, position);
+    public void Heard(TimeSpan? age, LogPosition position, bool isPaused) => upstream.Heard(connection, age, position, isPaused);
 
     public void Leave(SourceFault fault, string why) => upstream.Leave(connection, fault, why);
 }

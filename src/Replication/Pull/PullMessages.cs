@@ -13,6 +13,12 @@ public abstract record PullEvent
 
     public sealed record LinkLost : PullEvent;
 
+    internal sealed record Paused(PauseCauses Cause) : PullEvent;
+
+    internal sealed record Resumed(PauseCauses Cause) : PullEvent;
+
+    internal sealed record Described(long Attempt, SourceDescription Seen) : PullEvent;
+
     /// <summary>A wait that was asked for is over.</summary>
     public sealed record WaitOver(long Attempt) : PullEvent;
 
@@ -60,6 +66,15 @@ public abstract record PullAction
 {
     /// <summary>Ask the source to open a session after this position.</summary>
     public sealed record Open(long Attempt, ClusterUuid Cluster, LogPosition Position, ChainHash Chain, PageEncoding Accepts) : PullAction;
+
+    /// <summary>Ask the source for its description; say Described or CallFailed.</summary>
+    internal sealed record Describe(long Attempt) : PullAction;
+
+    /// <summary>End the download of a snapshot. What was received stays.</summary>
+    internal sealed record CancelBootstrap : PullAction;
+
+    /// <summary>Delete what was received of a snapshot.</summary>
+    internal sealed record DiscardSnapshot : PullAction;
 
     /// <summary>Ask for a page.</summary>
     public sealed record Next(long Attempt, NextPageRequest Request) : PullAction;

@@ -18,7 +18,7 @@ internal interface IPullLink
 {
     string Gateway { get; }
 
-    void Heard(TimeSpan? age, LogPosition position);
+    void Heard(TimeSpan? age, LogPosition position, bool isPaused);
 
     void Leave(SourceFault fault, string why);
 }
@@ -28,6 +28,9 @@ internal interface IPulledStore
 {
     /// <summary>Any thread may read it.</summary>
     StoreProgress Progress { get; }
+
+    /// <summary>Why the disk takes no more pages, and the data directory; null if it has enough free space.</summary>
+    (string Problem, string Path)? LowDisk { get; }
 
     /// <summary>Sender and state of the snapshot. Only after <see cref="PullEvent.SnapshotReceived"/>.</summary>
     (NodeId Source, StoreProgress Progress) Received { get; }

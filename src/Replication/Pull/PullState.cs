@@ -20,6 +20,20 @@ public enum PullState
 
     /// <summary>Receives a copy of the source's state, because it cannot go on from where it stands. Reads go on from the last View.</summary>
     Bootstrapping = 5,
+
+    /// <summary>
+    /// Has a link and applies nothing, because an operator has paused it or its disk is low. Reads go on from the last View.
+    /// </summary>
+    Paused = 6,
+}
+
+/// <summary>Why a replica applies nothing. Each cause begins and ends on its own.</summary>
+[Flags]
+internal enum PauseCauses
+{
+    None = 0,
+    Operator = 1,
+    LowDisk = 2,
 }
 
 /// <summary>Why a replica stopped pulling.</summary>

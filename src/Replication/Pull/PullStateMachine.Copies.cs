@@ -6,6 +6,23 @@ namespace Quicksilver.Replication;
 /// <content>Copies of a source's state: of everything, or of keyspaces to add.</content>
 public sealed partial class PullStateMachine
 {
+    /// <summary>Keyspaces that are to be held and are not. Null where there are none.</summary>
+    private sealed class Addition
+    {
+        /// <summary>Revision of their copy, once it is here: pages are applied up to it, and then it is put in place.</summary>
+        public Revision? At { get; set; }
+
+        /// <summary>No copy came. What is held already is pulled until the next try.</summary>
+        public bool IsPaused { get; set; }
+
+        /// <summary>Copies that did not come from this source.</summary>
+        public int FailuresHere { get; set; }
+
+        public int Tries { get; set; }
+
+        public string? Trouble { get; set; }
+    }
+
     private void OnReceived(Revision at, List<PullAction> effects)
     {
         if (_replaces)
@@ -59,7 +76,7 @@ public sealed partial class PullStateMachine
         }
 
         (_isDamaged, Trouble) = (true, damaged.Why);
-        if (State != PullState.Pulling)
+        if (State != PullState.Pulling && !WaitsForDisk)
         {
             return;
         }

@@ -10,6 +10,8 @@ public sealed partial class PullStateMachine
 
     private const string NotRestored = "the upstream has not heard yet that the hub was restored";
 
+    private const string Loop = "replication loop: the upstream replicates from this node";
+
     // Sources that have other records at the position in _own, and what they have there.
     private readonly Dictionary<NodeId, Contradiction> _against = [];
 
@@ -32,11 +34,11 @@ public sealed partial class PullStateMachine
 
         if (self != default && path.Contains(self))
         {
-            LeaveOrWait(PullProblem.Cycle, "replication loop: the upstream replicates from this node", effects);
+            LeaveOrWait(PullProblem.Cycle, Loop, effects);
             return false;
         }
 
-        Path = path;
+        Route = path;
         return true;
     }
 

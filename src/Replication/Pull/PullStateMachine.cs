@@ -8,7 +8,8 @@ namespace Quicksilver.Replication;
 ///
 /// Disconnected -> Probing -> Pulling; any loss, reorder or doubt leads back to Probing, with a growing wait in between where
 /// something failed. Where the source's log begins after the replica's position: Probing -> Bootstrapping -> Probing. What no retry can
-/// mend ends in Stopped. The replica's own position is all it ever resumes from.
+/// mend ends in Stopped. The replica's own position is all it ever resumes from. An operator or a low disk leads to Paused, and
+/// back to Probing.
 ///
 /// A source that fails again and again, or is the wrong one, is left for another where there is one. Where a source has other records at
 /// the same position, it is distrusted first. The replica's own state is given up, and kept aside, only when two independent sources agree
@@ -87,23 +88,6 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
         public Dictionary<long, (LogPage Page, long At)> Arrived { get; } = [];
     }
 
-    /// <summary>Keyspaces that are to be held and are not. Null where there are none.</summary>
-    private sealed class Addition
-    {
-        /// <summary>Revision of their copy, once it is here: pages are applied up to it, and then it is put in place.</summary>
-        public Revision? At { get; set; }
-
-        /// <summary>No copy came. What is held already is pulled until the next try.</summary>
-        public bool IsPaused { get; set; }
-
-        /// <summary>Copies that did not come from this source.</summary>
-        public int FailuresHere { get; set; }
-
-        public int Tries { get; set; }
-
-        public string? Trouble { get; set; }
-    }
-
     public PullState State { get; private set; }
 
     /// <summary>A copy of keyspaces to add is here, or is being received.</summary>
@@ -130,7 +114,10 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
     public long Bootstraps { get; private set; }
 
     /// <summary>The source, the node it pulls from, and so on up to the hub; empty where there is no session.</summary>
-    public NodeId[] Path { get; private set; } = [];
+    public NodeId[] Path => IsPausedBy(PauseCauses.Operator) ? [] : Route;
+
+    /// <summary>The nodes that writes pass on their way to the hub: as <see cref="Path"/>, but also during a pause.</summary>
+    internal NodeId[] Route { get; private set; } = [];
 
     /// <summary>Sets where the replica stands. Before the first event, and after its store was filled by other means.</summary>
     public void Reset(StoreProgress progress)
@@ -160,6 +147,21 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
                 break;
             case PullEvent.WaitOver over when over.Attempt == _attempt && State == PullState.Waiting:
                 Probe(effects);
+                break;
+            case PullEvent.Paused paused:
+                OnPaused(paused.Cause, effects);
+                break;
+            case PullEvent.Resumed resumed:
+                OnResumed(resumed.Cause, effects);
+                break;
+            case PullEvent.WaitOver over when over.Attempt == _attempt && State == PullState.Paused:
+                effects.Add(new PullAction.Describe(_attempt));
+                break;
+            case PullEvent.Described described when described.Attempt == _attempt && State == PullState.Paused:
+                OnDescribed(described.Seen, effects);
+                break;
+            case PullEvent.CallFailed failed when failed.Attempt == _attempt && State == PullState.Paused:
+                OnDescribed(null, effects);
                 break;
             case PullEvent.Opened opened when opened.Attempt == _attempt && State == PullState.Probing:
                 OnOpened(opened.Answer, effects);
@@ -242,6 +244,12 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
     private void Probe(List<PullAction> effects)
     {
         Leave(PullState.Probing);
+        if (IsPausedBy(PauseCauses.Operator))
+        {
+            EnterPause(effects);
+            return;
+        }
+
         effects.Add(new PullAction.Open(
             _attempt, _own.Cluster, _own.Position, _own.Chain, _link.RoundTrip >= options.CompressFrom ? PageEncoding.Zstd : PageEncoding.None));
     }
@@ -279,21 +287,7 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
                     break;
                 }
 
-                if (_pull.Cluster.IsNone)
-                {
-                    _pull.Cluster = answer.Cluster;
-                    _pull.Position = answer.Source with { Revision = Revision.None };
-                }
-
-                State = PullState.Pulling;
-                Sessions++;
-                Source = answer.Source;
-                _pull.Session = answer.Session;
-                while (_pull.NextRequest < Window)
-                {
-                    Ask(effects);
-                }
-
+                BeginPull(answer, effects);
                 break;
             case OpenPullStatus.TooOld:
                 Source = answer.Source;
@@ -309,7 +303,7 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
                 LeaveOrStop(StopReason.Self, "the upstream is this node itself; correct Quicksilver:Upstreams", effects);
                 break;
             case OpenPullStatus.Cycle:
-                LeaveOrWait(PullProblem.Cycle, "replication loop: the upstream replicates from this node", effects);
+                LeaveOrWait(PullProblem.Cycle, Loop, effects);
                 break;
             case OpenPullStatus.NotHeld:
                 LeaveOrWait(PullProblem.NotHeld, "the upstream does not replicate all keyspaces that this node needs (Quicksilver:Keyspaces)", effects);
@@ -325,6 +319,36 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
                 // Not available, or something that only a newer source says.
                 BackOff(PullProblem.SourceUnavailable, "the upstream is not available", effects);
                 break;
+        }
+    }
+
+    private void BeginPull(OpenPullAnswer answer, List<PullAction> effects)
+    {
+        Source = answer.Source;
+        if (IsPausedBy(PauseCauses.LowDisk))
+        {
+            if (!IsAdding)
+            {
+                // A snapshot that is not needed after all may be what fills the disk.
+                effects.Add(new PullAction.DiscardSnapshot());
+            }
+
+            EnterPause(effects);
+            return;
+        }
+
+        if (_pull.Cluster.IsNone)
+        {
+            _pull.Cluster = answer.Cluster;
+            _pull.Position = answer.Source with { Revision = Revision.None };
+        }
+
+        State = PullState.Pulling;
+        Sessions++;
+        _pull.Session = answer.Session;
+        while (_pull.NextRequest < Window)
+        {
+            Ask(effects);
         }
     }
 
@@ -469,6 +493,6 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
         State = next;
         _attempt++;
         _pull = new() { Cluster = _own.Cluster, Position = _own.Position };
-        Path = [];
+        Route = [];
     }
 }

@@ -10,6 +10,8 @@ internal sealed class PulledStore(NodeStore store, SnapshotReceiver receiver) : 
 
     public StoreProgress Progress => store.Progress;
 
+    public (string Problem, string Path)? LowDisk => store.Disk.Problem is { } problem ? (problem, store.Path) : null;
+
     public (NodeId Source, StoreProgress Progress) Received => (receiver.Whole.Header!.Source, receiver.Whole.Header!.Progress);
 
     public bool Subscribe(Subscription wanted)

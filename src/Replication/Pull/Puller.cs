@@ -25,6 +25,8 @@ internal sealed partial class Puller
     private IPullLink? _followed;
     private ReplicationStatus _status = new(PullState.Disconnected, StopReason.None, PullProblem.None, null, null, null, 0, 0, 0, 0, 0, 0);
     private NodeId[] _path = [];
+    private NodeId[] _route = [];
+    private bool _awaitsOutcome;
     private (PullState State, PullProblem Problem) _logged = (PullState.Disconnected, PullProblem.None);
 
     /// <param name="time">Only read, never waited for.</param>
@@ -49,6 +51,9 @@ internal sealed partial class Puller
     /// <inheritdoc cref="Replicator.Path"/>
     public NodeId[] Path => Volatile.Read(ref _path);
 
+    /// <inheritdoc cref="PullStateMachine.Route"/>
+    public NodeId[] Route => Volatile.Read(ref _route);
+
     public ReplicationStatus Status => Volatile.Read(ref _status);
 
     /// <summary>Before the first step. When it returns, the store holds nothing that is not wanted.</summary>
@@ -65,6 +70,11 @@ internal sealed partial class Puller
         _followed = link ?? _followed;
         _actions.Clear();
         _machine.Newest = (_fence.Cluster, _fence.Newest);
+        if (!_awaitsOutcome && CheckDisk() is { } changed)
+        {
+            _machine.Step(changed, _actions);
+        }
+
         _machine.Step(happened, _actions);
         PullEvent? outcome = null;
         foreach (var action in _actions)
@@ -72,8 +82,28 @@ internal sealed partial class Puller
             outcome = Do(action) ?? outcome;
         }
 
+        _awaitsOutcome = outcome is not null;
         Publish();
         return outcome;
+    }
+
+    /// <summary>The event for a disk that has become low, or has space again. It needs no timer: a pause has events of its own.</summary>
+    private PullEvent? CheckDisk()
+    {
+        var low = _store.LowDisk;
+        if (low.HasValue == _machine.IsPausedBy(PauseCauses.LowDisk) || _machine.State == PullState.Stopped)
+        {
+            return null;
+        }
+
+        if (low is var (problem, path))
+        {
+            LogNoRoom(problem, path);
+            return new PullEvent.Paused(PauseCauses.LowDisk);
+        }
+
+        LogRoom();
+        return new PullEvent.Resumed(PauseCauses.LowDisk);
     }
 
     private PullEvent? Do(PullAction action)
@@ -89,6 +119,9 @@ internal sealed partial class Puller
             case PullAction.LeaveSource leave:
                 LogLeaves(_followed?.Gateway ?? "", leave.Why);
                 _followed?.Leave(leave.Fault, leave.Why);
+                return null;
+            case PullAction.DiscardSnapshot:
+                _writer.DiscardSnapshot();
                 return null;
             case PullAction.Open:
                 _writer.BeginSession();
@@ -135,10 +168,18 @@ internal sealed partial class Puller
         if (page is { Status: PageStatus.Ok })
         {
             _clock.Hear(page.LogTime, page.Source.Revision, at);
-            link.Heard(page.SourceAge, page.Source);
+            link.Heard(page.SourceAge, page.Source, page.IsSourcePaused);
         }
 
         return new PullEvent.PageArrived(next.Attempt, next.Request.Number, page, at);
+    }
+
+    /// <summary>To be called as soon as a description arrives. Returns its event.</summary>
+    public PullEvent OnDescribed(PullAction.Describe describe, SourceDescription seen, IPullLink link)
+    {
+        _clock.Hear(_clock.Now, seen.Position.Revision, _time.GetTimestamp());
+        link.Heard(seen.Age, seen.Position, isPaused: false);
+        return new PullEvent.Described(describe.Attempt, seen);
     }
 
     /// <summary>A step threw: a fault of this code. It must be seen, and reads must go on. No step may follow.</summary>
@@ -151,6 +192,7 @@ internal sealed partial class Puller
     private void Publish()
     {
         Volatile.Write(ref _path, _machine.Path);
+        Volatile.Write(ref _route, _machine.Route);
         var gateway = _driver.Gateway;
         Volatile.Write(ref _status, new(
             _machine.State, _machine.StopReason, _machine.Problem, _machine.Trouble, gateway, _machine.Source,
@@ -211,4 +253,10 @@ internal sealed partial class Puller
 
     [LoggerMessage(13, LogLevel.Warning, "Failing over from upstream {Source}: {Why}")]
     private partial void LogLeaves(string source, string why);
+
+    [LoggerMessage(19, LogLevel.Error, "{Problem}. Its data directory is {Path}; replication is paused, reads continue")]
+    private partial void LogNoRoom(string problem, string path);
+
+    [LoggerMessage(20, LogLevel.Information, "The disk has free space again; replicating")]
+    private partial void LogRoom();
 }

@@ -26,7 +26,6 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
     private readonly Subscription _wanted;
     private readonly Puller _puller;
     private readonly LinkFollower _links;
-    private readonly PageFetcher _pages;
     private readonly SnapshotReceiver _snapshots;
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _stop = new();
@@ -44,13 +43,15 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
         _snapshots = new(self, store, _wanted, happened => Report(happened), logger, _stop.Token);
         _puller = new(
             self, new(options, random, self.Node, _wanted), new PulledStore(store, _snapshots), new StoreFence(store), this, clock, time, logger);
-        _pages = new(store, _puller.Spans, time, logger);
     }
 
     private readonly record struct Happened(PullEvent Event, PullLink? Link);
 
     /// <summary>The node that is pulled from, the one that it pulls from, and so on up to the hub; empty where nobody is.</summary>
     public NodeId[] Path => _puller.Path;
+
+    /// <inheritdoc cref="PullStateMachine.Route"/>
+    internal NodeId[] Route => _puller.Route;
 
     public ReplicationStatus Status => _puller.Status;
 
@@ -69,6 +70,10 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
     /// <summary>What is on disk is damaged: a copy of a source that has the same history takes its place.</summary>
     /// <param name="again">The copy that was taken last is damaged as well.</param>
     public void Heal(string why, bool again) => Report(new PullEvent.Damaged(why, again) { Copies = _store.Progress.FullCopies });
+
+    /// <summary>Begins or ends an operator's pause. No page that arrives after a pause has begun is applied. Does not block.</summary>
+    internal void SetPaused(bool isPaused) =>
+        Report(isPaused ? new PullEvent.Paused(PauseCauses.Operator) : new PullEvent.Resumed(PauseCauses.Operator));
 
     public async Task StopAsync()
     {
@@ -121,7 +126,11 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
                 break;
             case PullAction.Next next:
                 _ = CallAsync(next.Attempt, async (link, cancellation) => _puller.OnPage(
-                    next, await _pages.PullAsync(link.Connection.Source, next.Request, cancellation).ConfigureAwait(false), link));
+                    next, await PullAsync(link.Connection.Source, next.Request, cancellation).ConfigureAwait(false), link));
+                break;
+            case PullAction.Describe describe:
+                _ = CallAsync(describe.Attempt, async (link, cancellation) => _puller.OnDescribed(
+                    describe, await link.Connection.Source.DescribeAsync(cancellation).ConfigureAwait(false), link));
                 break;
             case PullAction.Wait wait:
                 _ = WaitAsync(wait.Duration, new PullEvent.WaitOver(wait.Attempt));
@@ -131,6 +140,9 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
                 break;
             case PullAction.Bootstrap bootstrap:
                 _snapshots.Begin(bootstrap, _links.Current?.Connection);
+                break;
+            case PullAction.CancelBootstrap:
+                _snapshots.Cancel();
                 break;
             default:
                 throw new InvalidOperationException($"Unknown effect {action}.");
@@ -154,6 +166,23 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
         {
             // Whatever it was: nothing is lost by asking again.
             Report(new PullEvent.CallFailed(attempt, e.Message));
+        }
+    }
+
+    private async Task<LogPage> PullAsync(ILogSource source, NextPageRequest request, CancellationToken cancellation)
+    {
+        var spans = _puller.Spans;
+        using var traced = Traces.Guard(() => spans.Start(Traces.Pull, ActivityKind.Client, default));
+        var span = traced.Span;
+        try
+        {
+            var page = await source.NextAsync(request, cancellation).ConfigureAwait(false);
+            spans.OnPulled(page, span);
+            return page;
+        }
+        catch (Exception e) when (span.Fails(e))
+        {
+            throw;
         }
     }
 

@@ -13,6 +13,7 @@ internal sealed partial class SnapshotReceiver(
     private readonly NodeStore _store = store;
     private readonly ILogger _logger = logger;
     private Task<IncomingSnapshot?> _receiving = Task.FromResult<IncomingSnapshot?>(null);
+    private Action? _cancel;
 
     /// <summary>The snapshot that is being received; null for none. Any thread may read it.</summary>
     public SnapshotProgress? Progress => _copy.Progress;
@@ -21,8 +22,16 @@ internal sealed partial class SnapshotReceiver(
     public IncomingSnapshot Whole => _receiving.Result!;
 
     /// <param name="connection">The download uses this link, and not one that comes while it waits. Null if none is up.</param>
-    public void Begin(PullAction.Bootstrap bootstrap, UpstreamConnection? connection) =>
-        _receiving = ReceiveAsync(bootstrap, connection, _receiving);
+    public void Begin(PullAction.Bootstrap bootstrap, UpstreamConnection? connection)
+    {
+        // Not disposed: it has no timer, and may be cancelled after its download has ended.
+        var cancelled = new CancellationTokenSource();
+        _cancel = cancelled.Cancel;
+        _receiving = ReceiveAsync(bootstrap, connection, _receiving, cancelled.Token);
+    }
+
+    /// <summary>Ends the last download, if it still runs.</summary>
+    public void Cancel() => _cancel?.Invoke();
 
     /// <summary>Closes <see cref="Whole"/>.</summary>
     public void Release()
@@ -35,7 +44,8 @@ internal sealed partial class SnapshotReceiver(
     public async Task EndAsync() => (await _receiving.ConfigureAwait(false))?.Dispose();
 
     /// <summary>One at a time: they share a directory.</summary>
-    private async Task<IncomingSnapshot?> ReceiveAsync(PullAction.Bootstrap bootstrap, UpstreamConnection? connection, Task<IncomingSnapshot?> before)
+    private async Task<IncomingSnapshot?> ReceiveAsync(
+        PullAction.Bootstrap bootstrap, UpstreamConnection? connection, Task<IncomingSnapshot?> before, CancellationToken cancelled)
     {
         (await before.ConfigureAwait(false))?.Dispose();
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
@@ -46,7 +56,7 @@ internal sealed partial class SnapshotReceiver(
                 throw new InvalidOperationException("The connection to the upstream is down.");
             }
 
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(stop, connection.Lost);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(stop, connection.Lost, cancelled);
             var snapshot = await _copy.ReceiveAsync(
                 connection.Snapshots, connection.Node, isOfUse: null, linked.Token, wanted, bootstrap.Adds ? _store.Progress.Subscription : null).ConfigureAwait(false);
             report(new PullEvent.SnapshotReceived(bootstrap.Attempt, snapshot.Header!.Progress.Position.Revision));
@@ -54,7 +64,7 @@ internal sealed partial class SnapshotReceiver(
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            if (bootstrap.Adds && !stop.IsCancellationRequested)
+            if (bootstrap.Adds && !stop.IsCancellationRequested && !cancelled.IsCancellationRequested)
             {
                 LogNotAdded(e.Message);
             }

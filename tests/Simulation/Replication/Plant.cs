@@ -49,4 +49,13 @@ internal enum Plant
 
     /// <summary>A replica that is to hold more keyspaces goes on as if it held them.</summary>
     ForgetsToAdd = 15,
+
+    /// <summary>A paused replica pulls again when it has connected anew.</summary>
+    NewLinkEndsAPause = 16,
+
+    /// <summary>A replica applies pages although its disk is low.</summary>
+    IgnoresALowDisk = 17,
+
+    /// <summary>A pinned replica selects its upstream as before.</summary>
+    IgnoresAPin = 18,
 }

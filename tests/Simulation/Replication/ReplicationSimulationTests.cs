@@ -44,6 +44,8 @@ public sealed class ReplicationSimulationTests
             "open: NotHeld", "copies that were not held", "copies of parts begun", "sessions at parts", "positions that a part does not know",
             "parts read by keyspace", "parts cut between records", "pages that only say how far", "pages applied in part",
             "restarts for other keyspaces when nothing is wrong", "pages compressed", "early failovers",
+            "pauses", "low disks", "pages dropped for a pause", "pages dropped for a low disk", "lags heard during a pause",
+            "snapshots ended by a pause", "paused upstreams left", "links dropped for a pin",
         })
         {
             Assert.True(counts.GetValueOrDefault(what) > 0, $"'{what}' did not happen in {count} histories.");
@@ -66,6 +68,9 @@ public sealed class ReplicationSimulationTests
     [InlineData((int)Plant.ServesWhatItLacks, "subset")]
     [InlineData((int)Plant.SendsEverything, "selection")]
     [InlineData((int)Plant.ForgetsToAdd, "liveness")]
+    [InlineData((int)Plant.NewLinkEndsAPause, "pause")]
+    [InlineData((int)Plant.IgnoresALowDisk, "disk")]
+    [InlineData((int)Plant.IgnoresAPin, "pin")]
     public void A_bug_planted_in_a_tree_is_found_within_a_hundred_histories(int plant, string checker) =>
         Assert.Contains(Enumerable.Range(1, 100), seed => ReplicationSimulation.Run(seed, (Plant)plant).Wrong.Exists(
             wrong => wrong.StartsWith($"{checker}: ", StringComparison.Ordinal)));

@@ -46,6 +46,9 @@ internal sealed class SimulatedCopy(World world, SimulatedNode node, SimulatedRe
         Continue(attempt, connection);
     }
 
+    /// <summary>Whatever is still in flight is ignored.</summary>
+    public void Cancel() => _attempt = -1;
+
     private bool IsOfUse(SimulatedSnapshot snapshot) =>
         snapshot.Progress.Subscription.Equals(node.Wanted) && Equals(snapshot.Except, _held) && snapshot.Progress.Position.Revision >= node.Store.Last;
 

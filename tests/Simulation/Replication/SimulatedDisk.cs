@@ -67,6 +67,9 @@ internal sealed class SimulatedDisk(World world, SimulatedNode node) : IPulledSt
         return adds;
     }
 
+    public (string Problem, string Path)? LowDisk =>
+        node.IsLowOnDisk && world.Plant != Plant.IgnoresALowDisk ? ("low", node.Id.Value) : null;
+
     public StoreProgress Apply(LogPage page, (Revision Revision, ChainHash Chain)? upTo)
     {
         node.Store.Apply(page, upTo);

@@ -59,6 +59,11 @@ internal sealed class SimulatedNode
     /// <summary>Its disk is slow.</summary>
     public bool IsSlow { get; set; }
 
+    public bool IsLowOnDisk { get; set; }
+
+    /// <summary>An operator has paused this process.</summary>
+    public bool IsPaused => Replicator?.IsPaused == true;
+
     /// <summary>True where the membership table of its region names it.</summary>
     public bool IsListed => IsUp || _world.Now - _changedAt < Tuning.DeclaredDeadAfter;
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Model;
 using Quicksilver.Replication;
+using Quicksilver.Simulation.Replication.Checkers;
 
 namespace Quicksilver.Simulation.Replication;
 
@@ -15,6 +16,7 @@ internal sealed class SimulatedReplicator : IPullDriver
     private readonly SimulatedUpstream _upstream;
     private readonly SimulatedCopy _copy;
     private readonly Queue<(PullEvent Event, IPullLink? Link)> _events = new();
+    private readonly PauseChecker _pauses;
     private Connection? _measuring;
     private bool _isBusy;
 
@@ -24,6 +26,7 @@ internal sealed class SimulatedReplicator : IPullDriver
         _node = node;
         _upstream = upstream;
         _copy = new(world, node, this);
+        _pauses = new(node, world.Verdict);
         var machine = new PullStateMachine(Tuning.Pull, new Random(world.Random.Next()), node.Id, world.Plant == Plant.ForgetsToAdd ? null : node.Wanted);
         Puller = new(new(node.Id, node.Region, node.Id.Value), machine, disk, disk, this, clock, node.Time, NullLogger.Instance);
         Puller.Start(node.Wanted);
@@ -38,6 +41,8 @@ internal sealed class SimulatedReplicator : IPullDriver
     public Connection? Connection => _upstream.Current;
 
     public string? Gateway => Connection?.Target.Id.Value;
+
+    public bool IsPaused { get; private set; }
 
     /// <summary>For people.</summary>
     public string Status => $"{Puller.Status.State} {Puller.Status.StopReason} {Puller.Status.Problem} {Puller.Status.Trouble}";
@@ -66,6 +71,13 @@ internal sealed class SimulatedReplicator : IPullDriver
         Happen(new PullEvent.LinkLost());
     }
 
+    /// <summary>What an operator does.</summary>
+    public void SetPaused(bool isPaused)
+    {
+        IsPaused = isPaused;
+        Happen(isPaused ? new PullEvent.Paused(PauseCauses.Operator) : new PullEvent.Resumed(PauseCauses.Operator));
+    }
+
     public void Happen(PullEvent happened, IPullLink? link = null)
     {
         _events.Enqueue((happened, link));
@@ -83,7 +95,15 @@ internal sealed class SimulatedReplicator : IPullDriver
     private void Step(PullEvent happened, IPullLink? link)
     {
         _isBusy = true;
-        if (Puller.Step(happened, link) is not { } outcome)
+        var before = _node.Store.Progress;
+        if (_world.Plant == Plant.NewLinkEndsAPause && happened is PullEvent.LinkUp)
+        {
+            Puller.Step(new PullEvent.Resumed(PauseCauses.Operator));
+        }
+
+        var outcome = Puller.Step(happened, link);
+        _pauses.Stepped(happened, before);
+        if (outcome is null)
         {
             _isBusy = false;
             return;
@@ -110,6 +130,17 @@ internal sealed class SimulatedReplicator : IPullDriver
                 Call<LogPage>(
                     next.Attempt, "next", (source, answer) => source.Source.Next(next.Request, answer), (connection, page) => OnPage(connection, next, page));
                 break;
+            case PullAction.Describe describe:
+                Call<SourceDescription>(describe.Attempt, "describe", Describe, (connection, seen) =>
+                {
+                    _world.Verdict.Count("lags heard during a pause", seen.Position.Revision > _node.Store.Last ? 1 : 0);
+                    Happen(Puller.OnDescribed(describe, seen, _upstream.LinkOf(connection)));
+                });
+                break;
+            case PullAction.CancelBootstrap:
+                _world.Verdict.Count("snapshots ended by a pause");
+                _copy.Cancel();
+                break;
             case PullAction.AddLater later:
                 _node.After(later.Duration, $"{_node.Id} may try to add again", () => Happen(new PullEvent.AddDue()));
                 break;
@@ -128,6 +159,8 @@ internal sealed class SimulatedReplicator : IPullDriver
                 throw new InvalidOperationException($"Unknown action {action}.");
         }
     }
+
+    private static void Describe(SimulatedNode source, Action<SourceDescription> answer) => answer(source.Source.Describe());
 
     private void Call<T>(long attempt, string what, Action<SimulatedNode, Action<T>> serve, Action<Connection, T> answered)
     {

@@ -8,9 +8,11 @@ internal sealed class SimulatedSource(World world, SimulatedNode node, Simulated
 {
     private readonly List<(Revision Wanted, Action Run)> _polls = [];
 
-    public PullServer Server { get; } = new(node.Id, disk, node.LogClock, Tuning.Source, node.Time, () => node.Replicator?.Puller.Path ?? [], null);
+    public PullServer Server { get; } =
+        new(node.Id, disk, node.LogClock, Tuning.Source, node.Time, () => node.Replicator?.Puller.Route ?? [], null);
 
-    public SourceDescription Describe() => Server.Describe(disk.Progress);
+    public SourceDescription Describe() =>
+        node.IsPaused ? Server.Describe(disk.Progress) with { Age = null } : Server.Describe(disk.Progress);
 
     public OpenPullAnswer Open(OpenPullRequest request)
     {
@@ -64,7 +66,7 @@ internal sealed class SimulatedSource(World world, SimulatedNode node, Simulated
         world.Checks.Sent(node, session.Child.Node, session.Subscription, page);
         var packed = Server.Pack(session, page);
         world.Verdict.Count(packed.Encoding == PageEncoding.Zstd ? "pages compressed" : $"page: {page.Status}");
-        reply(packed);
+        reply(packed with { IsSourcePaused = node.IsPaused });
         session.Leave(answered: page.Status == PageStatus.Ok);
     }
 

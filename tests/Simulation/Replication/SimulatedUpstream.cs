@@ -1,5 +1,6 @@
 using Quicksilver.Model;
 using Quicksilver.Replication;
+using Quicksilver.Simulation.Replication.Checkers;
 
 namespace Quicksilver.Simulation.Replication;
 
@@ -16,7 +17,8 @@ internal sealed class SimulatedUpstream(World world, SimulatedNode node)
     {
         public string Gateway => connection.Target.Id.Value;
 
-        public void Heard(TimeSpan? age, LogPosition position) => upstream._chooser.OnHeard(Gateway, age, position, world.Now);
+        public void Heard(TimeSpan? age, LogPosition position, bool isPaused) =>
+            upstream._chooser.OnHeard(Gateway, age, position, world.Now, isPaused);
 
         public void Leave(SourceFault fault, string why) => upstream.Leave(connection, fault, why);
     }
@@ -26,10 +28,25 @@ internal sealed class SimulatedUpstream(World world, SimulatedNode node)
 
     public int Others => _chooser.Others;
 
-    private IReadOnlyList<string> Candidates =>
+    public IReadOnlyList<string> Candidates =>
         RelayTopology.Of(node.Id, world.NeighboursOf(node), node.Upstreams, world.Relays, node.Store.Progress.Cluster.IsNone);
 
     public IPullLink LinkOf(Connection connection) => new Link(this, world, connection);
+
+    /// <inheritdoc cref="UpstreamChooser.Pin"/>
+    public string? Pinned { get; private set; }
+
+    /// <summary>What an operator does; null ends the pin.</summary>
+    public void Pin(string? gateway)
+    {
+        Pinned = gateway;
+        _chooser.Pin = world.Plant == Plant.IgnoresAPin ? null : gateway;
+        if (Current is { } connection && _chooser.Excludes(connection.Target.Id.Value))
+        {
+            world.Verdict.Count("links dropped for a pin");
+            Lose(connection, isDropped: true);
+        }
+    }
 
     public void Connect()
     {
@@ -146,6 +163,13 @@ internal sealed class SimulatedUpstream(World world, SimulatedNode node)
         _chooser.OnConnected(connection.Target.Id.Value, connection.Target.IsHub, world.Now);
         world.Checks.Linked(node, connection.Target);
         node.Replicator!.OnConnected(connection);
+        if (_chooser.Excludes(connection.Target.Id.Value))
+        {
+            // It was being opened when the pin came.
+            Lose(connection, isDropped: true);
+            return;
+        }
+
         Beat(connection, 0);
         Watch(connection);
     }
@@ -153,6 +177,7 @@ internal sealed class SimulatedUpstream(World world, SimulatedNode node)
     private void Beat(Connection connection, int misses) => After(connection, Tuning.HeartbeatPeriod, "beats", () =>
     {
         connection.Expire();
+        PauseChecker.Linked(node, connection.Target, world.Verdict);
         var end = Within<bool>(Tuning.HeartbeatTimeout, "a beat", isAnswered =>
         {
             if (isAnswered || misses + 1 < Tuning.MissesBeforeLost)
@@ -243,6 +268,7 @@ internal sealed class SimulatedUpstream(World world, SimulatedNode node)
         {
             case true:
                 world.Verdict.Count(look.WasBetter ? "early failovers" : "better sources");
+                world.Verdict.Count("paused upstreams left", current.Target.IsPaused ? 1 : 0);
                 world.Simulator.Note($"{node.Id} leaves {current.Target.Id} for {look.Gateway}, which is better");
                 Close(current);
                 Hold(other);

@@ -5,6 +5,7 @@ namespace Quicksilver.Simulation.Replication;
 /// <summary>The faults of one history, drawn one after the other until it heals.</summary>
 internal sealed class Strikes(World world, Action<int> write)
 {
+    private readonly Steering _steering = new(world);
     private bool _isOver;
 
     private Simulator Simulator => world.Simulator;
@@ -15,6 +16,10 @@ internal sealed class Strikes(World world, Action<int> write)
         world.Network.Repetition = Rate(0.03);
         world.Network.Change = Rate(0.01);
         Later();
+        if (Simulator.Chance(0.5))
+        {
+            _steering.Start();
+        }
     }
 
     // None in a third of the histories: what one fault would cover up, another one needs.
@@ -151,6 +156,7 @@ internal sealed class Strikes(World world, Action<int> write)
     {
         _isOver = true;
         world.Network.Heal();
+        _steering.End();
         var told = world.Nodes.ConvertAll(node => node.Wanted);
         Subscriptions.Settle(world);
         for (var i = 0; i < told.Count; i++)
