@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Contracts;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Replica;
@@ -9,10 +10,10 @@ internal sealed class NodeShards : IAsyncDisposable
 {
     private readonly ShardDriver _driver;
 
-    public NodeShards(NodeStore store, IValueSources sources, TimeProvider time, ILoggerFactory loggers)
+    public NodeShards(NodeStore store, IValueSources sources, Func<INodeCalls?> upstream, TimeProvider time, ILoggerFactory loggers)
     {
         Resolver = new(store, sources, time);
-        Mover = new(Resolver);
+        Mover = new(Resolver, new(store, upstream, time));
         Copies = new(Resolver, Mover, sources);
         _driver = new(store, Mover, sources, time, loggers.CreateLogger<ShardDriver>());
     }

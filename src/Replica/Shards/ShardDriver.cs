@@ -16,12 +16,16 @@ internal sealed partial class ShardDriver(NodeStore store, ShardMover mover, IVa
     /// <summary>A step is followed by a rest as long as itself, up to this, so that reads get the processor.</summary>
     private static readonly TimeSpan MaxRest = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>Between two questions for the table while the disk is low.</summary>
+    private static readonly TimeSpan AskPeriod = TimeSpan.FromSeconds(1);
+
     private readonly CancellationTokenSource _stop = new();
     private readonly ILogger _logger = logger;
     private Task _loop = Task.CompletedTask;
     private TimeSpan _pause = Period;
     private string? _reported;
     private bool _isWorking;
+    private long _askedAt;
 
     public void Start() => _loop = RunAsync();
 
@@ -48,6 +52,12 @@ internal sealed partial class ShardDriver(NodeStore store, ShardMover mover, IVa
     /// <returns>The time until the next one.</returns>
     private async Task<TimeSpan> StepAsync()
     {
+        if (time.GetElapsedTime(_askedAt) >= AskPeriod)
+        {
+            await mover.AskForTableAsync(_stop.Token).ConfigureAwait(false);
+            _askedAt = time.GetTimestamp();
+        }
+
         var map = PrepareReads();
         var begun = time.GetTimestamp();
         var result = await mover.StepAsync(_stop.Token).ConfigureAwait(false);
@@ -84,7 +94,7 @@ internal sealed partial class ShardDriver(NodeStore store, ShardMover mover, IVa
         {
             LogBegun(map.Revision);
         }
-        else if (result == MoveResult.Idle && _isWorking && mover.Problem is null)
+        else if (result == MoveResult.Idle && _isWorking && mover.Problem is null && !map.IsEarly)
         {
             LogSettled(map.Revision);
         }

@@ -22,14 +22,22 @@ internal enum MoveResult
 /// Makes the rows of a node agree with the shard table: it fetches the values that the node is to keep, and replaces the others by stubs. It keeps no state
 /// that a restart could lose: a pass that was interrupted begins again. One thread takes the steps (<see cref="ShardDriver"/>); any may read the status.
 /// </summary>
-internal sealed class ShardMover(ValueResolver resolver)
+internal sealed class ShardMover(ValueResolver resolver, EarlyShards early)
 {
+    /// <summary>Stubs are writes too, and one that fails stops the store. This is enough for the memtables and their logs.</summary>
+    private const long MinBytesToDrop = 32L << 20;
+
     private readonly NodeStore _store = resolver.Store;
     private volatile Known _known = new(null, null, [], IsSettled: false);
     private volatile string? _problem;
     private ShardPass? _pass;
     private HashSet<int> _left = [];
     private long _leftValues;
+
+    // Of a pass for an early table: values that were not dropped because the hub has newer ones, and why the pass has to be repeated.
+    private long _replacedValues;
+    private string? _hindrance;
+    private ShardGoal? _endedEarly;
     private long _movedBytes;
     private double _progress;
     private ulong _estimatedRows;
@@ -50,15 +58,25 @@ internal sealed class ShardMover(ValueResolver resolver)
     {
         get
         {
-            var (map, goal, _) = Look();
-            var (known, layout) = (_known, map.Table.Current);
+            using var view = _store.AcquireView();
+            var map = _store.Shards.Of(view);
+            var goal = ShardGoal.Of(view, map);
+            var (known, applied) = (_known, _store.Shards.AppliedIn(view));
+            var layout = applied.Table.Current;
             ushort[] owned = [.. layout.ShardsOf(map.Node).Select(shard => (ushort)shard)];
             var incomplete = Suspected(known, map, goal);
+            if (map.IsEarly)
+            {
+                // Others must not count on what this node drops, nor on a table whose values it has not replicated yet.
+                incomplete = [.. incomplete, .. Enumerable.Range(0, Limits.SlotCount).Where(slot => !map.Keeps(slot))];
+            }
+
             return new(
-                map.Revision, layout.ShardCount, layout.ShardCount == 0 ? 0 : layout.Owners.Min(owners => owners.Count), owned,
+                applied.Revision, layout.ShardCount, layout.ShardCount == 0 ? 0 : layout.Owners.Min(owners => owners.Count), owned,
                 Array.FindAll(owned, shard => IsComplete(incomplete, layout, shard)), known.Goal == goal && known.IsSettled)
             {
-                IsMoving = map.Table.Next is not null, IsCacheOnly = layout.IsCacheOnly, Progress = known.Goal == goal ? Volatile.Read(ref _progress) : 0,
+                IsMoving = applied.Table.Next is not null, IsCacheOnly = layout.IsCacheOnly,
+                Progress = known.Goal == goal ? Volatile.Read(ref _progress) : 0,
                 MovedBytes = Volatile.Read(ref _movedBytes), CacheBytes = _store.Cache.Bytes, CacheMaxBytes = _store.Cache.MaxBytes, Values = resolver.Counts.Sources,
                 Problem = _problem ?? (_store.Cache.Problem is { } cache ? $"it cannot use its cache: {cache}" : null),
             };
@@ -90,6 +108,15 @@ internal sealed class ShardMover(ValueResolver resolver)
             : [.. Enumerable.Range(0, Limits.SlotCount).Where(slot => map.Keeps(slot) && (before?.Keeps(slot) != true || known.Incomplete.Contains(slot)))];
     }
 
+    /// <summary>
+    /// A node that is low on disk applies nothing, so it has to ask for the table that would free space. Throws
+    /// <see cref="StorageException"/>.
+    /// </summary>
+    public Task AskForTableAsync(CancellationToken cancellation) =>
+        _store.Disk.Room != DiskRoom.Enough && CanDrop ? early.AskForTableAsync(cancellation) : Task.CompletedTask;
+
+    private bool CanDrop => _store.Disk.FreeBytes >= Math.Min(MinBytesToDrop, _store.Disk.MinFreeBytes / 4);
+
     /// <summary>Throws <see cref="StorageException"/>.</summary>
     public async ValueTask<MoveResult> StepAsync(CancellationToken cancellation)
     {
@@ -110,14 +137,14 @@ internal sealed class ShardMover(ValueResolver resolver)
             }
         }
 
-        if (_known.IsSettled || map.Problem is not null)
+        if (_known.IsSettled || map.Problem is not null || _endedEarly == goal)
         {
             return MoveResult.Idle;
         }
 
         if (_pass is null)
         {
-            (_pass, _left, _leftValues) = (new(_store, map, goal), [], 0);
+            (_pass, _left, _leftValues, _replacedValues, _hindrance) = (new(_store, map, goal), [], 0, 0, null);
         }
 
         // A step that throws has moved past rows that it has not corrected, so its pass must not go on.
@@ -129,9 +156,37 @@ internal sealed class ShardMover(ValueResolver resolver)
             return End(pass, map, cancellation);
         }
 
+        if (map.IsEarly && rows.ToStub.Count > 0)
+        {
+            rows = rows with { ToStub = await ConfirmAsync(rows, cancellation).ConfigureAwait(false) };
+        }
+
         await MoveAsync(pass, rows, position, cancellation).ConfigureAwait(false);
-        (_pass, _mayHaveGarbage) = (pass, _mayHaveGarbage || pass.DroppedBytes > 0);
+        _mayHaveGarbage |= pass.DroppedBytes > 0;
+        if (_mayHaveGarbage)
+        {
+            pass.Compact(isEnd: false, cancellation);
+        }
+
+        _pass = pass;
         return MoveResult.Working;
+    }
+
+    /// <summary>
+    /// Invariant: a node that has not reached the table drops only values that the hub has. The owners are ahead of it, so it
+    /// may have the only copy of a value that was replaced.
+    /// </summary>
+    private async Task<List<WantedValue>> ConfirmAsync(MisplacedRows rows, CancellationToken cancellation)
+    {
+        _hindrance ??= CanDrop ? null : "its disk is too full to drop values. Free disk space";
+        if (_hindrance is null && await early.ConfirmAsync(rows.Keyspace, rows.ToStub, cancellation).ConfigureAwait(false) is { } confirmed)
+        {
+            _replacedValues += rows.ToStub.Count - confirmed.Count;
+            return confirmed;
+        }
+
+        _hindrance ??= "it drops values only if the hub has them, and cannot reach the hub. It goes on trying";
+        return [];
     }
 
     private (MisplacedRows? Rows, LogPosition Position) Walk(ShardPass pass)
@@ -176,7 +231,7 @@ internal sealed class ShardMover(ValueResolver resolver)
         _known = _known with { Incomplete = _left };
         if (_mayHaveGarbage)
         {
-            pass.Compact(cancellation);
+            pass.Compact(isEnd: true, cancellation);
             _mayHaveGarbage = false;
         }
 
@@ -186,6 +241,11 @@ internal sealed class ShardMover(ValueResolver resolver)
                 ? $"it has no room for {_leftValues} values that it is to keep. Free disk space, or give the region more owners"
                 : $"it lacks {_leftValues} values that it is to keep, and neither another owner nor the upstream supplies them. It goes on trying";
             return MoveResult.Blocked;
+        }
+
+        if (map.IsEarly)
+        {
+            return EndEarly(pass);
         }
 
         if (pass.TrySettle())
@@ -199,5 +259,26 @@ internal sealed class ShardMover(ValueResolver resolver)
         }
 
         return MoveResult.Working;
+    }
+
+    /// <summary>
+    /// Does not settle: values that the node is to keep are still to come. Another pass follows when it has reached the table.
+    /// </summary>
+    private MoveResult EndEarly(ShardPass pass)
+    {
+        _problem = _hindrance;
+        if (_hindrance is not null)
+        {
+            return MoveResult.Blocked;
+        }
+
+        _endedEarly = pass.Goal;
+        if (_replacedValues > 0 && _store.Disk.Room != DiskRoom.Enough)
+        {
+            _problem = $"it keeps {_replacedValues} values that were replaced or deleted since it stopped replicating, "
+                + "because it may have their last copy. If it stays low on disk, free disk space, or start it with an empty data directory";
+        }
+
+        return MoveResult.Idle;
     }
 }

@@ -25,6 +25,9 @@ internal static class StorageKeys
     /// <summary>Says for which shard table all rows were checked.</summary>
     public static ReadOnlySpan<byte> SettledShards => "S"u8;
 
+    /// <summary>A shard table that the node follows before it has applied it.</summary>
+    public static ReadOnlySpan<byte> EarlyShards => "E"u8;
+
     /// <summary>What the keys of keyspace states begin with, and no other key of <c>meta</c>.</summary>
     public static ReadOnlySpan<byte> KeyspaceStatePrefix => "K"u8;
 

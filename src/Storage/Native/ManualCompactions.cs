@@ -69,7 +69,15 @@ internal static class ManualCompactions
 
     /// <summary>Rewrites all table files of a column family, beside RocksDB's own compactions. A failure counts as a background error.</summary>
     /// <param name="blobShare">Part of the blob files, the oldest, whose live values move to new ones: 0 to 1.</param>
-    public static void CompactAll(this Database database, ColumnFamily family, double blobShare, CancellationToken cancellation)
+    public static void CompactAll(this Database database, ColumnFamily family, double blobShare, CancellationToken cancellation) =>
+        database.CompactRange(family, null, null, blobShare, cancellation);
+
+    /// <summary>
+    /// As <see cref="CompactAll"/>, for the files that have keys from <paramref name="first"/> to <paramref name="last"/>; null
+    /// is no bound.
+    /// </summary>
+    public static unsafe void CompactRange(
+        this Database database, ColumnFamily family, byte[]? first, byte[]? last, double blobShare, CancellationToken cancellation)
     {
         var api = NativeCall.Api;
         var options = api.rocksdb_compactoptions_create();
@@ -88,7 +96,12 @@ internal static class ManualCompactions
             api.rocksdb_disable_manual_compaction(database.Handle);
         }))
         {
-            api.rocksdb_compact_range_cf_opt(database.Handle, database.Family(family), options, IntPtr.Zero, UIntPtr.Zero, IntPtr.Zero, UIntPtr.Zero);
+            fixed (byte* from = first, to = last)
+            {
+                api.rocksdb_compact_range_cf_opt(
+                    database.Handle, database.Family(family), options,
+                    (IntPtr)from, (UIntPtr)(first?.Length ?? 0), (IntPtr)to, (UIntPtr)(last?.Length ?? 0));
+            }
         }
 
         // The end of the registration has waited for its callback.

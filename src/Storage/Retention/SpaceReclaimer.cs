@@ -190,7 +190,9 @@ internal sealed class SpaceReclaimer(NodeStore store, TimeProvider time)
     private void CollectBlobs(Database database, ColumnFamily family, CancellationToken cancellation)
     {
         var (files, bytes, garbage) = database.Blobs(family);
-        var isWasteful = garbage * 2 >= Math.Max(bytes, MinBytes);
+
+        // A low disk is worth more writes.
+        var isWasteful = garbage * 2 >= MinBytes && garbage * (store.Disk.Room == DiskRoom.Enough ? 2 : 16) >= bytes;
         var isScattered = files > ManyBlobFiles && bytes / files < BlobFiles.FileBytes / 16;
         if (!isWasteful && !isScattered)
         {

@@ -22,6 +22,9 @@ internal sealed class ShardMap
     /// <summary>Of the table's row; none if there is no row.</summary>
     public Revision Revision { get; }
 
+    /// <summary>True if the node has not applied that row yet: see <see cref="EarlyTable"/>.</summary>
+    public bool IsEarly { get; init; }
+
     /// <summary>Why the row cannot be read; null if it can. The node keeps every new value then, and leaves its other rows as they are.</summary>
     public string? Problem { get; private init; }
 

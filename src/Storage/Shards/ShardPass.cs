@@ -13,8 +13,12 @@ internal readonly record struct ShardGoal(HistoryId History, Revision Table, lon
     /// </summary>
     public (KeyspaceId, KeyspaceSequence)? LastChange { get; init; }
 
+    /// <summary>The store has not reached the table. Not stored: such a pass does not settle.</summary>
+    public bool IsEarly { get; init; }
+
     public static ShardGoal Of(View view, ShardMap map) => new(view.Position.History, map.Revision, view.Progress.FullCopies, view.Progress.Subscription)
     {
+        IsEarly = map.IsEarly,
         LastChange = map.Revision == Revision.None && view.Progress.HasStubs
             && ((view.FindKeyspace(ShardTable.Keyspace) is { } tables ? view.FindKeyspace(tables.Id) : null) ?? view.FindKeyspace(KeyspaceId.Catalog)) is { } state
             ? (state.Id, state.Sequence)
@@ -46,7 +50,19 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
     /// <summary>Less is not worth a compaction.</summary>
     private const long MinCompactedBytes = 8L << 20;
 
+    /// <summary>
+    /// On a disk with little free space, the rows of one compaction take this share of it, and at most one table file of the
+    /// largest size.
+    /// </summary>
+    private const int StepShare = 8;
+    private const long MaxStepBytes = 64L << 20;
+
     private byte[] _next = KeptRows.KeyOf(new(1), default);
+
+    // The rows that were walked since the last compaction begin here, and had this size.
+    private byte[] _uncompacted = KeptRows.KeyOf(new(1), default);
+    private long _uncompactedBytes;
+    private bool _compactsInSteps;
 
     public ShardGoal Goal => goal;
 
@@ -61,7 +77,7 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
     {
         using var view = store.AcquireView();
         using var mark = Pinned.Get(view.Database, view.ReadOptions, ColumnFamily.Meta, StorageKeys.SettledShards);
-        return goal.LastChange is null && mark.Found && mark.Bytes.SequenceEqual(goal.ToBytes());
+        return goal is { LastChange: null, IsEarly: false } && mark.Found && mark.Bytes.SequenceEqual(goal.ToBytes());
     }
 
     /// <summary>Looks at the next rows; null at the end.</summary>
@@ -95,6 +111,7 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
             var key = rows.Key[StorageKeys.KeyspaceBytes..];
             var row = DataRow.Parse(rows.Value);
             bytes += key.Length + rows.Value.Length;
+            _uncompactedBytes += key.Length + rows.Value.Length;
             Rows++;
             if (kept.WantsStub(key, row.ValueLength, row.IsReference) != row.IsStub)
             {
@@ -168,8 +185,13 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
         row.WriteTo(batch.Value(row.SizeBytes));
     }
 
-    /// <summary>Frees the disk space of dropped values, which RocksDB would do only under further writes. Blocks for as long as that takes.</summary>
-    public void Compact(CancellationToken cancellation)
+    /// <summary>
+    /// Frees the disk space of dropped values, which RocksDB would do only under further writes. To be called after each step:
+    /// a disk without room for a compaction of all rows gets many small ones, each of which makes room for the next. Blocks for
+    /// as long as that takes.
+    /// </summary>
+    /// <param name="isEnd">All rows were walked.</param>
+    public void Compact(bool isEnd, CancellationToken cancellation)
     {
         // A reference keeps the database open. A View would also keep the garbage.
         Database database;
@@ -181,8 +203,20 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
 
         try
         {
-            var bytes = database.FileBytesOf(ColumnFamily.Data);
-            if (bytes >= MinCompactedBytes && Math.Min(bytes - DroppedBytes, CompactionSize.Of(database.Path, store.Options)) < store.Disk.FreeBytes / 2)
+            var (bytes, free) = (database.FileBytesOf(ColumnFamily.Data), store.Disk.FreeBytes);
+            var fits = Math.Min(bytes - DroppedBytes, CompactionSize.Of(database.Path, store.Options)) < free / 2;
+            _compactsInSteps |= store.Disk.Room != DiskRoom.Enough || (isEnd && !fits);
+            if (_compactsInSteps)
+            {
+                // Half of the minimum is the reserve for compactions. Blob files that still have live values are left to the
+                // SpaceReclaimer.
+                if ((isEnd || _uncompactedBytes >= Math.Min(free / StepShare, MaxStepBytes)) && (fits || store.Disk.Room != DiskRoom.None))
+                {
+                    database.CompactRange(ColumnFamily.Data, _uncompacted, _next, blobShare: 0, cancellation);
+                    (_uncompacted, _uncompactedBytes) = (_next, 0);
+                }
+            }
+            else if (isEnd && bytes >= MinCompactedBytes)
             {
                 database.CompactAll(ColumnFamily.Data, blobShare: 1, cancellation);
             }

@@ -22,8 +22,11 @@ internal sealed class Reads : IHubReader, ILogClock
     public static readonly ReadRequirement Eventual = new(ReadConsistency.Eventual, default, default, false);
 
     /// <param name="resolver">Null on the hub.</param>
+    private readonly NodeStore _store;
+
     public Reads(NodeStore store, ValueResolver? resolver, TimeProvider time)
     {
+        _store = store;
         var node = new NodeContext(store.Options.Node, resolver is null ? NodeRole.Hub : NodeRole.Replica, SimulatedRegion.Name, "", [], store, this) { Values = resolver };
         Calls = new(node, new(node, this, new() { MaxWait = TimeSpan.Zero }, time), watches: null!, history: null!, commits: null!);
     }
@@ -64,7 +67,7 @@ internal sealed class Reads : IHubReader, ILogClock
         return rows;
     }
 
-    ValueTask<Revision?> IHubReader.ReadBarrierAsync(CancellationToken cancellation) => default;
+    ValueTask<Revision?> IHubReader.ReadBarrierAsync(CancellationToken cancellation) => new(_store.Progress.Position.Revision);
 
     ValueTask<TAnswer?> IHubReader.ForwardAsync<TAnswer>(Func<IGrainFactory, CancellationToken, ValueTask<TAnswer>> call, CancellationToken cancellation)
         where TAnswer : class => default;

@@ -49,9 +49,10 @@ internal sealed class SimulatedHub : IDisposable
     public ImmutableSortedDictionary<string, Row> TruthAt(LogPosition position) => _truth[position.History][(int)position.Revision.Value];
 
     /// <summary>Writes a value that no other write has, and returns it.</summary>
-    public string Put(string key, int bytes = 100)
+    public string Put(string key, int bytes = 100) => Put(key, $"{key}={++_values}".PadRight(bytes, '.'));
+
+    public string Put(string key, string value)
     {
-        var value = $"{key}={++_values}".PadRight(bytes, '.');
         Commit(_hub.Commands.Put(HubStore.Flags, key, value), rows => rows.SetItem(key, new(key, RowState.Found, Position.Revision, value)));
         return value;
     }

@@ -20,6 +20,7 @@ internal sealed class SimulatedNode : IValueSources, IDisposable
     private readonly SimulatedRegion _region;
     private readonly string _path;
     private readonly NodeStoreOptions _options;
+    private readonly JumpingClock _clock = new();
     private DataDirectory _directory;
     private int _upstreamCalls;
     private int _behind;
@@ -29,12 +30,31 @@ internal sealed class SimulatedNode : IValueSources, IDisposable
         (_region, _path, Name) = (region, path, name);
         _options = StoreOptions.For(Id) with
         {
-            Region = SimulatedRegion.Name, CacheBytes = cacheBytes, HotRows = hotRows, HasRaftLog = false, MinFreeDiskBytes = 1 << 20, FreeBytes = () => long.MaxValue,
+            Region = SimulatedRegion.Name, CacheBytes = cacheBytes, HotRows = hotRows, HasRaftLog = false, MinFreeDiskBytes = 1 << 20,
+            FreeBytes = () => FreeBytes, Time = _clock,
         };
         Open();
     }
 
+    private sealed class JumpingClock : TimeProvider
+    {
+        public int Seconds { get; set; }
+
+        public override long GetTimestamp() => base.GetTimestamp() + (Seconds * TimestampFrequency);
+    }
+
     public string Name { get; }
+
+    /// <summary>Of its disk, which is low below 1 MiB. The store sees a change at once.</summary>
+    public long FreeBytes
+    {
+        get;
+        set
+        {
+            field = value;
+            _clock.Seconds++;
+        }
+    } = long.MaxValue;
 
     public NodeId Id => NodeId.Parse(Name);
 
@@ -83,7 +103,7 @@ internal sealed class SimulatedNode : IValueSources, IDisposable
         _directory = DataDirectory.Take(_path);
         Store = NodeStore.Open(_directory, _options);
         Resolver = new(Store, this, _region.Time) { CatchUpLimit = _region.CatchUpLimit };
-        Mover = new(Resolver) { StepBytes = 500 };
+        Mover = new(Resolver, new(Store, () => _region.IsCutOff ? null : _region.Hub.Reads.Calls, _region.Time)) { StepBytes = 500 };
         Copies = new(Resolver, Mover, this);
         Reads = new(Store, Resolver, _region.Time);
         if (Store.Progress.HasStubs)
@@ -159,6 +179,7 @@ internal sealed class SimulatedNode : IValueSources, IDisposable
     /// <summary>Takes steps of the mover until it is idle or blocked.</summary>
     public async Task<MoveResult> MoveAsync()
     {
+        await Mover.AskForTableAsync(CancellationToken.None);
         for (var steps = 0; steps < 1_000; steps++)
         {
             if (await Mover.StepAsync(CancellationToken.None) is var result and not MoveResult.Working)
