@@ -22,10 +22,10 @@ internal sealed class ReplicaRole : INodeRole
     private readonly ReplicaLogClock _clock;
     private readonly PullSteering _steering;
     private readonly UpstreamLink _link;
-    private readonly SteeredUpstream _steered;
     private readonly RegionRouter _router;
     private readonly Replicator _replicator;
     private readonly NodeShards? _shards;
+    private ITimer? _whilePaused;
 
     public ReplicaRole(RuntimeSettings settings, NodeStore store, Neighbours neighbours, TimeProvider time, ILoggerFactory loggers)
     {
@@ -34,11 +34,12 @@ internal sealed class ReplicaRole : INodeRole
         _steering = new(neighbours.Upstreams, neighbours.IsDownstream, time, loggers.CreateLogger<PullSteering>());
         _link = new(
             settings.NodeId, settings.Link with { Gateways = settings.Upstreams }, neighbours.Upstreams,
-            gateway => neighbours.IsDownstream(gateway) || _steering.Excludes(gateway), store, settings.Sources, NewRandom(), time, loggers);
-        _steered = new(settings.NodeId, _link, _steering, _clock, time);
+            neighbours.IsDownstream, store, settings.Sources, NewRandom(), time, loggers);
         _replicator = new(
-            new(settings.NodeId, settings.Region, settings.Gateway), store, _steered, _clock, new(), NewRandom(), time,
+            new(settings.NodeId, settings.Region, settings.Gateway), store, _link, _clock, new(), NewRandom(), time,
             loggers.CreateLogger<Replicator>(), settings.Keyspaces);
+        _steering.PauseChanged += _replicator.SetPaused;
+        _steering.PinChanged += _link.Pin;
         var node = new NodeContext(settings.NodeId, settings.Role, settings.Region, settings.Gateway, settings.Upstreams, store, _clock)
         {
             Time = time, Steering = _steering,
@@ -46,7 +47,8 @@ internal sealed class ReplicaRole : INodeRole
         _router = new(node, _link);
         if (neighbours.Region is { } region)
         {
-            _shards = new(store, new RegionValueSources(region, _router, _link.OnBehind, settings.Patience, time), time, loggers);
+            var sources = new RegionValueSources(region, _router, _link.OnBehind, settings.Patience, time);
+            _shards = new(store, sources, () => _link.Session?.Node, time, loggers);
         }
 
         Node = node with { Values = _shards?.Resolver };
@@ -60,7 +62,7 @@ internal sealed class ReplicaRole : INodeRole
 
     public LinkSession? Upstream => _link.Session;
 
-    public NodeId[] Path => _steered.PausedPath ?? _replicator.Path;
+    public NodeId[] Path => _replicator.Route;
 
     /// <summary>Never completes: a replica that cannot apply still serves what it has.</summary>
     public Task<Exception> Fault { get; } = new TaskCompletionSource<Exception>().Task;
@@ -165,8 +167,8 @@ internal sealed class ReplicaRole : INodeRole
         meter.CreateObservableGauge(
             "quicksilver.upstream.connected", () => _link.Session is null ? 0 : 1, description: "1 if connected to an upstream.");
         meter.CreateObservableGauge(
-            "quicksilver.replication.state", () => (int)_replicator.Status.State,
-            description: "0 disconnected, 1 waiting, 2 probing, 3 pulling, 4 stopped, 5 bootstrapping.");
+            "quicksilver.replication.state", () => _replicator.Status.State is var state and not PullState.Paused ? (int)state : 0,
+            description: "0 disconnected or paused, 1 waiting, 2 probing, 3 pulling, 4 stopped, 5 bootstrapping.");
         meter.CreateObservableCounter(
             "quicksilver.replication.sessions", () => _replicator.Status.Sessions, description: "Replication sessions opened.");
         meter.CreateObservableCounter(
@@ -190,8 +192,20 @@ internal sealed class ReplicaRole : INodeRole
         }
     }
 
-    /// <inheritdoc cref="SteeredUpstream.WhilePaused"/>
-    public void WhilePaused(Func<LinkSession, CancellationToken, Task> work) => _steered.WhilePaused = work;
+    /// <summary>Runs once a second during a pause, for what must not wait for its end. A run that fails is simply repeated.</summary>
+    public void WhilePaused(Func<LinkSession, CancellationToken, Task> work)
+    {
+        var (last, period) = (Task.CompletedTask, TimeSpan.FromSeconds(1));
+        _whilePaused = Node.Time.CreateTimer(_ => Run(), null, period, period);
+
+        void Run()
+        {
+            if (last.IsCompleted && _steering.Paused is not null && _link.Session is { } session)
+            {
+                last = work(session, session.Lost).ContinueWith(static ended => ended.Exception, TaskScheduler.Default);
+            }
+        }
+    }
 
     public void Start()
     {
@@ -220,7 +234,7 @@ internal sealed class ReplicaRole : INodeRole
         }
         finally
         {
-            _steered.Dispose();
+            _whilePaused?.Dispose();
             _steering.Dispose();
         }
     }
