@@ -185,6 +185,11 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
                 }
             }
 
+            if (_current is null)
+            {
+                await _policy.BeforeRetryAsync(_stop.Token).ConfigureAwait(false);
+            }
+
             // A gateway that answers and hangs up at once must not be asked without a pause.
             if (_current is null && _time.GetElapsedTime(began) < _retryPeriod)
             {

@@ -44,6 +44,9 @@ internal class GatewayPolicy(Func<IReadOnlyList<string>> gateways, TimeProvider 
 
     public virtual void OnLost() => Selector.OnLost(Now);
 
+    /// <summary>An attempt has failed, or a session has ended. The next attempt waits for the result, which does not throw.</summary>
+    public virtual Task BeforeRetryAsync(CancellationToken stop) => Task.CompletedTask;
+
     /// <summary>Whether a session may be used: false where any other is better.</summary>
     /// <param name="isUsed">False before it is used.</param>
     public virtual Task<bool> IsFitAsync(LinkSession session, bool isUsed, CancellationToken stop) => Task.FromResult(true);

@@ -9,26 +9,74 @@ using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;
 
-/// <summary>The steps of connecting to a peer: find its gateway, open a connection, and introduce this node. Safe for concurrent use.</summary>
+/// <summary>How the <see cref="PeerLink"/> gets to one peer: it finds its gateway, opens a connection, and introduces this node.</summary>
 /// <param name="serviceType">The grain type of the node service, which is known once this node's silo is built.</param>
-internal sealed class PeerDialer(NodeSettings settings, NodeStore store, PeerDirectory directory, Task<GrainType> serviceType, TimeProvider time)
+internal sealed class PeerDialer(
+    NodeId node, NodeSettings settings, NodeStore store, PeerDirectory directory, Task<GrainType> serviceType, TimeProvider time)
+    : IGatewayDialer
 {
     private readonly GatewayLinkOptions _options = new() { Gateways = [], Transport = settings.Transport, ConnectTimeout = TimeSpan.FromSeconds(15) };
+    private volatile Peer? _peer;
+    private volatile string? _startingStep;
+    private volatile bool _hasAnswered;
+
+    /// <summary>A connection that is open only once the peer has accepted this node.</summary>
+    private sealed class Introduced(PeerDialer dialer, IGatewayConnection connection) : IGatewayConnection
+    {
+        public async Task<LinkSession> OpenAsync(CancellationToken stop)
+        {
+            var session = await connection.OpenAsync(stop);
+            dialer._peer = await dialer.IntroduceAsync(session, stop);
+            return session;
+        }
+
+        public void Drop() => connection.Drop();
+
+        public ValueTask DisposeAsync() => connection.DisposeAsync();
+    }
+
+    public NodeId Node => node;
+
+    /// <summary>That of the last connection, which may be lost; null while the next one is made.</summary>
+    public Peer? Peer => _peer;
+
+    /// <inheritdoc cref="IPeerLinks.StartingStepOf"/>
+    public string? StartingStep => _startingStep;
+
+    /// <summary>True if the peer has answered the probe of the latest attempt.</summary>
+    public bool HasAnswered => _hasAnswered;
 
     /// <summary>False for a node of version 0.1, which is called over the silo port.</summary>
-    public bool NeedsLink(NodeId node) => !directory.IsOlder(node);
+    public bool NeedsLink => !directory.IsOlder(node);
+
+    /// <inheritdoc/>
+    public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)
+    {
+        (_peer, _hasAnswered) = (null, false);
+        try
+        {
+            var probe = await LocateAsync(stop);
+            (_startingStep, _hasAnswered) = (probe.Starting, probe.Result == ProbeResult.Quicksilver);
+            return _hasAnswered ? new(probe.Endpoint!.ToString(), probe) : new(null, Problem: probe.Detail);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The link would pause for a second, and tell no one why.
+            return new(null, Problem: e.Message);
+        }
+    }
 
     /// <summary>What is at the peer's gateway. Tries its last known address, and then the one that it names now.</summary>
-    public async Task<Probe> FindAsync(NodeId node, CancellationToken stop)
+    private async Task<Probe> LocateAsync(CancellationToken stop)
     {
-        var known = NeedsLink(node) ? directory.GatewayOf(node) : null;
-        var probe = known is null ? new(ProbeResult.Refused, null, "its gateway is not known") : await ProbeAsync(node, known, stop);
+        var known = NeedsLink ? directory.GatewayOf(node) : null;
+        var probe = known is null ? new(ProbeResult.Refused, null, "its gateway is not known") : await ProbeAsync(known, stop);
         return probe.Result != ProbeResult.Quicksilver && await directory.LocateAsync(node, stop) is { } named && named != known
-            ? await ProbeAsync(node, named, stop)
+            ? await ProbeAsync(named, stop)
             : probe;
     }
 
-    private async Task<Probe> ProbeAsync(NodeId node, string gateway, CancellationToken stop)
+    private async Task<Probe> ProbeAsync(string gateway, CancellationToken stop)
     {
         var address = GatewayAddress.Parse(gateway);
         var probe = await GatewayProbe.AskAsync(address.Host, address.Port, _options.ProbeTimeout, time, _options.Transport, stop);
@@ -38,12 +86,13 @@ internal sealed class PeerDialer(NodeSettings settings, NodeStore store, PeerDir
     }
 
     /// <summary>Orleans' own log of a connection would only repeat what <see cref="PeerLink"/> reports.</summary>
-    public IGatewayConnection Create(Probe found) => new GatewayDialer(_options, time, NullLoggerFactory.Instance).Create(new(found.Endpoint!.ToString(), found));
+    public IGatewayConnection Create(FoundGateway found) =>
+        new Introduced(this, new GatewayDialer(_options, time, NullLoggerFactory.Instance).Create(found));
 
     /// <summary>Throws <see cref="InvalidOperationException"/> if the other node does not accept this one as a peer.</summary>
-    public async Task<Peer> IntroduceAsync(LinkSession session, CancellationToken stop)
+    private async Task<Peer> IntroduceAsync(LinkSession session, CancellationToken stop)
     {
-        var (node, own) = (session.Hello.Node, store.Progress);
+        var own = store.Progress;
         var request = new PeerRequest(settings.NodeId, node, own.Cluster, own.Position.History, session.Prove(settings.NodeId));
         var answer = await session.Grains.GetGrain<IPeerGrain>(0).Open(request).AsTask().WaitOrAbandonAsync(session, _options.ResponseTimeout, time, stop);
         if (answer.Problem is { } problem)

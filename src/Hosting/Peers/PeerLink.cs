@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Grains;
 using Quicksilver.Model;
@@ -6,13 +7,13 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// Keeps a connection to one peer, and connects again when it is lost. Safe for concurrent use. Owns one loop, from <see cref="Start"/> to
-/// <see cref="DisposeAsync"/>.
+/// The <see cref="GatewayLink"/> to one peer, and its policy: attempts are frequent only while callers want the peer, and a
+/// caller waits for one attempt. Safe for concurrent use.
 /// </summary>
-internal sealed partial class PeerLink(NodeId node, PeerDialer dialer, Random random, TimeProvider time, ILogger logger) : IAsyncDisposable
+internal sealed partial class PeerLink : GatewayPolicy, IAsyncDisposable
 {
     /// <summary>Between two attempts while callers want the peer, and while none does.</summary>
-    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100), MaxPause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(130), MaxPause = TimeSpan.FromSeconds(2);
 
     /// <summary>How long a caller waits for a sign of life: in the first attempt, and after one has failed.</summary>
     private static readonly TimeSpan FirstWait = TimeSpan.FromSeconds(3), LaterWait = TimeSpan.FromSeconds(1);
@@ -23,20 +24,25 @@ internal sealed partial class PeerLink(NodeId node, PeerDialer dialer, Random ra
     /// <summary>Longer than a restart takes.</summary>
     private static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(30);
 
-    private readonly CancellationTokenSource _stop = new();
-    private readonly DrainingConnections _closing = new(time);
-    private Task _loop = Task.CompletedTask;
+    private readonly PeerDialer _dialer;
+    private readonly GatewayLink _link;
+    private readonly ILogger _logger;
     private volatile Attempt _attempt = new(isFirst: true);
-    private volatile Peer? _peer;
-    private volatile string? _startingStep;
+    private TimeSpan _downSince;
+    private bool _isReported;
+
+    public PeerLink(PeerDialer dialer, TimeProvider time, ILogger logger)
+        : base(static () => [], time)
+    {
+        (_dialer, _logger, _downSince) = (dialer, logger, Now);
+
+        // The log of the link would warn of every restart of a peer.
+        _link = new(new() { Gateways = [], RetryPeriod = MinPause / 2 }, this, dialer, time, NullLoggerFactory.Instance);
+    }
 
     private sealed class Attempt(bool isFirst)
     {
-        private volatile bool _hasAnswered;
-
         public bool IsFirst => isFirst;
-
-        public bool HasAnswered { get => _hasAnswered; set => _hasAnswered = value; }
 
         public TaskCompletionSource Wanted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -48,7 +54,7 @@ internal sealed partial class PeerLink(NodeId node, PeerDialer dialer, Random ra
     {
         get
         {
-            if (_peer is { Lost.IsCancellationRequested: false } peer)
+            if (_dialer.Peer is { Lost.IsCancellationRequested: false } peer)
             {
                 return peer;
             }
@@ -62,9 +68,14 @@ internal sealed partial class PeerLink(NodeId node, PeerDialer dialer, Random ra
     public bool IsConnecting => _attempt is { IsFirst: true, Ended.Task.IsCompleted: false };
 
     /// <inheritdoc cref="IPeerLinks.StartingStepOf"/>
-    public string? StartingStep => _startingStep;
+    public string? StartingStep => _dialer.StartingStep;
 
-    public void Start() => _loop = RunAsync();
+    public void Start()
+    {
+        // Without the request context of the call that first asked for this peer.
+        using var suppressed = ExecutionContext.SuppressFlow();
+        _link.Start();
+    }
 
     /// <inheritdoc cref="IPeerLinks.ConnectAsync"/>
     public async Task<Peer?> ConnectAsync()
@@ -75,89 +86,57 @@ internal sealed partial class PeerLink(NodeId node, PeerDialer dialer, Random ra
         }
 
         var attempt = _attempt;
-        await attempt.Ended.Task.WaitAsync(attempt.IsFirst ? FirstWait : LaterWait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (attempt.HasAnswered)
+        await attempt.Ended.Task.WaitAsync(attempt.IsFirst ? FirstWait : LaterWait, Time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_dialer.HasAnswered)
         {
-            await attempt.Ended.Task.WaitAsync(OpenWait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await attempt.Ended.Task.WaitAsync(OpenWait, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         return Current;
     }
 
-    private async Task RunAsync()
+    /// <summary>The dialer knows the address.</summary>
+    public override IReadOnlyList<string> Order() => [_dialer.Node.Value];
+
+    /// <summary>There is no other gateway to prefer.</summary>
+    public override void OnFailed(string gateway)
     {
-        // Off the scheduler of the grain that first asked for this peer.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        RequestContext.Clear();
-        var (downSince, isReported) = (time.GetTimestamp(), false);
-        while (!_stop.IsCancellationRequested)
-        {
-            var attempt = _attempt;
-            var trouble = await UseOnceAsync(attempt, wasReported: isReported);
-            _attempt = new(isFirst: false);
-            attempt.Ended.TrySetResult();
-            if (trouble is null)
-            {
-                (downSince, isReported) = (time.GetTimestamp(), false);
-            }
-            else if (!isReported && !_stop.IsCancellationRequested && dialer.NeedsLink(node) && time.GetElapsedTime(downSince) > ReportAfter)
-            {
-                LogUnreachable(node, Diagnosis.InShort(trouble));
-                isReported = true;
-            }
-
-            await Task.Delay(MinPause * (0.5 + random.NextDouble()), time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await _attempt.Wanted.Task.WaitAsync(MaxPause, time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        _attempt.Ended.TrySetResult();
     }
 
-    /// <summary>Connects, and waits until the connection is lost. Returns why it could not connect, or null if it could.</summary>
-    private async Task<string?> UseOnceAsync(Attempt attempt, bool wasReported)
+    /// <inheritdoc/>
+    public override void OnConnected(LinkSession session, bool isReturn)
     {
-        IGatewayConnection? connection = null;
-        try
+        _attempt.Ended.TrySetResult();
+        if (_isReported)
         {
-            var probe = await dialer.FindAsync(node, _stop.Token);
-            _startingStep = probe.Starting;
-            if (probe.Result != ProbeResult.Quicksilver)
-            {
-                return probe.Detail;
-            }
+            LogReachable(_dialer.Node);
+        }
+    }
 
-            attempt.HasAnswered = true;
-            connection = dialer.Create(probe);
-            var peer = _peer = await dialer.IntroduceAsync(await connection.OpenAsync(_stop.Token), _stop.Token);
-            attempt.Ended.TrySetResult();
-            if (wasReported)
-            {
-                LogReachable(node);
-            }
+    /// <inheritdoc/>
+    public override void OnLost() => (_downSince, _isReported) = (Now, false);
 
-            using var ended = CancellationTokenSource.CreateLinkedTokenSource(peer.Lost, _stop.Token);
-            await Task.Delay(Timeout.InfiniteTimeSpan, time, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return null;
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
+    /// <inheritdoc/>
+    public override async Task BeforeRetryAsync(CancellationToken stop)
+    {
+        var ended = _attempt;
+        _attempt = new(isFirst: false);
+        ended.Ended.TrySetResult();
+        if (!_isReported && !stop.IsCancellationRequested && _dialer.NeedsLink && Now - _downSince > ReportAfter)
         {
-            return e.Message;
+            LogUnreachable(_dialer.Node, Diagnosis.InShort(_link.Trouble));
+            _isReported = true;
         }
-        finally
-        {
-            _peer = null;
-            if (connection is not null)
-            {
-                _closing.Add(connection, TimeSpan.Zero);
-            }
-        }
+
+        await Task.Delay(Backoff.Jittered(MinPause), Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _attempt.Wanted.Task.WaitAsync(MaxPause, Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync();
-        await _loop;
-        await _closing.DisposeAsync();
+        await _link.DisposeAsync();
+        _attempt.Ended.TrySetResult();
     }
 
     [LoggerMessage(1, LogLevel.Warning, "Cannot reach the gateway port of {Node}, retrying: {Why}")]

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orleans.Runtime;
 using Quicksilver.Client;
@@ -15,7 +14,7 @@ internal sealed class PeerLinks : IPeerLinks, IAsyncDisposable
     private static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(3);
 
     private readonly PeerDirectory _directory;
-    private readonly PeerDialer _dialer;
+    private readonly Func<NodeId, PeerDialer> _dialerOf;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly TaskCompletionSource<GrainType> _serviceType = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -27,7 +26,7 @@ internal sealed class PeerLinks : IPeerLinks, IAsyncDisposable
     public PeerLinks(NodeSettings settings, NodeStore store, PeerDirectory directory, TimeProvider time, ILoggerFactory loggers)
     {
         (_directory, _time, _logger) = (directory, time, loggers.CreateLogger<PeerLink>());
-        _dialer = new(settings, store, directory, _serviceType.Task, time);
+        _dialerOf = node => new(node, settings, store, directory, _serviceType.Task, time);
         _closing = new(time);
     }
 
@@ -74,7 +73,7 @@ internal sealed class PeerLinks : IPeerLinks, IAsyncDisposable
                     return null;
                 }
 
-                kept.Link = new(node, _dialer, new(RandomNumberGenerator.GetInt32(int.MaxValue)), _time, _logger);
+                kept.Link = new(_dialerOf(node), _time, _logger);
                 kept.Link.Start();
             }
 
