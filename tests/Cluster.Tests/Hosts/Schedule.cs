@@ -4,7 +4,8 @@ namespace Quicksilver.Cluster.Tests.Hosts;
 internal sealed class Schedule(int seed, bool withStore)
 {
     private static readonly string[] Members = ["leader", "leader", "hub-0", "hub-1", "hub-2"];
-    private static readonly string[] Nodes = [.. Members, "eu-0", "eu-1", "eu-2", "us-0"];
+    private static readonly string[] Replicas = ["eu-0", "eu-1", "eu-2", "us-0"];
+    private static readonly string[] Nodes = [.. Members, .. Replicas];
     private static readonly string?[] Owners = ["eu-0,eu-1,eu-2", "eu-0,eu-1", "eu-0,eu-2", "eu-1,eu-2", null];
 
     private readonly Random _random = new(seed);
@@ -26,6 +27,9 @@ internal sealed class Schedule(int seed, bool withStore)
             (3, () => [OfMembers(), OfNetwork()]),
             (2, () => [OfMembers(), OfProcess()]),
             (4, WithMove),
+            (2, () => [OfReplication()]),
+            (2, () => [OfReplication(), OfNetwork()]),
+            (1, () => [OfReplication(), new Kill(Any(Members))]),
             (1, () => [new LostDisk(Any(Nodes))]),
             (1, () => [new Restore(keepsOldDisks: _random.Next(2) == 0)]));
         return new(faults, TimeSpan.FromSeconds(_random.Next(12) == 0 ? _random.Next(20, 31) : _random.Next(3, 9)));
@@ -46,6 +50,7 @@ internal sealed class Schedule(int seed, bool withStore)
             (2, () => [OfNetwork()]),
             (2, () => [OfProcess()]),
             (3, () => [new Cut("eu", "hub store"), new Kill(Any("eu-0", "eu-1", "eu-2"))]),
+            (2, () => [OfReplication()]),
             (1, () => [new LostDisk(Any("eu-0", "eu-1", "eu-2"))]));
         return isInterrupted && _random.Next(2) == 0 ? [move, .. others, move.Resumed] : [move, .. others];
     }
@@ -67,6 +72,11 @@ internal sealed class Schedule(int seed, bool withStore)
         (1, () => new Kill(Any("hub", "eu", "leader follower"))),
         (4, () => new Pause(Any(Nodes))),
         (withStore ? 2 : 0, () => new Kill("store")));
+
+    private IFault OfReplication() => Pick<IFault>(
+        (2, () => new PausedReplication(Any(Replicas))),
+        (1, () => new PausedReplication("eu")),
+        (3, () => new LowDisk(Any(Replicas))));
 
     private MemberChange OfMembers() => new(Any(Members), isRepair: _random.Next(3) > 0);
 
