@@ -12,6 +12,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     private readonly SequencerOptions _options;
     private readonly MemberStorage _members;
     private readonly MembershipChanger _changer;
+    private readonly ClockWatch _clocks;
     private readonly Func<ulong> _random;
     private readonly ILogger _logger;
     private readonly TaskCompletionSource<Exception> _fault = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -25,9 +26,14 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         (_store, _raft, _members, _options, _random) = (store, raft, members, options, random);
         _logger = loggers.CreateLogger<HubEngine>();
         _applier = NewApplier();
+        raft = raft with { SkewedUntil = () => Clock!.SkewedUntil };
         Raft = new(raft.Self, changed => new(raft, options.RaftLog, members, store, NewMachine(), files.Committed ?? default, changed, time, loggers), time, loggers);
         Clock = new(store, () => Raft.Leadership.IsLeader, time) { Leaderless = () => HasCaughtUp ? Raft.Leaderless : null, Lateness = () => Raft.Lateness };
-        Sequencer = new(Raft, store, Clock, options, random(), time, loggers.CreateLogger<Sequencer>()) { Rights = new(store, () => Applier, Clock) };
+        _clocks = new(Clock, store, raft, () => Agreed.Members, () => Raft.Leadership.IsLeader, time, _logger);
+        Sequencer = new(Raft, store, Clock, options, random(), time, loggers.CreateLogger<Sequencer>())
+        {
+            Rights = new(store, () => Applier, Clock), BeforeLeading = _clocks.BeforeLeadingAsync,
+        };
         Expiry = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<ExpirySweeper>()) { OnStuck = Raft.RequestTransfer };
         LargeValues = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<ValueSweeper>()) { OnStuck = Raft.RequestTransfer };
         _changer = new(raft, Raft, members, store, Sequencer, time, _logger);
@@ -102,10 +108,12 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         }
 
         _members.MembersChanged += () => LogMembers(string.Join(", ", Agreed.Members), Agreed.AsOf.Value);
+        _clocks.Start();
         Sequencer.Start();
         Expiry.Start();
         LargeValues.Start();
         _ = ReportAsync(Sequencer.Loop);
+        _ = ReportAsync(_clocks.Loop);
         _ = ReportAsync(Expiry.Loop);
         _ = ReportAsync(LargeValues.Loop);
         _ = Raft.Fault.ContinueWith(fault => _fault.TrySetResult(fault.Result), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
@@ -224,6 +232,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         await Expiry.DisposeAsync().ConfigureAwait(false);
         await LargeValues.DisposeAsync().ConfigureAwait(false);
         await Sequencer.DisposeAsync().ConfigureAwait(false);
+        await _clocks.DisposeAsync().ConfigureAwait(false);
         await Raft.DisposeAsync().ConfigureAwait(false);
     }
 

@@ -9,17 +9,36 @@ namespace Quicksilver.Sequencing;
 /// told apart then from those that were forgotten. It is never behind what the log says.
 /// Where this member leads and its wall clock is ahead, log time follows by a twentieth of the time that passes. Those who do not lead
 /// do not: they would teach clients a time that the leader does not know yet.
+/// In a hub of several members, the wall clock is that of a majority as soon as it is known (<see cref="ClockWatch"/>).
 /// </summary>
 /// <param name="isLeading">Whether this member leads now.</param>
 public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvider time) : ILogClock
 {
     private const int FollowsBy = 20;
 
+    /// <summary>A start that was closer to the majority's clock is not corrected.</summary>
+    private static readonly TimeSpan Close = TimeSpan.FromSeconds(1);
+
     private readonly Lock _gate = new();
     private LogTime _anchor;
     private long _anchoredAt;
     private TimeSpan _followed;
     private long _followedAt;
+
+    // The wall clock of a majority at a timestamp; null for this member's own.
+    private (LogTime Wall, long At)? _majority;
+    private Trust _trust;
+    private long _skewedUntil;
+
+    /// <summary>What the time at which this clock started rests on.</summary>
+    private enum Trust
+    {
+        OwnClock,
+
+        /// <summary>A majority has reached it, but it may be too early.</summary>
+        LowerBound,
+        Majority,
+    }
 
     public LogTime Now
     {
@@ -28,7 +47,7 @@ public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvi
             lock (_gate)
             {
                 var now = time.GetTimestamp();
-                var wall = new LogTime(time.GetUtcNow().ToUnixTimeMilliseconds());
+                var wall = _majority is var (heard, at) ? heard.Add(time.GetElapsedTime(at, now)) : OwnWall;
                 var log = store.Progress.LogTime;
                 if (_anchor == LogTime.None)
                 {
@@ -50,6 +69,46 @@ public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvi
 
     /// <inheritdoc/>
     public TimeSpan? Age => Leaderless() is { } leaderless ? TimeSpan.FromTicks(Math.Max(leaderless.Ticks, Lateness().Ticks)) : null;
+
+    /// <inheritdoc/>
+    public LogTime SkewedUntil
+    {
+        get => new(Volatile.Read(ref _skewedUntil));
+        internal set => Volatile.Write(ref _skewedUntil, value.Value);
+    }
+
+    private LogTime OwnWall => new(time.GetUtcNow().ToUnixTimeMilliseconds());
+
+    /// <summary>From now on this member's wall clock counts: it is the only one.</summary>
+    internal void TrustOwnClock()
+    {
+        lock (_gate)
+        {
+            (_majority, _trust) = (null, Trust.Majority);
+        }
+    }
+
+    /// <summary>
+    /// Follows the majority's clock from now on, and corrects the start by it. That may turn <see cref="Now"/> back once, but never behind the log.
+    /// It takes the lower bound, because keys must not expire early.
+    /// </summary>
+    internal void Hear(MajorityClock majority)
+    {
+        lock (_gate)
+        {
+            var running = Now;
+            var (now, wall, log) = (time.GetTimestamp(), OwnWall.Add(majority.AtLeast), store.Progress.LogTime);
+            _majority = (wall, now);
+            var isTooLate = _trust == Trust.OwnClock && running > wall.Add(Close);
+            var isTooEarly = _trust != Trust.Majority && running.Add(Close) < wall;
+            if (isTooLate || isTooEarly)
+            {
+                Anchor(wall > log ? wall : log, now);
+            }
+
+            _trust = majority.IsConclusive || _trust == Trust.Majority ? Trust.Majority : Trust.LowerBound;
+        }
+    }
 
     private LogTime Running(long now) => _anchor.Add(time.GetElapsedTime(_anchoredAt, now) + _followed);
 

@@ -13,4 +13,7 @@ public interface ILogClock
     /// leader and had applied what it knew to be committed, zero while both are so.
     /// </summary>
     TimeSpan? Age { get; }
+
+    /// <summary>The last log time that is known to have differed from the wall clock. Earlier times name no revision. None if never.</summary>
+    LogTime SkewedUntil => LogTime.None;
 }

@@ -43,6 +43,9 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
     /// <summary>Refuses what principals have no right to before it is proposed; null where only apply does.</summary>
     internal RightsGate? Rights { get; init; }
 
+    /// <summary>Is awaited before the first entry of each term is stamped.</summary>
+    internal Func<Task> BeforeLeading { get; init; } = static () => Task.CompletedTask;
+
     public Leadership Leadership => _log.Leadership;
 
     public int QueuedCommands => _batcher.QueuedCommands;
@@ -229,6 +232,12 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
     {
         try
         {
+            // First, because it can take seconds, in which the term may end.
+            if (_log.Leadership is { IsLeader: true } leading && leading.Term != _caughtUp)
+            {
+                await BeforeLeading().ConfigureAwait(false);
+            }
+
             if (_log.Leadership is { IsLeader: true, Term: var term } && (term == _caughtUp || await _log.ReadBarrierAsync(_stop.Token).ConfigureAwait(false)))
             {
                 _caughtUp = term;

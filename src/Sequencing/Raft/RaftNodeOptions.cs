@@ -46,6 +46,9 @@ public sealed record RaftNodeOptions
     /// <summary>At which the other members reach this member's gateway, for its <see cref="MemberCard"/>; null if it has none.</summary>
     internal string? Gateway { get; init; }
 
+    /// <summary>For its <see cref="MemberCard"/>.</summary>
+    internal Func<LogTime> SkewedUntil { get; init; } = static () => LogTime.None;
+
     /// <summary>Directory of the Raft log. No other process may use it: the owner holds <see cref="DataDirectory"/>.</summary>
     public required string LogDirectory { get; init; }
 

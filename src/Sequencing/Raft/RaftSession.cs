@@ -52,7 +52,7 @@ internal sealed partial class RaftSession : IAsyncDisposable
         {
             Lookup = options.Lookup, Link = options.Link, History = () => store.Progress.Position.History,
             AnswerNewcomer = question => options.AnswerNewcomer(question, IsBlank),
-            Card = () => options.Gateway is { } gateway && store.Progress is var own ? new(options.Self, own.Cluster, own.Position.History, gateway) : null,
+            Card = Card,
         };
         var untilFault = new StartupLoggerFilter(machine.Fault, loggers);
         _cluster = new(Self, _log, members, knownCommitted, _network, options.ElectionTimeout, time, untilFault.CreateLogger<RaftCluster>());
@@ -92,6 +92,15 @@ internal sealed partial class RaftSession : IAsyncDisposable
 
     /// <summary>True if this member has never voted, been a candidate or heard from a leader.</summary>
     private bool IsBlank => Term == default && _log.Last == LogIndex.None && _store.Progress.Cluster.IsNone;
+
+    private MemberCard? Card()
+    {
+        var own = _store.Progress;
+        return _options.Gateway is not { } gateway ? null : new(_options.Self, own.Cluster, own.Position.History, gateway)
+        {
+            WallClock = new(Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds())), SkewedUntil = _options.SkewedUntil(),
+        };
+    }
 
     private DotNextLog OpenLog(RaftLogOptions logOptions)
     {

@@ -15,6 +15,12 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
 {
     private const int MaxTextBytes = 300;
 
+    /// <summary>The member's own wall clock when it answered; none from older builds.</summary>
+    public LogTime WallClock { get; init; }
+
+    /// <summary>As <see cref="HubLogClock.SkewedUntil"/>; none from older builds.</summary>
+    public LogTime SkewedUntil { get; init; }
+
     private static ReadOnlySpan<byte> Magic => "QSCARD1\n"u8;
 
     /// <summary>It begins like the question of <see cref="FormationPort"/>, so that a member of an older build closes the connection without an error.</summary>
@@ -27,6 +33,8 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
         History.Write(body.Reserve(HistoryId.SizeBytes));
         body.WriteBytes(Encoding.ASCII.GetBytes(Node.Value));
         body.WriteBytes(Encoding.ASCII.GetBytes(Gateway));
+        body.WriteVarint(WallClock.Value);
+        body.WriteVarint(SkewedUntil.Value);
         return [.. Magic, (byte)(body.Length >> 8), (byte)body.Length, .. body.WrittenSpan];
     }
 
@@ -70,6 +78,13 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
         var history = HistoryId.Read(reader.Take(HistoryId.SizeBytes));
         var name = Encoding.ASCII.GetString(reader.ReadBytes(MaxTextBytes, "the length of the name"));
         var gateway = Encoding.ASCII.GetString(reader.ReadBytes(MaxTextBytes, "the length of the gateway"));
-        return NodeId.TryParse(name, out var node) ? new(node, cluster, history, gateway) : null;
+        var (wall, skewedUntil) = reader.Remaining > 0 ? (ReadTime(ref reader), ReadTime(ref reader)) : default;
+        return NodeId.TryParse(name, out var node) ? new(node, cluster, history, gateway) { WallClock = wall, SkewedUntil = skewedUntil } : null;
+    }
+
+    private static LogTime ReadTime(ref ByteReader reader)
+    {
+        var milliseconds = reader.ReadVarint();
+        return milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() ? new(milliseconds) : throw reader.Malformed("a time is too large");
     }
 }
