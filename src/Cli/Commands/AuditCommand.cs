@@ -15,24 +15,25 @@ internal static class AuditCommand
         var keyspace = new Argument<string>("keyspace") { Description = "Name of the keyspace" };
         var prefix = new Option<string>("--prefix") { Description = "Only keys with this prefix", DefaultValueFactory = _ => "" };
         var principal = new Option<string?>("--principal") { Description = "Only changes by this application or person" };
-        var since = new Option<string?>("--since") { Description = "Only changes of the last 12h or 30d. Default: all that are retained", Validators = { TimeOptions.CheckDuration }, HelpName = "DURATION" };
+        var since = Moment.Option("--since", "Only changes from then on");
         return add(
             new Verb("audit", "Prints who changed a keyspace, and when", "qs audit flags --principal checkout --since 12h") { keyspace, prefix, principal, since },
             async (parsed, run) =>
             {
                 run.EndWithReader();
-                var from = parsed.GetValue(since) is { } text ? TimeProvider.System.GetUtcNow() - Durations.Parse(text) : DateTimeOffset.MinValue;
+                var asked = run.Client.Keyspace(parsed.GetRequiredValue(keyspace));
+                var (first, from) = await FindStartAsync(parsed.GetValue(since), asked, run.Cancellation);
 
                 // Large values are not printed, and of those that were replaced long ago the parts are gone.
                 var options = new WatchOptions { Prefix = Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)), WithAuthors = true, WithLargeValues = false };
-                await foreach (var changed in ReadAsync(run.Client.Keyspace(parsed.GetRequiredValue(keyspace)), options, run.Cancellation))
+                await foreach (var changed in ReadAsync(asked, options, run.Cancellation))
                 {
                     if (changed.CommittedAt is not { } at)
                     {
                         throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, "This node is of a version that does not say who made a change. Use another one.");
                     }
 
-                    if (at >= from && (parsed.GetValue(principal) is not { } who || who == changed.Principal))
+                    if (changed.Revision >= first && at >= from && (parsed.GetValue(principal) is not { } who || who == changed.Principal))
                     {
                         Write(run, changed, at);
                     }
@@ -40,6 +41,28 @@ internal static class AuditCommand
 
                 return ExitCodes.Ok;
             });
+    }
+
+    /// <summary>The first revision and the earliest time to print.</summary>
+    private static async Task<(Revision, DateTimeOffset)> FindStartAsync(string? since, IKeyspace keyspace, CancellationToken cancellation)
+    {
+        Revision? revision = null;
+        if (since is null || !Moment.TryParse(since, TimeProvider.System.GetUtcNow(), out revision, out var time) || revision is not null)
+        {
+            return (revision ?? Revision.None, DateTimeOffset.MinValue);
+        }
+
+        try
+        {
+            // Throws if the hub's time cannot be compared with this one.
+            await keyspace.History.FindRevisionAsync(time, cancellation);
+        }
+        catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.TooOld or QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.Unavailable)
+        {
+            // The watch prints what this node has and the caller may read, or fails with its own reason.
+        }
+
+        return (Revision.None, time);
     }
 
     /// <summary>All changes that are retained, up to now.</summary>

@@ -131,6 +131,14 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
             (found, node) => node.HistoryAsync(
                 found.Id, new(client.SessionState.Require(ReadOptions.Session), default, HistoryFlags.Prefix, null, Revision.None, 0) { Time = new(Math.Max(0, time.ToUnixTimeMilliseconds())) }),
             static answer => (answer.Status, answer.Context, answer.Problem), ReadOptions.Session, client.Requests.Begin(), cancellation).ConfigureAwait(false);
+        if (ClockSkew.Of(answer.Context.LogTime, client.Requests.Time.GetUtcNow()) is { } skew && ClockSkew.IsTooLarge(skew))
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.InvalidRequest,
+                $"The hub's time is {ClockSkew.Describe(skew)} the clock of this machine, so it is not known which revision is meant. "
+                + "Name a revision instead, and check the clocks with 'qs status'.");
+        }
+
         return answer.End != HistoryEnd.Log
             ? answer.From
             : throw new QuicksilverException(

@@ -20,6 +20,9 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 {
     private const HistoryFlags InKeyOrder = HistoryFlags.Kept | HistoryFlags.DeletedKeyspace;
 
+    private const string SkewedTime =
+        "The hub's time has differed from the wall clock since then, so it is not known which revision is meant. Name a revision instead";
+
     private readonly AccessGate _access = new(node);
 
     /// <param name="hub">Asks the hub the same.</param>
@@ -88,6 +91,17 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
                 : (request.Flags & HistoryFlags.Kept) != 0 ? KeptRowReader.ReadKept(node, view, keyspace, request, since)
                 : keyspace == KeyspaceId.Catalog ? KeptRowReader.ReadDeleted(node, view, request)
                 : Refuse(ReadStatus.Invalid, node.Answer(view.Progress), "Deleted keyspaces are read from the catalog.");
+        }
+
+        if (request.Time < node.Clock.SkewedUntil)
+        {
+            return Refuse(ReadStatus.Invalid, node.Answer(view.Progress), SkewedTime);
+        }
+
+        // Only the hub knows when its time was wrong. A region answers by its own log if the hub does not.
+        if (request.Time is not null && node.Role != NodeRole.Hub && (request.Flags & HistoryFlags.ValuesOnly) == 0)
+        {
+            return TooOld(view);
         }
 
         if ((request.Time is { } time ? FindLast(view, time) : request.UpTo ?? view.Position.Revision) is not { } from)
