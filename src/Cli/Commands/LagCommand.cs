@@ -101,6 +101,11 @@ internal static class LagCommand
             run.Errors.WriteLine($"qs: {silent.Address}: {silent.Why}");
         }
 
+        foreach (var region in inspection.Silent)
+        {
+            run.Warn(region.Text);
+        }
+
         return inspection.Unreachable.Count == 0 ? ExitCodes.Ok : ExitCodes.Unavailable;
     }
 }

@@ -37,7 +37,7 @@ internal static class NodeCommands
             {
                 if (row.Table.Current.Nodes.Concat(row.Table.Next?.Nodes ?? []).Contains(node))
                 {
-                    run.Warn($"{node} still owns shards of region {region}. Run 'qs region shard leave {region} {node}', or 'qs region shard replace'.");
+                    run.Warn($"{node} still owns shards of region {region}. 'qs region shard status {region}' names the command that moves them.");
                 }
             }
         }

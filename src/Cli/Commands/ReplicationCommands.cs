@@ -69,7 +69,10 @@ internal static class ReplicationCommands
 
     private static async Task<int> SteerAsync(Invocation run, SteeringCommand command, NodeId? node, RegionName? region, Action<Invocation, List<NodeStatus>> show)
     {
-        var administrator = new ReplicationAdministrator(run.Gateways, run.Certificate, run.Deadline, TimeProvider.System, NullLoggerFactory.Instance);
+        var administrator = new ReplicationAdministrator(run.Gateways, run.Certificate, run.Deadline, TimeProvider.System, NullLoggerFactory.Instance)
+        {
+            Warn = run.Warn,
+        };
         var outcomes = await administrator.RunAsync(command, node, region, run.Cancellation);
         var done = outcomes.Where(outcome => outcome.Problem is null).Select(outcome => outcome.Status!).ToList();
         if (run.Json)

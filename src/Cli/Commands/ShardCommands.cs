@@ -88,7 +88,7 @@ internal static class ShardCommands
             var plan = await move.PlanAsync(request, checksDisk, run.Cancellation);
             Show(run, region, plan, request);
             var progress = Progress(run);
-            var row = isDryRun ? plan.Row : await move.RunAsync(
+            var (row, leftOut) = isDryRun ? new(plan.Row, []) : await move.RunAsync(
                 plan,
                 waits =>
                 {
@@ -96,6 +96,11 @@ internal static class ShardCommands
                     progress(waits);
                 },
                 run.Cancellation);
+            foreach (var (node, what) in leftOut)
+            {
+                run.Warn($"{node} was left out: it {what}. It applies the change when it replicates again.");
+            }
+
             if (run.Json)
             {
                 run.WriteJson(json =>
@@ -104,6 +109,7 @@ internal static class ShardCommands
                     json.WriteString("outcome", isDryRun ? "planned" : "done");
                     json.WriteNumber("revision", row.Revision.Value);
                     ShardJson.Write(json, "layout", plan.Target);
+                    ShardJson.Write(json, "leftOut", leftOut.Select(node => node.Node.Value));
                 });
             }
             else

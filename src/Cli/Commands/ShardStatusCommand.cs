@@ -43,7 +43,7 @@ internal static class ShardStatusCommand
         return isDegraded ? ExitCodes.Unavailable : ExitCodes.Ok;
     }
 
-    /// <returns>False if an owner does not respond.</returns>
+    /// <returns>False if an owner does not respond, or a shard has no copy.</returns>
     internal static bool Show(Invocation run, RegionName region, ShardRow row, List<NodeStatus> nodes)
     {
         var census = ShardCensus.Of(nodes);
@@ -68,7 +68,7 @@ internal static class ShardStatusCommand
             run.Errors.WriteLine($"qs: attention: {problem.Text}");
         }
 
-        return silent.Count == 0;
+        return silent.Count == 0 && census is not { WithoutCopy: > 0 };
     }
 
     private static void WriteTable(Invocation run, ShardLayout current, List<NodeStatus> nodes, List<NodeId> silent)

@@ -82,13 +82,15 @@ internal static class StatusCommand
     private static void WriteDiskTable(Invocation run, IReadOnlyList<NodeStatus> nodes)
     {
         var table = new TextTable(
-            ("node", 0), ("free", 1), ("data", 0), ("change log", 0), ("raft log", 3), ("undo", 2), ("wal", 5), ("snapshot", 6), ("archived", 4), ("change log is kept because", 0));
+            ("node", 0), ("free", 1), ("data", 0), ("change log", 0), ("raft log", 3), ("undo", 2), ("wal", 5), ("snapshot", 6), ("archived", 4),
+            ("cache", 7), ("change log is kept because", 0));
         foreach (var node in nodes)
         {
             var disk = node.Disk;
             table.Add(
                 node.Node.Value, Size(node.FreeBytes), Size(disk?.DataBytes), Size(disk?.ChangeLogBytes), Size(disk?.RaftLogBytes), Size(disk?.UndoBytes),
-                Size(disk?.WriteAheadLogBytes), Size(disk?.SnapshotBytes), Size(disk?.ArchivedBytes), disk?.ChangeLogKeptBecause ?? "?");
+                Size(disk?.WriteAheadLogBytes), Size(disk?.SnapshotBytes), Size(disk?.ArchivedBytes), node.Shards is { } shards ? Size(shards.CacheBytes) : "-",
+                disk?.ChangeLogKeptBecause ?? "?");
         }
 
         run.Write(Encoding.UTF8.GetBytes(table.Render(run.Around.Width)));

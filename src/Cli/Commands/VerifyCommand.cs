@@ -28,10 +28,16 @@ internal static class VerifyCommand
                 await run.Errors.WriteLineAsync($"qs: {silent.Address}: {silent.Why}");
             }
 
+            if (result.Embedded.Count > 0)
+            {
+                run.Warn($"Embedded replicas were not compared: {string.Join(", ", result.Embedded)}.");
+            }
+
             if (!run.Json)
             {
+                var leftOut = result.Unreachable.Count == 0 ? "" : $"; left out: {string.Join(", ", result.Unreachable.Select(silent => silent.Address))}";
                 run.WriteLine(result.IsEqual
-                    ? $"equal: {result.Nodes.Count} nodes at revision {result.At}"
+                    ? $"equal: {result.Nodes.Count} nodes at revision {result.At}{leftOut}"
                     : $"NOT EQUAL at revision {result.At}: {string.Join(", ", result.Different)}{Problems(result)}");
             }
 

@@ -9,6 +9,9 @@ internal sealed class AbsentNodes
     private readonly Dictionary<NodeId, RosterEntry> _roster = [];
     private readonly Dictionary<string, StartingNode> _starting = [];
 
+    /// <summary>Also the outdated ones: a node that has lost its entry to another one of its name may still run.</summary>
+    private readonly HashSet<RosterEntry> _all = [];
+
     /// <summary>Names of nodes that did not answer a node of their hub or region, and which one that was.</summary>
     private readonly Dictionary<string, string> _silent = [];
 
@@ -35,6 +38,7 @@ internal sealed class AbsentNodes
     {
         foreach (var entry in entries)
         {
+            _all.Add(entry);
             if (!_roster.TryGetValue(entry.Node, out var known) || entry.IsNewerThan(known))
             {
                 _roster[entry.Node] = entry;
@@ -47,15 +51,20 @@ internal sealed class AbsentNodes
 
     /// <summary>
     /// The gateways of missing nodes that are worth the wait for them: those that no peer has asked, and hub members as long as no leader was found.
+    /// And those at which a node that was found has also been announced.
     /// </summary>
     public IEnumerable<string> GatewaysToTry(IReadOnlyList<NodeStatus> found)
     {
         var hasLeader = found.Any(node => node.RaftRole == RaftRole.Leader);
         var names = found.Select(node => node.Node).ToHashSet();
-        return from entry in _roster.Values
-               let isSilent = _silent.ContainsKey(entry.Node.Value)
-               where !names.Contains(entry.Node) && (entry.Role == NodeRole.Hub ? isSilent && !hasLeader : entry.IsExpected && !isSilent)
-               select entry.Gateway;
+        var gateways = found.Select(node => node.Gateway).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var missing =
+            from entry in _roster.Values
+            let isSilent = _silent.ContainsKey(entry.Node.Value)
+            where !names.Contains(entry.Node) && (entry.Role == NodeRole.Hub ? isSilent && !hasLeader : entry.IsExpected && !isSilent)
+            select entry.Gateway;
+        var elsewhere = _all.Where(entry => entry.IsExpected && names.Contains(entry.Node) && !gateways.Contains(entry.Gateway));
+        return missing.Union(elsewhere.Select(entry => entry.Gateway));
     }
 
     /// <summary>The nodes that should be there and were not found, or were found and do not answer their peers.</summary>
@@ -64,6 +73,7 @@ internal sealed class AbsentNodes
         var names = found.Select(node => node.Node.Value).ToHashSet();
         var entries = _roster.Values.ToDictionary(entry => entry.Node.Value);
         var missing = entries.Values.Where(entry => entry.IsExpected && !names.Contains(entry.Node.Value)).Select(entry => entry.Node.Value);
+        var owners = ShardCensus.OfAll(found).SelectMany(census => census.AbsentOwners).Select(owner => owner.Value).ToHashSet();
         foreach (var name in _silent.Keys.Union(missing).Order(StringComparer.Ordinal))
         {
             var entry = entries.GetValueOrDefault(name);
@@ -77,7 +87,13 @@ internal sealed class AbsentNodes
             }
             else if (entry is not { IsRetired: true })
             {
-                yield return new(name, $"a member of its cluster that does not respond{(entry is { IsExpected: true } ? $". {Diagnosis.IfGone(name)}" : "")}");
+                // An owner must be replaced before it is retired, which the diagnosis of its region advises.
+                var advice = entry is { IsExpected: true } && !owners.Contains(name) ? $". {Diagnosis.IfGone(name)}" : "";
+                var other = found.FirstOrDefault(node => string.Equals(node.Gateway, entry?.Gateway, StringComparison.OrdinalIgnoreCase));
+                var why = other is null
+                    ? "a member of its cluster that does not respond"
+                    : $"announces the gateway {other.Gateway}, as {other.Node} does. If both run, give each its own Address or AdvertisedGateway";
+                yield return new(name, why + advice);
             }
         }
     }

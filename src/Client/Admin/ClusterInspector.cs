@@ -15,7 +15,10 @@ public sealed record Inspection(IReadOnlyList<NodeStatus> Nodes, IReadOnlyList<U
     public IReadOnlyList<string> Problems => [.. Findings.Select(problem => problem.Text)];
 
     /// <summary>As <see cref="Problems"/>, with the command that helps and the page of the manual.</summary>
-    public IReadOnlyList<Problem> Findings => [.. Diagnosis.Of(Nodes, Starting), .. Silent];
+    public IReadOnlyList<Problem> Findings => [.. Diagnosis.Of(Nodes, Starting), .. Silent, .. ClockDiagnosis.OfCaller(ClockSkew, Nodes)];
+
+    /// <summary>How far the hub's time is ahead of this machine's clock; null if no hub node has answered.</summary>
+    internal TimeSpan? ClockSkew { get; init; }
 
     /// <summary>Regions that have reported to the hub, and cannot be reached.</summary>
     internal IReadOnlyList<Problem> Silent { get; init; } = [];
@@ -23,9 +26,13 @@ public sealed record Inspection(IReadOnlyList<NodeStatus> Nodes, IReadOnlyList<U
     /// <summary>Nodes that run and have not finished their start.</summary>
     internal IReadOnlyList<StartingNode> Starting { get; init; } = [];
 
-    /// <summary>True if a node or region is missing, a hub member has no leader, or a hub from before a restore runs.</summary>
+    /// <summary>
+    /// True if a node or region is missing, a hub member has no leader, a hub from before a restore runs, a shard has no running copy, or two nodes
+    /// have one name.
+    /// </summary>
     internal bool IsDegraded =>
-        Unreachable.Count > 0 || Silent.Count > 0 || Nodes.Any(node => node.RaftRole == RaftRole.Candidate) || Diagnosis.Replaced(Nodes).Count > 0;
+        Unreachable.Count > 0 || Silent.Count > 0 || Nodes.Any(node => node.RaftRole == RaftRole.Candidate) || Diagnosis.Replaced(Nodes).Count > 0
+        || ShardCensus.OfAll(Nodes).Any(census => census.WithoutCopy > 0) || Duplicates.OfNames(Nodes).Any();
 }
 
 /// <summary>How one node compares.</summary>
@@ -43,6 +50,9 @@ public sealed record Verification(
 
     /// <summary>Of each sharded region.</summary>
     internal IReadOnlyList<CopyCount> Copies { get; init; } = [];
+
+    /// <summary>Embedded replicas, which cannot be asked.</summary>
+    internal IReadOnlyList<NodeId> Embedded { get; init; } = [];
 }
 
 /// <summary>
@@ -176,7 +186,10 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
                 ? (node.Comparison.Position, node.Comparison.State, node.Comparison.Rows) != (part.Position, part.State, part.Rows) || (node.IsWhole && node.Comparison.Chain != part.Chain)
                 : (node.Comparison.Position, node.Comparison.Chain, node.Comparison.State, node.Comparison.Rows) != (reference!.Position, reference.Chain, reference.State, reference.Rows))
             .Select(node => node.Comparison.Node).ToList();
-        return new(at, [.. compared.Select(node => node.Comparison)], different, visit.Unreachable) { Copies = CopyCount.Of(visit.Nodes) };
+        return new(at, [.. compared.Select(node => node.Comparison)], different, visit.Unreachable)
+        {
+            Copies = CopyCount.Of(visit.Nodes), Embedded = [.. visit.Embedded.Select(replica => replica.Node)],
+        };
     }
 
     /// <summary>What is hashed, and how.</summary>

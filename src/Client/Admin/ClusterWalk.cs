@@ -32,6 +32,7 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
     private readonly List<Unreachable> _unreachable = [];
     private QuicksilverException? _firstFailure;
     private Overview? _overview;
+    private TimeSpan? _clockSkew;
 
     /// <summary>How long a gateway may take once another one has answered.</summary>
     private TimeSpan _limit = ConnectTimeout;
@@ -45,12 +46,19 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
     private sealed record Answer(Place Place, LinkSession? Session, ClusterStatus? Status, Overview? Overview, Exception? Failure, TimeSpan Connecting = default)
     {
         public RosterEntry[] Roster { get; init; } = [];
+
+        /// <summary>How far the time of a hub node was ahead of this machine's clock.</summary>
+        public TimeSpan? Skew { get; init; }
     }
 
     /// <summary>Hub first.</summary>
     public IReadOnlyList<NodeStatus> Nodes => _nodes;
 
     public IReadOnlyList<Unreachable> Unreachable => [.. _unreachable, .. _absent.Describe(_nodes)];
+
+    /// <summary>Replicas in applications that pull from the nodes that were found. They have no gateway.</summary>
+    public IEnumerable<ChildStatus> Embedded =>
+        _nodes.SelectMany(node => node.Children).Where(child => child.Gateway.Length == 0).DistinctBy(child => child.Node);
 
     /// <summary>The nodes that have been there, as the gateways that were asked know them.</summary>
     public IReadOnlyCollection<RosterEntry> Roster => _absent.Roster;
@@ -146,7 +154,11 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
             var overview = LookAsync(session);
             var roster = ListAsync(session);
             var status = await session.Grains.GetGrain<IClusterGrain>(0).Status().WaitOrAbandonAsync(session).ConfigureAwait(false);
-            return new(place, session, status, await overview.ConfigureAwait(false), null, connecting) { Roster = await roster.ConfigureAwait(false) };
+            var skew = session.Hello.Role == NodeRole.Hub ? ClockSkew.Of(status.Context.LogTime, time.GetUtcNow()) : null;
+            return new(place, session, status, await overview.ConfigureAwait(false), null, connecting)
+            {
+                Roster = await roster.ConfigureAwait(false), Skew = skew,
+            };
         }
         catch (Exception e) when (e is not OutOfMemoryException && (e is QuicksilverException || !cancellation.IsCancellationRequested))
         {
@@ -225,6 +237,7 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
         }
 
         _overview ??= answer.Overview;
+        _clockSkew ??= answer.Skew;
         var patient = LimitOfOthers(answer.Connecting, timeout);
         _limit = patient > _limit ? patient : _limit;
         var added = status.Nodes.Where(node => _grains.TryAdd((node.Node, node.Gateway), answer.Session!.Grains)).ToList();
@@ -252,6 +265,7 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
         return new(_nodes, Unreachable)
         {
             Starting = _absent.Starting,
+            ClockSkew = _clockSkew,
             Silent =
             [
                 .. from region in _overview?.Regions ?? []

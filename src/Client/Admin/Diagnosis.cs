@@ -21,17 +21,23 @@ internal static class Diagnosis
 
     /// <summary>Of all nodes that could be reached, the most urgent first.</summary>
     /// <param name="starting">Nodes that run and have not finished their start.</param>
-    public static IReadOnlyList<Problem> Of(IReadOnlyList<NodeStatus> nodes, IReadOnlyList<StartingNode>? starting = null) =>
-    [
-        .. OfHub([.. nodes.Where(node => node.Role == NodeRole.Hub)], starting),
-        .. OfNodes(nodes).Concat(nodes.GroupBy(node => node.Region).SelectMany(region => OfShards(region.Key, region))).OrderByDescending(problem => problem.Level),
-    ];
+    public static IReadOnlyList<Problem> Of(IReadOnlyList<NodeStatus> nodes, IReadOnlyList<StartingNode>? starting = null)
+    {
+        var ofShards = nodes.GroupBy(node => node.Region).SelectMany(region => OfShards(region.Key, region, starting));
+        return
+        [
+            .. OfHub([.. nodes.Where(node => node.Role == NodeRole.Hub)], starting),
+            .. OfNodes(nodes).Concat(ofShards).OrderByDescending(problem => problem.Level),
+        ];
+    }
 
     /// <summary>What is wrong with the shards of a region as a whole.</summary>
     /// <param name="reached">All its nodes that could be reached.</param>
-    public static IEnumerable<Problem> OfShards(RegionName region, IEnumerable<NodeStatus> reached) => ShardCensus.Of(reached)?.Problems(region) ?? [];
+    /// <param name="starting">Nodes that run and have not finished their start.</param>
+    public static IEnumerable<Problem> OfShards(RegionName region, IEnumerable<NodeStatus> reached, IReadOnlyList<StartingNode>? starting = null) =>
+        (ShardCensus.Of(reached)?.Problems(region) ?? []).Where(problem => starting?.Any(node => node.Node == problem.Node) != true);
 
-    /// <summary>What to do about a node of a region that does not respond.</summary>
+    /// <summary>What to do about a node of a region that does not respond, and owns no shards.</summary>
     public static string IfGone(string node) => $"If {node} is gone for good, run 'qs node retire {node}'.";
 
     /// <summary>The cause in a message, without the stack trace and the dump of the call that Orleans puts behind it.</summary>
@@ -68,12 +74,12 @@ internal static class Diagnosis
         var leaders = hubs.Where(node => node.RaftRole == RaftRole.Leader).OrderByDescending(node => node.Term).ToList();
         if (hubs.Count == 0)
         {
-            yield return Say(HealthLevel.Failed, "No hub node is reachable: writes fail. Regions still serve reads.", "quicksilvernoleader");
+            yield return Say(HealthLevel.Failed, "No hub node is reachable: writes fail. Nodes with data still serve reads.", "quicksilvernoleader");
         }
         else if (leaders.Count == 0)
         {
             yield return Say(
-                HealthLevel.Failed, "The hub has no leader: writes fail. Regions still serve reads. A majority of the members must run and reach each other.",
+                HealthLevel.Failed, "The hub has no leader: writes fail. Nodes with data still serve reads. A majority of the members must run and reach each other.",
                 "quicksilvernoleader");
         }
 
@@ -99,20 +105,22 @@ internal static class Diagnosis
             var needs = $"The hub needs {(members.Length / 2) + 1} of {members.Length} members.";
 
             // A repair discards the member's data. Only the member knows that it needs one: from here, a lost disk looks like a network fault.
-            var repair = $"qs hub repair {member}";
-            yield return starting?.FirstOrDefault(node => node.Node == name) is { Step: var step }
+            yield return starting?.FirstOrDefault(node => node.Node == name) is { Step: var step } waiting
                 ? Say(
                     HealthLevel.Attention, $"Hub member {member} is starting: {step}. {needs}", "quicksilverhubdegraded", name,
-                    step.Contains(repair, StringComparison.Ordinal) ? repair : null)
+                    waiting.AwaitsRepair ? $"qs hub repair {member}" : null)
                 : Say(
                     HealthLevel.Attention,
-                    $"Hub member {member} is not reachable. {needs} Check its process and its network. If its machine is gone for good, replace it ('qs hub remove', 'qs hub add').",
+                    $"Hub member {member} is not reachable. {needs} Check its process and its network. "
+                    + $"If its machine is gone for good, run 'qs hub remove {member}' and add another member.",
                     "quicksilverhubdegraded", name);
         }
 
         foreach (var node in hubs.Where(node => members.Length > 0 && !members.Contains(node.Node.Value)))
         {
-            yield return Say(HealthLevel.Attention, $"{node.Node} is a hub node but not a member. Run 'qs hub add', or stop it.", "quicksilverhubdegraded", node.Node, "qs hub list");
+            yield return Say(
+                HealthLevel.Attention, $"{node.Node} is a hub node but not a member. Run 'qs hub add {node.Node} --endpoint HOST:PORT', or stop it.",
+                "quicksilverhubdegraded", node.Node, "qs hub list");
         }
 
         if (members.Length == 2)
@@ -129,7 +137,9 @@ internal static class Diagnosis
             HealthLevel.Failed,
             $"{node.Node} at {node.Gateway} has the data from before the hub was restored. Writes that it takes are lost. Stop it, and empty its data directory.",
             null, node.Region, node.Node, "maintenance.md#restore")),
+        .. Duplicates.Of(nodes),
         .. nodes.SelectMany(node => Of(node, nodes)).OrderBy(problem => problem.Rank).Select(problem => problem.Problem),
+        .. ClockDiagnosis.Of(nodes),
     ];
 
     /// <summary>What is wrong with one node, with its urgency: 0 comes first.</summary>
@@ -138,6 +148,8 @@ internal static class Diagnosis
         (int Rank, Problem Problem) Say(int rank, string text, string help, string? command = null) =>
             (rank, new(rank == 0 ? HealthLevel.Failed : HealthLevel.Attention, text, command, node.Region, node.Node, Manual + help));
         var condition = node.GetCondition();
+        var isEmpty = node.Cluster.IsNone;
+        var reads = isEmpty ? "It has no data, and serves no reads." : "It still serves reads.";
         if (condition == NodeCondition.Stopped)
         {
             yield return Say(0, $"{node.Node} is {node.State}", "quicksilverreplicationstopped", "qs verify");
@@ -154,12 +166,16 @@ internal static class Diagnosis
         else if (node.Steering?.Pause is { } pause)
         {
             yield return Say(
-                2, $"{node.Node} is paused {SteeringText.ByAndUntil(pause)}, or until it restarts: it gets no changes. It still serves reads and writes.",
+                2, $"{node.Node} is paused {SteeringText.ByAndUntil(pause)}, or until it restarts: it gets no changes. {reads}",
                 "replication-is-paused-or-pinned", $"qs replication resume --node {node.Node}");
         }
         else if (condition is NodeCondition.Disconnected or NodeCondition.Retrying)
         {
-            yield return Say(2, $"{node.Node} does not replicate ({node.State}). It still serves reads.", "quicksilverdisconnected");
+            yield return Say(2, $"{node.Node} does not replicate ({node.State}). {reads}", "quicksilverdisconnected");
+        }
+        else if (node.Role == NodeRole.Replica && isEmpty && node.NotReady is not null)
+        {
+            yield return Say(2, $"{node.Node} has no data yet, and serves no reads ({node.State}).", "quicksilvernodedown");
         }
         else if (node.Role == NodeRole.Replica && node.Lag > MaxLag)
         {
@@ -170,6 +186,10 @@ internal static class Diagnosis
         else if (node is { Role: NodeRole.Replica, Lag: null })
         {
             yield return Say(3, $"{node.Node} replicates but has not caught up with its upstream yet.", "quicksilverlaghigh", "qs lag");
+        }
+        else if (node.NotReady is { } why && condition != NodeCondition.DiskFull && !Replaced(nodes).Contains(node))
+        {
+            yield return Say(2, $"{node.Node} is not ready: {why}.", "quicksilvernodedown");
         }
 
         if (node.Steering is { Pin: { } pin } steering
@@ -190,13 +210,13 @@ internal static class Diagnosis
             yield return Say(1, $"{node.Node}: {blocked}.", "quicksilvershardmovestuck", $"qs region shard status {node.Region}");
         }
 
-        if (node.FreeBytes < LowDisk)
+        if (condition == NodeCondition.DiskFull)
         {
-            yield return Say(1, $"{node.Node} has {node.FreeBytes / (1 << 20)} MiB of free disk space.", "quicksilverdisklow");
+            yield return Say(1, $"{node.Node} takes no new data ({node.State}).", "quicksilverdisklow", "qs status --disk");
         }
-        else if (condition == NodeCondition.DiskFull)
+        else if (node.FreeBytes < LowDisk)
         {
-            yield return Say(1, $"{node.Node} takes no new data ({node.State}).", "quicksilverdisklow");
+            yield return Say(1, $"{node.Node} has {node.FreeBytes / (1 << 20)} MiB of free disk space.", "quicksilverdisklow", "qs status --disk");
         }
 
         if (node.Uptime < Recent && nodes.Any(other => other.Uptime > 10 * Recent))

@@ -40,6 +40,12 @@ internal static class NodeStatusJson
         }
 
         json.WriteString("state", node.State);
+        json.WriteString("notReady", node.NotReady);
+        if (node.ClockSkew is { } skew)
+        {
+            json.WriteNumber("clockSkewSeconds", Math.Round(skew.TotalSeconds, 3));
+        }
+
         if (node.Role == NodeRole.Replica)
         {
             json.WriteStartArray("path");

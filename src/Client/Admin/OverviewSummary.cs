@@ -1,4 +1,3 @@
-using System.Globalization;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -60,7 +59,8 @@ internal static class OverviewSummary
     /// <param name="silent">Names of its nodes that do not answer.</param>
     public static RegionOverview OfRegion(RegionName region, IReadOnlyList<NodeStatus> nodes, IReadOnlyList<string> silent, RegionName? upstream)
     {
-        var problems = silent
+        var owners = ShardCensus.Of(nodes)?.AbsentOwners ?? [];
+        var problems = silent.Except(owners.Select(owner => owner.Value))
             .Select(node => new Problem(
                 HealthLevel.Attention, $"{node} is a member of region {region} and does not respond. {Diagnosis.IfGone(node)}", null, region, NodeId.TryParse(node, out var id) ? id : null,
                 "troubleshooting.md#quicksilvernodedown"))
@@ -150,11 +150,5 @@ internal static class OverviewSummary
     };
 
     /// <summary>As people say it: <c>14 s</c>, <c>3 min</c>.</summary>
-    public static string Duration(TimeSpan time) => time switch
-    {
-        { TotalMinutes: < 2 } => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0} s"),
-        { TotalHours: < 2 } => string.Create(CultureInfo.InvariantCulture, $"{time.TotalMinutes:0} min"),
-        { TotalDays: < 2 } => string.Create(CultureInfo.InvariantCulture, $"{time.TotalHours:0} h"),
-        _ => string.Create(CultureInfo.InvariantCulture, $"{time.TotalDays:0} d"),
-    };
+    public static string Duration(TimeSpan time) => ClockSkew.Duration(time);
 }

@@ -9,6 +9,9 @@ namespace Quicksilver.Client;
 /// <param name="timeout">As <see cref="ClusterInspector.Timeout"/>.</param>
 internal sealed class ReplicationAdministrator(IReadOnlyList<string> gateways, string? certificate, TimeSpan timeout, TimeProvider time, ILoggerFactory loggers)
 {
+    /// <summary>Is told of the replicas that a command was meant for and cannot reach by design.</summary>
+    public Action<string> Warn { get; init; } = static _ => { };
+
     /// <summary>
     /// Runs it at one node, at those of one region, or at all replicas if neither is named. With a certificate, it runs in the name of that. Throws
     /// <see cref="QuicksilverException"/>: InvalidRequest if there is no such node or region, Unavailable if no gateway answers.
@@ -21,6 +24,12 @@ internal sealed class ReplicationAdministrator(IReadOnlyList<string> gateways, s
         await walk.RunAsync(gateways, cancellation).ConfigureAwait(false);
 
         bool IsNamed(NodeId name, RegionName place, NodeRole role) => node is not null ? name == node : region is not null ? place == region : role == NodeRole.Replica;
+        if (command.Verb != SteeringVerb.Status
+            && Duplicates.OfNames([.. walk.Nodes.Where(found => IsNamed(found.Node, found.Region, found.Role))]).FirstOrDefault() is { } twins)
+        {
+            Warn($"{twins.Text} This command reaches only one of them.");
+        }
+
         var places = walk.Nodes.Where(found => IsNamed(found.Node, found.Region, found.Role)).Select(found => found.Region).ToHashSet();
         var sessions = walk.Sessions.Select(asked => asked.Session).Where(session => places.Contains(session.Hello.Region)).DistinctBy(session => session.Hello.Region);
         var named = transport is null ? command : command with { By = $"cert:{transport.Current.Name.Name}" };
@@ -30,6 +39,11 @@ internal sealed class ReplicationAdministrator(IReadOnlyList<string> gateways, s
             from entry in walk.Roster
             where !entry.IsRetired && IsNamed(entry.Node, entry.Region, entry.Role) && !outcomes.Exists(outcome => outcome.Node == entry.Node.Value)
             select new SteeringOutcome(entry.Node.Value, null, $"It does not respond, or cannot be reached from here. Try --gateway {entry.Gateway}.")]);
+        if (command.Verb != SteeringVerb.Status && walk.Embedded.Where(replica => replica.Region == region).ToList() is [_, ..] embedded)
+        {
+            Warn($"Embedded replicas cannot be steered, and were left out: {string.Join(", ", embedded.Select(replica => replica.Node))}.");
+        }
+
         return outcomes.Count > 0 || (node is null && region is null)
             ? [.. outcomes.OrderBy(outcome => outcome.Node, StringComparer.Ordinal)]
             : throw new QuicksilverException(

@@ -167,6 +167,14 @@ public sealed record NodeStatus(
     [Id(30)]
     public DiskUsage? Disk { get; init; }
 
+    /// <summary>Why the node is not ready, as its readiness over HTTP says it; null if it is, and from older nodes.</summary>
+    [Id(40)]
+    public string? NotReady { get; init; }
+
+    /// <summary>How far the hub's time is ahead of this node's wall clock. Null if the node does not know it, and from older nodes.</summary>
+    [Id(41)]
+    public TimeSpan? ClockSkew { get; init; }
+
     /// <summary>Null from hub nodes, from embedded replicas, and from builds that do not know shards.</summary>
     [Id(60)]
     public ShardStatus? Shards { get; init; }
@@ -187,7 +195,11 @@ public sealed record ClusterStatus(
 /// <summary>A node that runs and does not serve yet.</summary>
 /// <param name="Step">What it does or waits for, as its readiness over HTTP says it.</param>
 [GenerateSerializer, Immutable, Alias("qs.StartingNode")]
-internal sealed record StartingNode([property: Id(0)] NodeId Node, [property: Id(1)] string Step);
+internal sealed record StartingNode([property: Id(0)] NodeId Node, [property: Id(1)] string Step)
+{
+    /// <summary>True for a hub member that cannot start until it is repaired.</summary>
+    public bool AwaitsRepair => Step.StartsWith(StartingSteps.AwaitingRepair(Node), StringComparison.Ordinal);
+}
 
 /// <summary>Whether a node should be asked at all.</summary>
 /// <param name="Context">As <see cref="IClusterGrain.Ping"/> says it.</param>

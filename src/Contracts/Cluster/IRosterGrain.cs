@@ -37,7 +37,7 @@ internal interface IRosterGrain : IGrainWithIntegerKey, IExternalContract
     /// <summary>Grain type, by which a node's manifest says whether its build has this grain.</summary>
     const string Type = "qs.roster";
 
-    /// <summary>All entries, the retired ones included.</summary>
+    /// <summary>All entries, the retired ones included. A name can occur twice, with two gateways: the newer entry counts.</summary>
     [Alias("List"), AlwaysInterleave]
     ValueTask<RosterEntry[]> List();
 

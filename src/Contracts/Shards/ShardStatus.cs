@@ -40,6 +40,12 @@ public sealed record ShardStatus(
 
     /// <summary>Where the values came from that reads needed and the node does not keep.</summary>
     [Id(13)] public ValueSources Values { get; init; } = new(0, 0, 0, 0, 0);
+
+    /// <summary>All owners of the current layout; null from older nodes.</summary>
+    [Id(20)] public NodeId[]? Owners { get; init; }
+
+    /// <summary>All owners of the next layout; null unless <see cref="IsMoving"/>, and from older nodes.</summary>
+    [Id(21)] public NodeId[]? NextOwners { get; init; }
 }
 
 /// <summary>Counts of values since the node started.</summary>

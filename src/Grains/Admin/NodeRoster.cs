@@ -24,11 +24,32 @@ internal sealed class NodeRoster(string directory, RosterEntry self)
 
     private const string Heading = "quicksilver nodes 1";
 
+    /// <summary>Two nodes of one name take their entry from each other about twice a minute.</summary>
+    private static readonly TimeSpan DisplacedFor = TimeSpan.FromMinutes(2);
+
     private readonly string _path = Path.Combine(directory, FileName);
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, RosterEntry> _byName = new() { [self.Node] = self with { Version = 1 } };
     private volatile RosterEntry[] _entries = [self with { Version = 1 }];
+    private readonly Dictionary<NodeId, (RosterEntry Entry, long At)> _displaced = [];
     private bool _isSaved = true;
+
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>
+    /// Entries that have recently lost to one with the same name and another gateway. Either the node has moved, or two nodes have one name:
+    /// <c>qs status</c> asks that gateway.
+    /// </summary>
+    public IReadOnlyList<RosterEntry> Displaced
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _displaced.Values.Where(lost => Time.GetElapsedTime(lost.At) < DisplacedFor).Select(lost => lost.Entry)];
+            }
+        }
+    }
 
     /// <summary>All entries, by name. It is another array after each change.</summary>
     public IReadOnlyList<RosterEntry> Entries => _entries;
@@ -87,6 +108,11 @@ internal sealed class NodeRoster(string directory, RosterEntry self)
             {
                 _byName[entry.Node] = entry.Node == self.Node && entry != self with { Version = entry.Version } ? self with { Version = entry.Version + 1 } : entry;
                 hasChanged = true;
+            }
+
+            if (known is not null && known.Gateway != entry.Gateway)
+            {
+                _displaced[entry.Node] = (_byName[entry.Node].Gateway == entry.Gateway ? known : entry, Time.GetTimestamp());
             }
         }
 

@@ -8,7 +8,7 @@ namespace Quicksilver.Grains;
 [StatelessWorker, Reentrant, GrainType(IRosterGrain.Type)]
 internal sealed class RosterGrain(NodeContext node, NodeRoster roster) : Grain, IRosterGrain
 {
-    public ValueTask<RosterEntry[]> List() => new([.. roster.Entries]);
+    public ValueTask<RosterEntry[]> List() => new([.. roster.Entries, .. roster.Displaced]);
 
     public async Task<RosterEntry[]> Exchange(ClusterUuid cluster, RosterEntry[] entries)
     {

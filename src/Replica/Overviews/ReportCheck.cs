@@ -46,6 +46,7 @@ internal static class ReportCheck
         Path = [.. (node.Path ?? []).Where(source => NodeId.TryParse(source.Value, out _)).Take(MaxNames)],
         Keyspaces = node.Keyspaces is null ? null : CleanNames(node.Keyspaces, MaxNames),
         Notice = node.Notice is { } notice ? Clean(notice, MaxTextLength) : null,
+        NotReady = node.NotReady is { } notReady ? Clean(notReady, MaxTextLength) : null,
         Steering = node.Steering is { } steering ? new(null, [], Clean(steering.Pause), Clean(steering.Pin)) : null,
         Shards = node.Shards is { } shards ? Clean(shards) : null,
         Copy = node.Copy is { } copy && NodeId.TryParse(copy.Source.Value, out _) ? copy : null,
@@ -60,6 +61,7 @@ internal static class ReportCheck
         return shards with
         {
             ShardCount = count, Owned = Known(shards.Owned), Complete = Known(shards.Complete), Values = shards.Values ?? new(0, 0, 0, 0, 0),
+            Owners = CleanNames(shards.Owners), NextOwners = CleanNames(shards.NextOwners),
             Progress = double.IsFinite(shards.Progress) ? Math.Clamp(shards.Progress, 0, 1) : 0,
             Problem = shards.Problem is { } problem ? Clean(problem, MaxTextLength) : null,
         };
@@ -69,6 +71,8 @@ internal static class ReportCheck
         set is null ? null : new(Clean(set.By, MaxStateLength * 2), set.Until, set.Source is null ? null : Clean(set.Source, MaxGatewayLength));
 
     private static string[] CleanNames(string[] names, int most) => [.. names.Take(most).Select(name => Clean(name, MaxStateLength * 2))];
+
+    private static NodeId[]? CleanNames(NodeId[]? nodes) => nodes?.Where(node => NodeId.TryParse(node.Value, out _)).Take(MaxNodes).ToArray();
 
     private static Problem Clean(Problem problem, RegionName region) => new(
         LevelOf(problem.Level), Clean(problem.Text, MaxTextLength), problem.Command is { } command ? Clean(command, MaxTextLength) : null, region,

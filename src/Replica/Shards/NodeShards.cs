@@ -32,6 +32,7 @@ internal sealed class NodeShards : IAsyncDisposable
         meter.CreateObservableGauge("quicksilver.shards.owned", () => Mover.Status.Owned.Length, description: "Shards that this node owns.");
         meter.CreateObservableGauge("quicksilver.shards.complete", () => Mover.Status.Complete.Length, description: "Owned shards of which this node has every value.");
         meter.CreateObservableGauge("quicksilver.shards.settled", () => Mover.Status.IsSettled ? 1 : 0, description: "1 if all rows agree with the shard table.");
+        meter.CreateObservableGauge("quicksilver.shards.moving", () => Mover.Status.IsMoving ? 1 : 0, description: "1 while a move is not finished.");
         meter.CreateObservableCounter("quicksilver.shards.moved", () => Mover.Status.MovedBytes, unit: "By", description: "Values fetched to keep them.");
         meter.CreateObservableCounter(
             "quicksilver.values",

@@ -78,6 +78,7 @@ internal sealed class ShardMover(ValueResolver resolver, EarlyShards early)
                 IsMoving = applied.Table.Next is not null, IsCacheOnly = layout.IsCacheOnly,
                 Progress = known.Goal == goal ? Volatile.Read(ref _progress) : 0,
                 MovedBytes = Volatile.Read(ref _movedBytes), CacheBytes = _store.Cache.Bytes, CacheMaxBytes = _store.Cache.MaxBytes, Values = resolver.Counts.Sources,
+                Owners = [.. layout.Nodes], NextOwners = map.Table.Next?.Nodes.ToArray(),
                 Problem = _problem ?? (_store.Cache.Problem is { } cache ? $"it cannot use its cache: {cache}" : null),
             };
         }
@@ -128,7 +129,7 @@ internal sealed class ShardMover(ValueResolver resolver, EarlyShards early)
             var isSettled = map.Problem is null && ((map.Revision == Revision.None && !hasStubs) || (!isRecheck && ShardPass.IsSettled(_store, goal)));
             (_known, _pass) = (new(goal, map, Suspected(_known, map, goal), isSettled), null);
             _mayHaveGarbage &= !isSettled;
-            _problem = map.Problem is null ? null : $"it cannot read the shard table of its region: {map.Problem}. Upgrade the node, or write the table with 'qs region shard set'";
+            _problem = map.Problem is null ? null : $"it cannot read the shard table of its region: {map.Problem}. Upgrade the node, or write the table again with qs region shard set";
             Volatile.Write(ref _progress, isSettled ? 1 : 0);
             if (isSettled && map.KeepsAll)
             {

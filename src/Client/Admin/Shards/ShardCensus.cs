@@ -7,14 +7,25 @@ namespace Quicksilver.Client;
 /// <param name="Newest">Of the node that has applied the most: its table counts.</param>
 /// <param name="Copies">For each shard, the number of nodes that have all its values.</param>
 /// <param name="IsSettled">True if no node has anything left to fetch or to drop.</param>
-internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSettled)
+/// <param name="Reached">All nodes of the region that answered.</param>
+internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSettled, IReadOnlyList<NodeStatus> Reached)
 {
     private const string Manual = "troubleshooting.md#";
+
+    /// <summary>Shards of which no running node has all values. Owners that only cache have no copies to lose.</summary>
+    public int WithoutCopy => Newest.IsCacheOnly ? 0 : Copies.Count(count => count == 0);
+
+    /// <summary>The owners of the current and the next layout that did not answer. Older nodes do not report their names.</summary>
+    public IReadOnlyList<NodeId> AbsentOwners => [.. (Newest.Owners ?? []).Union(Newest.NextOwners ?? []).Except(Reached.Select(node => node.Node))];
+
+    /// <summary>Of each sharded region.</summary>
+    public static IEnumerable<ShardCensus> OfAll(IEnumerable<NodeStatus> nodes) => nodes.GroupBy(node => node.Region).Select(Of).OfType<ShardCensus>();
 
     /// <summary>Null if the region has no table.</summary>
     public static ShardCensus? Of(IEnumerable<NodeStatus> region)
     {
-        var nodes = region.Where(GetsTable).ToList();
+        var reached = region.ToList();
+        var nodes = reached.FindAll(GetsTable);
         if (nodes.MaxBy(node => node.Position.Revision.Value)?.Shards is not { } newest || newest.Table == Revision.None)
         {
             return null;
@@ -29,7 +40,7 @@ internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSett
             }
         }
 
-        return new(newest, copies, nodes.TrueForAll(node => node.Shards!.Table == newest.Table && node.Shards.IsSettled));
+        return new(newest, copies, nodes.TrueForAll(node => node.Shards!.Table == newest.Table && node.Shards.IsSettled), reached);
     }
 
     /// <summary>The shards of the newest layout of which a node has all values.</summary>
@@ -56,8 +67,7 @@ internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSett
     /// <summary>What is wrong with the region as a whole, the most urgent first.</summary>
     public IEnumerable<Problem> Problems(RegionName region)
     {
-        // Owners that only cache have no copies to lose.
-        var (none, few) = Newest.IsCacheOnly ? (0, 0) : (Copies.Count(count => count == 0), Copies.Count(count => count > 0 && count < Newest.Copies));
+        var (none, few) = (WithoutCopy, Newest.IsCacheOnly ? 0 : Copies.Count(count => count > 0 && count < Newest.Copies));
         var status = $"qs region shard status {region}";
         if (none > 0)
         {
@@ -67,6 +77,11 @@ internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSett
                 status, region, null, Manual + "quicksilvershardcopiesmissing");
         }
 
+        foreach (var problem in OwnerAdvice.Of(region, this))
+        {
+            yield return problem;
+        }
+
         if (few > 0)
         {
             yield return new(
@@ -74,7 +89,7 @@ internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSett
                 status, region, null, Manual + "quicksilvershardcopiesmissing");
         }
 
-        if (Newest.IsMoving)
+        if (Newest.IsMoving && !AbsentOwners.Intersect(Newest.NextOwners ?? []).Any())
         {
             var resume = $"qs region shard resume {region}";
             yield return new(

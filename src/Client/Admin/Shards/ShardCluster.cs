@@ -45,7 +45,17 @@ internal sealed class ShardCluster(
         var walk = new ClusterWalk(_links, timeout, time);
         await walk.RunAsync(gateways, cancellation).ConfigureAwait(false);
         _session = walk.Sessions.Select(asked => asked.Session).FirstOrDefault(session => session.Hello.Region == region);
-        return new(region, walk.Nodes, [.. walk.Roster.Where(entry => entry.Region == region).Select(entry => entry.Node)]);
+        var roster = walk.Roster.Where(entry => entry.Region == region).ToList();
+        var nodes = walk.Roster.Where(entry => !entry.IsRetired).Select(entry => (entry.Node, entry.Region));
+        var owners =
+            from row in await ListAsync(client, cancellation).ConfigureAwait(false)
+            from owner in row.Value.Table.Current.Nodes.Concat(row.Value.Table.Next?.Nodes ?? [])
+            select (Node: owner, Region: row.Key);
+        return new(region, walk.Nodes, [.. roster.Select(entry => entry.Node)])
+        {
+            Expected = [.. roster.Where(entry => entry.IsExpected).Select(entry => entry.Node)],
+            Elsewhere = nodes.Concat(owners).Where(name => name.Region != region).ToLookup(name => name.Node, name => name.Region),
+        };
     }
 
     public async Task<IReadOnlyList<NodeStatus>> NodesAsync(CancellationToken cancellation)

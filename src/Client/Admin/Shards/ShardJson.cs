@@ -22,6 +22,7 @@ internal static class ShardJson
         json.WriteNumber("copies", shards.Copies);
         Write(json, "owned", shards.Owned.Select(shard => (int)shard));
         Write(json, "complete", shards.Complete.Select(shard => (int)shard));
+        Write(json, "owners", (shards.Owners ?? []).Select(owner => owner.Value));
         json.WriteBoolean("cacheOnly", shards.IsCacheOnly);
         json.WriteBoolean("moving", shards.IsMoving);
         json.WriteBoolean("settled", shards.IsSettled);
@@ -95,7 +96,7 @@ internal static class ShardJson
         json.WriteEndArray();
     }
 
-    private static void Write(Utf8JsonWriter json, string name, IEnumerable<string> texts)
+    public static void Write(Utf8JsonWriter json, string name, IEnumerable<string> texts)
     {
         json.WriteStartArray(name);
         foreach (var text in texts)

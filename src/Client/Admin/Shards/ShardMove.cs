@@ -12,9 +12,16 @@ internal sealed record ShardPlan(ShardRow Row, ShardLayout Target, IReadOnlyList
 
     /// <summary>True if no node has values yet, so that nothing moves.</summary>
     public bool IsNewRegion { get; init; }
+
+    /// <summary>The nodes that the region should have, whether they answered or not.</summary>
+    public IReadOnlyList<NodeId> Expected { get; init; } = [];
 }
 
-/// <summary>A node that a move waits for.</summary>
+/// <summary>A move that is finished.</summary>
+/// <param name="LeftOut">The nodes that do not have the new table, or have not finished with it, and were not waited for.</param>
+internal sealed record ShardOutcome(ShardRow Row, IReadOnlyList<ShardWait> LeftOut);
+
+/// <summary>A node that a move waits for, or has left out.</summary>
 /// <param name="What">For people, to follow the name of the node.</param>
 internal sealed record ShardWait(NodeId Node, string What);
 
@@ -26,6 +33,9 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
 {
     /// <summary>Between two looks at the nodes.</summary>
     public TimeSpan Period { get; init; } = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>How long the end of a move waits for a node that is low on disk to get the table. One of an older build never does.</summary>
+    public TimeSpan DiskPatience { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Changes nothing. Throws <see cref="ShardRefusalException"/>.</summary>
     public async Task<ShardPlan> PlanAsync(ShardRequest request, bool checksDisk, CancellationToken cancellation)
@@ -44,10 +54,11 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
 
         if (row.Problem is not null && request is not (ShardRequest.Set or ShardRequest.Off))
         {
-            throw new ShardRefusalException($"The shard table of region {region} cannot be read: {row.Problem}. Replace it with 'qs region shard set', or remove it with 'qs region shard off'.");
+            throw new ShardRefusalException($"The shard table of region {region} cannot be read: {row.Problem}. "
+                + $"Replace it with 'qs region shard set {region} --owners NODES', or remove it with 'qs region shard off {region}'.");
         }
 
-        var plan = new ShardPlan(row, request.Target(row.Table, survey), []);
+        var plan = new ShardPlan(row, request.Target(row.Table, survey), []) { Expected = survey.Expected };
         if (row.Table.Next is { } next)
         {
             return request is ShardRequest.Cancel || new ShardChange(next, plan.Target).IsNone ? plan : throw ShardRefusalException.Moving(region, next);
@@ -89,7 +100,7 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
     /// <see cref="ShardRefusalException"/> if another operator sends the region elsewhere meanwhile.
     /// </summary>
     /// <param name="report">Called after each look that finds nodes to wait for.</param>
-    public async Task<ShardRow> RunAsync(ShardPlan plan, Action<IReadOnlyList<ShardWait>> report, CancellationToken cancellation)
+    public async Task<ShardOutcome> RunAsync(ShardPlan plan, Action<IReadOnlyList<ShardWait>> report, CancellationToken cancellation)
     {
         var (row, target) = (plan.Row, plan.Target);
         var done = target.ShardCount == 0 ? null : new ShardTable(target);
@@ -103,6 +114,7 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
             row = await WriteAsync(row, new(row.Table.Current, target), cancellation).ConfigureAwait(false);
         }
 
+        var written = time.GetTimestamp();
         while (true)
         {
             if (row.Problem is not null || !Is(row.Table.Next ?? row.Table.Current, target))
@@ -112,6 +124,11 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
 
             var nodes = await cluster.NodesAsync(cancellation).ConfigureAwait(false);
             var waits = row.Table.Next is null ? Unsettled(row, nodes) : Gaining(row, nodes);
+            if (row.Table.Next is null && time.GetElapsedTime(written) < DiskPatience)
+            {
+                waits.AddRange(Unsettled(row, nodes.Where(node => IsLowOnDisk(node) && !Follows(node, row)), isAll: true));
+            }
+
             if (waits.Count > 0)
             {
                 report(waits);
@@ -121,13 +138,22 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
             else if (row.Table.Next is not null)
             {
                 row = await WriteAsync(row, done, cancellation).ConfigureAwait(false);
+                written = time.GetTimestamp();
             }
             else
             {
-                return row;
+                return new(row, LeftOut(plan, row, nodes));
             }
         }
     }
+
+    private static bool IsLowOnDisk(NodeStatus node) => ShardCensus.GetsTable(node) && node.GetCondition() == NodeCondition.DiskFull;
+
+    private static List<ShardWait> LeftOut(ShardPlan plan, ShardRow row, IReadOnlyList<NodeStatus> nodes) =>
+    [
+        .. Unsettled(row, nodes.Where(ShardCensus.GetsTable), isAll: true),
+        .. plan.Expected.Except(nodes.Select(node => node.Node)).Select(node => new ShardWait(node, "does not respond")),
+    ];
 
     private static bool Is(ShardLayout one, ShardLayout other) => new ShardChange(one, other).IsNone;
 

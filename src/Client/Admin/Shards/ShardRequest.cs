@@ -16,11 +16,36 @@ internal abstract record ShardRequest
         /// <summary>True for a region whose nodes have not started yet: they then never need the disk for all values.</summary>
         public bool IsNewRegion { get; init; }
 
-        public override ShardLayout Target(ShardTable table, ShardSurvey survey) => Owners.Distinct().Count() is var count && count < Copies
-            ? throw new ShardRefusalException($"{Copies} copies need at least {Copies} owners, and the region would have {count}. Name more owners, or use 'qs region shard set' with fewer --copies.")
-            : count > Shards * Copies
-            ? throw new ShardRefusalException($"{count} owners cannot share {Shards * Copies} copies of shards. Use 'qs region shard set' with more --shards.")
-            : ShardPlanner.Plan(table.Current, Owners, Copies, Shards, Keyspaces, IsCacheOnly);
+        public override ShardLayout Target(ShardTable table, ShardSurvey survey)
+        {
+            if (Owners.CountBy(owner => owner).FirstOrDefault(owner => owner.Value > 1) is { Value: > 1, Key: var twice })
+            {
+                throw new ShardRefusalException($"{twice} is named twice. Name each owner once.");
+            }
+
+            var count = Owners.Count;
+            if (count < Copies)
+            {
+                var fewer = count == 0 ? "" : $", or keep fewer copies: '{(this with { Copies = count }).Command(survey.Region)}'";
+                throw new ShardRefusalException($"{Copies} copies need at least {Copies} owners, and the region would have {count}. Name more owners{fewer}.");
+            }
+
+            if (count > Shards * Copies)
+            {
+                var more = this with { Shards = (count + Copies - 1) / Copies };
+                throw new ShardRefusalException($"{count} owners cannot share {Shards * Copies} copies of shards. Use more shards: '{more.Command(survey.Region)}'.");
+            }
+
+            return ShardPlanner.Plan(table.Current, Owners, Copies, Shards, Keyspaces, IsCacheOnly);
+        }
+
+        /// <summary>This request as it is typed. It names every setting, because <c>set</c> replaces them all.</summary>
+        private string Command(RegionName region)
+        {
+            var keyspaces = Keyspaces.Patterns is { } patterns ? $" --keyspaces \"{string.Join(',', patterns)}\"" : "";
+            return $"qs region shard set {region} --owners {string.Join(',', Owners)} --copies {Copies} --shards {Shards}{keyspaces}"
+                + (IsCacheOnly ? " --cache-only" : "") + (IsNewRegion ? " --new" : "");
+        }
     }
 
     public sealed record Join(IReadOnlyList<NodeId> Nodes) : ShardRequest

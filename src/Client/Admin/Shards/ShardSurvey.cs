@@ -13,6 +13,12 @@ internal sealed record ShardSurvey(RegionName Region, IReadOnlyList<NodeStatus> 
 
     public IEnumerable<NodeStatus> Nodes => All.Where(node => node.Region == Region && node.Role == NodeRole.Replica);
 
+    /// <summary>Those of <see cref="Roster"/> that are not retired.</summary>
+    public IReadOnlyList<NodeId> Expected { get; init; } = [];
+
+    /// <summary>The names that other regions have, as nodes or as owners in their tables.</summary>
+    public ILookup<NodeId, RegionName> Elsewhere { get; init; } = Array.Empty<RegionName>().ToLookup(_ => default(NodeId));
+
     public bool Knows(NodeId node) => Roster.Contains(node) || Find(node) is not null;
 
     private NodeStatus? Find(NodeId name) => Nodes.FirstOrDefault(node => node.Node == name);
@@ -23,14 +29,20 @@ internal sealed record ShardSurvey(RegionName Region, IReadOnlyList<NodeStatus> 
         hasTable || Nodes.Any() ? null
         : All.Any(node => node.Region == Region) ? $"Region {Region} is the hub, whose members keep every value. Only a region of replicas can be sharded."
         : Roster.Count > 0 ? $"No node of region {Region} responds. Start its nodes, or name one of their gateways in --gateway."
-        : $"No region '{Region}' is known. 'qs status' lists the nodes and their regions. To shard a region before its nodes start, use 'qs region shard set --new'.";
+        : $"No region '{Region}' is known. 'qs status' lists the nodes and their regions. "
+            + $"To shard a region before its nodes start, use 'qs region shard set {Region} --owners NODES --new'.";
 
     /// <summary>Why the table of a new region cannot be written; null if it can.</summary>
     public string? ProblemOfNewRegion(ShardLayout layout) =>
         Nodes.FirstOrDefault() is { } running ? $"Region {Region} is not new: {running.Node} is running. Leave out --new, or stop its nodes first."
         : All.Any(node => node.Region == Region) ? ProblemOfRegion(hasTable: false)
         : All.FirstOrDefault(node => layout.Nodes.Contains(node.Node)) is { } other ? $"{other.Node} is a node of {other.Region}, not of region {Region}. Name nodes of {Region}."
-        : null;
+        : OfOtherRegions(layout.Nodes).FirstOrDefault();
+
+    private IEnumerable<string> OfOtherRegions(IEnumerable<NodeId> owners) =>
+        from owner in owners
+        from other in Elsewhere[owner].Distinct()
+        select $"{owner} is a node or an owner of region {other}, and a name is used once in a cluster. Name another node.";
 
     /// <summary>Why a change must not begin, each with its fix.</summary>
     public IEnumerable<string> Refusals(ShardChange change)
@@ -46,6 +58,12 @@ internal sealed record ShardSurvey(RegionName Region, IReadOnlyList<NodeStatus> 
             yield return All.FirstOrDefault(node => node.Node == owner) is { } other ? $"{owner} is a node of {other.Region}, not of region {Region}. Name nodes of {Region}."
                 : change.From.Nodes.Contains(owner) ? $"{owner} does not respond, and the move needs it. Start it, or remove it from the owners too."
                 : $"{owner} is not a running node of region {Region}. Start it first. 'qs status' lists the nodes.";
+        }
+
+        var newOwners = change.To.Nodes.Except(change.From.Nodes).Where(owner => Find(owner) is not null);
+        foreach (var refusal in OfOtherRegions(newOwners).Concat(Duplicates.OfNames([.. Nodes]).Select(problem => problem.Text)))
+        {
+            yield return refusal;
         }
 
         var upstreams = All.Where(other => Nodes.Any(node => node.Upstreams.Contains(other.Gateway) || node.Path.Contains(other.Node))).Select(other => other.Region).ToHashSet();

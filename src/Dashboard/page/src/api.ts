@@ -100,6 +100,9 @@ export interface Shards {
     copies: number;
     owned: number[];
     complete: number[];
+
+    /** Of the whole region; empty from older nodes. */
+    owners: string[];
     cacheOnly: boolean;
     moving: boolean;
     settled: boolean;

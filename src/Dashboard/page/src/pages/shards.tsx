@@ -24,6 +24,7 @@ export function RegionShards({ region, nodes }: { region: string; nodes: NodeSta
     }
 
     const copies = Array.from({ length: newest.count }, (_, shard) => parts.filter(({ shards }) => shards.count === newest.count && shards.complete.includes(shard)).length);
+    const absent = newest.owners.filter(owner => !nodes.some(node => node.node === owner));
     return (
         <section aria-label="Shards">
             <h2>Shards</h2>
@@ -40,6 +41,7 @@ export function RegionShards({ region, nodes }: { region: string; nodes: NodeSta
                     </tr>
                 </thead>
                 <tbody>
+                    {absent.map(owner => <tr key={owner} class="silent"><td>{owner}</td><td>owner</td><td colSpan={6}>does not answer</td></tr>)}
                     {parts.toSorted((one, other) => byName(one.node.node, other.node.node)).map(({ node, shards }) => (
                         <tr key={node.node}>
                             <td><a href={to.node(region, node.node)}>{node.node}</a></td>
