@@ -71,6 +71,9 @@ internal sealed class Invocation : IAsyncDisposable
 
     public HubAdministrator HubAdministrator => new(Gateways, TimeProvider.System, NullLoggerFactory.Instance) { Certificate = Certificate };
 
+    /// <summary>Owned by the caller.</summary>
+    public AdminConnection Connect() => new(Gateways, Certificate, TimeProvider.System, NullLoggerFactory.Instance);
+
     /// <summary>For a command that only reads: it ends as soon as its reader is gone. One that writes goes on, and its exit code tells how it went.</summary>
     public void EndWithReader()
     {

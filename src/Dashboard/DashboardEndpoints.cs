@@ -34,7 +34,6 @@ public static class DashboardEndpoints
         services.TryAddSingleton<IClusterView, ClusterView>();
         services.AddSingleton<OverviewFeed>();
         services.AddSingleton<RegionNodes>();
-        services.AddSingleton<RegionClients>();
         services.AddSingleton<Everywhere>();
         services.AddSingleton<Comparison>();
         services.AddSingleton<HubChanges>();

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
@@ -69,10 +68,8 @@ internal static class ReplicationCommands
 
     private static async Task<int> SteerAsync(Invocation run, SteeringCommand command, NodeId? node, RegionName? region, Action<Invocation, List<NodeStatus>> show)
     {
-        var administrator = new ReplicationAdministrator(run.Gateways, run.Certificate, run.Deadline, TimeProvider.System, NullLoggerFactory.Instance)
-        {
-            Warn = run.Warn,
-        };
+        await using var connection = run.Connect();
+        var administrator = new ReplicationAdministrator(connection, run.Deadline, TimeProvider.System) { Warn = run.Warn };
         var outcomes = await administrator.RunAsync(command, node, region, run.Cancellation);
         var done = outcomes.Where(outcome => outcome.Problem is null).Select(outcome => outcome.Status!).ToList();
         if (run.Json)

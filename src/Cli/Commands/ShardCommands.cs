@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -80,7 +79,8 @@ internal static class ShardCommands
 
     private static async Task<int> ChangeAsync(Invocation run, RegionName region, ShardRequest request, bool isDryRun, bool checksDisk)
     {
-        await using var cluster = new ShardCluster(region, run.Client, run.Gateways, run.Certificate, run.Deadline, TimeProvider.System, NullLoggerFactory.Instance);
+        await using var connection = run.Connect();
+        var cluster = new ShardCluster(region, run.Client, connection, run.Deadline, TimeProvider.System);
         var move = new ShardMove(region, cluster, TimeProvider.System);
         var isWaiting = false;
         try
@@ -108,7 +108,7 @@ internal static class ShardCommands
                     json.WriteString("region", region.Value);
                     json.WriteString("outcome", isDryRun ? "planned" : "done");
                     json.WriteNumber("revision", row.Revision.Value);
-                    ShardJson.Write(json, "layout", plan.Target);
+                    ShardTableJson.Write(json, "layout", plan.Target);
                     ShardJson.Write(json, "leftOut", leftOut.Select(node => node.Node.Value));
                 });
             }

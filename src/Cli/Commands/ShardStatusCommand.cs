@@ -50,7 +50,7 @@ internal static class ShardStatusCommand
         var silent = row.Table.Current.Nodes.Union(row.Table.Next?.Nodes ?? []).Except(nodes.Select(node => node.Node)).ToList();
         if (run.Json)
         {
-            run.WriteJson(json => ShardJson.Write(json, region, row, census, nodes, silent));
+            run.WriteJson(json => ShardTableJson.Write(json, region, row, census, nodes, silent));
         }
         else
         {

@@ -77,8 +77,8 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
     /// <summary>Status of every node, hub first. Throws <see cref="QuicksilverException"/> where not one gateway answers.</summary>
     public async Task<Inspection> StatusAsync(CancellationToken cancellation)
     {
-        await using var links = new GatewayLinks(ClientCertificate.Load(Certificate, time, loggers), time, loggers);
-        var visit = await VisitAsync(links, new(FewRegions, time), cancellation).ConfigureAwait(false);
+        await using var connection = Connect();
+        var visit = await connection.WalkAsync(Timeout, new(FewRegions, time), cancellation).ConfigureAwait(false);
         return visit.ToInspection();
     }
 
@@ -88,8 +88,8 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
     /// </summary>
     internal async Task<string?> RetireAsync(NodeId node, CancellationToken cancellation)
     {
-        await using var links = new GatewayLinks(ClientCertificate.Load(Certificate, time, loggers), time, loggers);
-        var visit = await VisitAsync(links, new(FewRegions, time), cancellation).ConfigureAwait(false);
+        await using var connection = Connect();
+        var visit = await connection.WalkAsync(Timeout, new(FewRegions, time), cancellation).ConfigureAwait(false);
         var entry = visit.Roster.FirstOrDefault(entry => entry.Node == node);
         if (entry?.Role == NodeRole.Hub || visit.Nodes.Any(found => found.Members.Contains(node.Value)))
         {
@@ -126,11 +126,11 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
     /// <param name="every">Time between two.</param>
     public async IAsyncEnumerable<Inspection> WatchStatusAsync(TimeSpan every, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await using var links = new GatewayLinks(ClientCertificate.Load(Certificate, time, loggers), time, loggers);
+        await using var connection = Connect();
         var reports = new NodeReports(FewRegions, time);
         while (true)
         {
-            var visit = await VisitAsync(links, reports, cancellation).ConfigureAwait(false);
+            var visit = await connection.WalkAsync(Timeout, reports, cancellation).ConfigureAwait(false);
             yield return visit.ToInspection();
             await Task.Delay(every, time, cancellation).ConfigureAwait(false);
         }
@@ -142,8 +142,8 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
     /// </summary>
     public async Task<Verification> VerifyAsync(CancellationToken cancellation)
     {
-        await using var links = new GatewayLinks(ClientCertificate.Load(Certificate, time, loggers), time, loggers);
-        var visit = await VisitAsync(links, null, cancellation).ConfigureAwait(false);
+        await using var connection = Connect();
+        var visit = await connection.WalkAsync(Timeout, null, cancellation).ConfigureAwait(false);
         var pins = await Task.WhenAll(visit.Nodes.Select(async node => (
             Node: node,
             Answer: await AskAsync(() => visit.GrainOf(node).Pin().AsTask(), problem => new PinAnswer(0, default, default, problem)).ConfigureAwait(false))))
@@ -223,12 +223,7 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         }
     }
 
-    private async Task<ClusterWalk> VisitAsync(GatewayLinks links, NodeReports? reports, CancellationToken cancellation)
-    {
-        var visit = new ClusterWalk(links, Timeout, time, reports);
-        await visit.RunAsync(gateways, cancellation).ConfigureAwait(false);
-        return visit;
-    }
+    private AdminConnection Connect() => new(gateways, Certificate, time, loggers);
 
     /// <summary>What is wrong with a gateway that is named beside it.</summary>
     internal static string WhyNot(string gateway, string trouble) =>

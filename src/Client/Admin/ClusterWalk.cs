@@ -7,9 +7,10 @@ namespace Quicksilver.Client;
 /// One look at all nodes that can be reached. One node tells of all others of its cluster, so one gateway of each cluster is asked, and another one only
 /// where that does not answer; clusters that are known of are asked side by side.
 /// </summary>
+/// <param name="open">Gives a link to one gateway.</param>
 /// <param name="timeout">How long the first gateway may take to answer, at least <see cref="ConnectTimeout"/>.</param>
 /// <param name="reports">Asks the hub for what regions report; null where each is to be asked itself.</param>
-internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProvider time, NodeReports? reports = null)
+internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan timeout, TimeProvider time, NodeReports? reports = null)
 {
     /// <summary>How long a gateway may take to answer.</summary>
     public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
@@ -22,6 +23,7 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
 
     /// <summary>By name and gateway: after a restore, and in two clusters, two nodes can have one name.</summary>
     private readonly Dictionary<(NodeId Node, string Gateway), IGrainFactory> _grains = [];
+    private readonly Dictionary<string, (LinkCache.Lease Link, long Begun)> _links = new(StringComparer.OrdinalIgnoreCase);
     private readonly AbsentNodes _absent = new();
     private readonly List<(LinkSession Session, ClusterUuid Cluster)> _sessions = [];
     private readonly HashSet<string> _known = [];
@@ -72,7 +74,6 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
     /// <param name="gateways">To begin with.</param>
     public async Task RunAsync(IReadOnlyList<string> gateways, CancellationToken cancellation)
     {
-        links.Forget();
         var given = new Queue<string>(gateways);
         var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         var named = new List<Place>();
@@ -137,8 +138,28 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
         {
             foreach (var next in gateways.Where(next => !_known.Contains(next) && GatewayAddress.TryParse(next, out _)).Take(MaxAtOnce))
             {
-                links.Begin(next);
+                Begin(next);
             }
+        }
+    }
+
+    /// <summary>Connects to a gateway; its time runs from the first call. Throws <see cref="ArgumentException"/> if it is not an address.</summary>
+    private (LinkCache.Lease Link, long Begun) Begin(string gateway)
+    {
+        if (!_links.TryGetValue(gateway, out var begun))
+        {
+            _links.Add(gateway, begun = (open(gateway), time.GetTimestamp()));
+        }
+
+        return begun;
+    }
+
+    /// <summary>Its sessions are not used any more.</summary>
+    public void Release()
+    {
+        foreach (var (link, _) in _links.Values)
+        {
+            link.Release();
         }
     }
 
@@ -149,7 +170,9 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
             // Up to the first wait, all are begun one after the other.
             var limit = _nodes.Count == 0 && timeout > ConnectTimeout ? timeout : _limit;
             var begun = time.GetTimestamp();
-            var session = await links.ConnectAsync(place.Gateway, limit, cancellation).ConfigureAwait(false);
+            var (link, since) = Begin(place.Gateway);
+            var left = limit - time.GetElapsedTime(since);
+            var session = await link.ConnectAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, cancellation).ConfigureAwait(false);
             var connecting = time.GetElapsedTime(begun);
             var overview = LookAsync(session);
             var roster = ListAsync(session);
@@ -230,7 +253,7 @@ internal sealed class ClusterWalk(GatewayLinks links, TimeSpan timeout, TimeProv
             if (!answer.Place.IsReported || gateways.Contains(gateway))
             {
                 _unreachable.Add(new(
-                    gateway, answer.Failure is QuicksilverException ? ClusterInspector.WhyNot(gateway, links.Begin(gateway).Trouble) : Diagnosis.InShort(answer.Failure!.Message)));
+                    gateway, answer.Failure is QuicksilverException ? ClusterInspector.WhyNot(gateway, Begin(gateway).Link.Trouble) : Diagnosis.InShort(answer.Failure!.Message)));
             }
 
             return [];

@@ -23,8 +23,7 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
     /// <summary>How often a leader is made to give up before a transfer counts as failed. Each time costs an election.</summary>
     private const int MaxTransfers = 5;
 
-    private PeerTransport? _transport;
-    private GatewayLink? _link;
+    private AdminConnection? _connection;
 
     /// <summary>Certificate of the caller, with its key and <c>ca.pem</c> beside it; null for a hub without TLS.</summary>
     public string? Certificate { get; init; }
@@ -153,20 +152,14 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
     private async Task<TAnswer> RepeatAsync<TAnswer>(
         Func<IHubGrain, Task<TAnswer>> ask, Func<TAnswer, bool> isFinal, Func<TAnswer, string?> problemOf, TimeSpan timeout, CancellationToken cancellation)
     {
-        if (_link is null)
-        {
-            _transport = ClientCertificate.Load(Certificate, time, loggers);
-            _link = new(new() { Gateways = gateways, Transport = _transport }, time, loggers);
-            _link.Start();
-        }
-
+        var link = (_connection ??= new(gateways, Certificate, time, loggers)).Link;
         var start = time.GetTimestamp();
         while (true)
         {
             string why;
             try
             {
-                var session = await _link.ConnectAsync(ConnectTimeout, cancellation).ConfigureAwait(false);
+                var session = await link.ConnectAsync(ConnectTimeout, cancellation).ConfigureAwait(false);
                 if (session.Hello.Role != NodeRole.Hub)
                 {
                     throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, $"{session.Gateway} is '{session.Hello.Node}' of region '{session.Hello.Region}', not a hub node. Use a gateway of the hub.");
@@ -200,13 +193,5 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (_link is not null)
-        {
-            await _link.DisposeAsync().ConfigureAwait(false);
-        }
-
-        _transport?.Dispose();
-    }
+    public ValueTask DisposeAsync() => _connection?.DisposeAsync() ?? default;
 }

@@ -21,10 +21,7 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
     private readonly SemaphoreSlim _looking = new(1);
     private readonly KnownGateways _known = new();
     private readonly RateMeter _writes = new(time);
-    private PeerTransport? _transport;
-    private GatewayLink? _link;
-    private RegionLinks? _regions;
-    private GatewayLinks? _walked;
+    private AdminConnection? _connection;
     private volatile Seen? _last;
 
     private sealed record Seen(Overview Overview, long At);
@@ -43,7 +40,7 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
         {
             for (var again = true; ; again = false)
             {
-                var session = await Link().ConnectAsync(ConnectTimeout, cancellation).ConfigureAwait(false);
+                var session = await Connection.Link.ConnectAsync(ConnectTimeout, cancellation).ConfigureAwait(false);
                 try
                 {
                     return await LookAsync(session, cancellation).ConfigureAwait(false);
@@ -117,12 +114,13 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
             await LookAsync(cancellation).ConfigureAwait(false);
         }
 
-        var link = Link();
-        if (link.Current?.Hello.Region != region)
+        if (Connection.Link.Current is { } session && session.Hello.Region == region)
         {
-            link = _regions!.Use(region, GatewaysOf(region));
+            return session;
         }
 
+        // The link stays open for longer than a call takes.
+        await using var link = Connection.Use(region.Value, GatewaysOf(region));
         return await link.ConnectAsync(ConnectTimeout, cancellation).ConfigureAwait(false);
     }
 
@@ -142,6 +140,10 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
         return new(options, time, loggers);
     }
 
+    /// <summary>As <see cref="Connect"/>, but over the reader's own link to the region: cheap, and not to be used after the reader's end.</summary>
+    internal QuicksilverClient Borrow(RegionName region, TimeSpan deadline) =>
+        new(Connection.Use(region.Value, GatewaysOf(region)), new() { Deadline = deadline }, time);
+
     private string[] GatewaysOf(RegionName region)
     {
         var last = _last?.Overview;
@@ -149,20 +151,14 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
         return known is { Length: > 0 } ? known : throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, $"No gateway of region '{region}' is known.");
     }
 
-    private GatewayLink Link()
+    private AdminConnection Connection
     {
-        lock (_gate)
+        get
         {
-            if (_link is null)
+            lock (_gate)
             {
-                _transport = ClientCertificate.Load(Certificate, time, loggers);
-                var options = GatewayLink.Checked(new() { Gateways = gateways, Transport = _transport, ResponseTimeout = CallTimeout }, time, loggers);
-                _regions = new(_transport, time, loggers);
-                _link = new(options, new HubFirstPolicy(gateways, _known, time), new GatewayDialer(options, time, loggers), time, loggers);
-                _link.Start();
+                return _connection ??= new(gateways, Certificate, time, loggers) { HubFirst = _known, ResponseTimeout = CallTimeout };
             }
-
-            return _link;
         }
     }
 
@@ -181,9 +177,7 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
     /// <summary>Nodes of an older build gather nothing: each cluster is asked, over links that stay.</summary>
     private async Task<Overview> WalkAsync(CancellationToken cancellation)
     {
-        _walked ??= new(ClientCertificate.Load(Certificate, time, loggers), time, loggers);
-        var walk = new ClusterWalk(_walked, ConnectTimeout, time);
-        await walk.RunAsync(gateways, cancellation).ConfigureAwait(false);
+        var walk = await Connection.WalkAsync(ConnectTimeout, null, cancellation).ConfigureAwait(false);
         return OverviewSummary.Of(walk.ToInspection(), _writes.Of(walk.Nodes.Max(node => node.Position.Revision.Value)));
     }
 
@@ -207,15 +201,11 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        foreach (var part in new IAsyncDisposable?[] { _regions, _link, _walked })
+        if (_connection is not null)
         {
-            if (part is not null)
-            {
-                await part.DisposeAsync().ConfigureAwait(false);
-            }
+            await _connection.DisposeAsync().ConfigureAwait(false);
         }
 
-        _transport?.Dispose();
         _looking.Dispose();
     }
 }

@@ -1,13 +1,11 @@
-using Microsoft.Extensions.Logging;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
 /// <summary>Finds replicas from any gateway of the cluster, and runs a <see cref="SteeringCommand"/> there: behind <c>qs replication</c>.</summary>
-/// <param name="certificate">As <see cref="ClusterInspector.Certificate"/>.</param>
 /// <param name="timeout">As <see cref="ClusterInspector.Timeout"/>.</param>
-internal sealed class ReplicationAdministrator(IReadOnlyList<string> gateways, string? certificate, TimeSpan timeout, TimeProvider time, ILoggerFactory loggers)
+internal sealed class ReplicationAdministrator(AdminConnection connection, TimeSpan timeout, TimeProvider time)
 {
     /// <summary>Is told of the replicas that a command was meant for and cannot reach by design.</summary>
     public Action<string> Warn { get; init; } = static _ => { };
@@ -18,10 +16,7 @@ internal sealed class ReplicationAdministrator(IReadOnlyList<string> gateways, s
     /// </summary>
     public async Task<IReadOnlyList<SteeringOutcome>> RunAsync(SteeringCommand command, NodeId? node, RegionName? region, CancellationToken cancellation)
     {
-        var transport = ClientCertificate.Load(certificate, time, loggers);
-        await using var links = new GatewayLinks(transport, time, loggers);
-        var walk = new ClusterWalk(links, timeout, time);
-        await walk.RunAsync(gateways, cancellation).ConfigureAwait(false);
+        var walk = await connection.WalkAsync(timeout, null, cancellation).ConfigureAwait(false);
 
         bool IsNamed(NodeId name, RegionName place, NodeRole role) => node is not null ? name == node : region is not null ? place == region : role == NodeRole.Replica;
         if (command.Verb != SteeringVerb.Status
@@ -32,7 +27,7 @@ internal sealed class ReplicationAdministrator(IReadOnlyList<string> gateways, s
 
         var places = walk.Nodes.Where(found => IsNamed(found.Node, found.Region, found.Role)).Select(found => found.Region).ToHashSet();
         var sessions = walk.Sessions.Select(asked => asked.Session).Where(session => places.Contains(session.Hello.Region)).DistinctBy(session => session.Hello.Region);
-        var named = transport is null ? command : command with { By = $"cert:{transport.Current.Name.Name}" };
+        var named = connection.Transport is not { } transport ? command : command with { By = $"cert:{transport.Current.Name.Name}" };
         var outcomes = (await Task.WhenAll(sessions.Select(session => named.RunAsync(session, node, time, cancellation))).ConfigureAwait(false))
             .SelectMany(ofRegion => ofRegion).ToList();
         outcomes.AddRange([..

@@ -45,11 +45,8 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
         var place = BackupHistories.Newest(root, cancellation);
         var ends = BackupEnds.Find(place, cancellation);
         full = full || (FullEvery is { } period && BackupRetention.IsFullDue(place, period, time.GetUtcNow(), cancellation));
-        using var transport = ClientCertificate.Load(Certificate, time, loggers);
-        var link = new GatewayLink(new() { Gateways = gateways, Transport = transport }, time, loggers);
-        await using var closing = link.ConfigureAwait(false);
-        link.Start();
-        var session = await link.ConnectAsync(Timeout, cancellation).ConfigureAwait(false);
+        await using var connection = new AdminConnection(gateways, Certificate, time, loggers);
+        var session = await connection.Link.ConnectAsync(Timeout, cancellation).ConfigureAwait(false);
         using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.Lost);
         try
         {

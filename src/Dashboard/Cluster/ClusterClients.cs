@@ -10,8 +10,7 @@ namespace Quicksilver.Dashboard;
 internal sealed class ClusterClients : IApiClients, IAsyncDisposable
 {
     private readonly QuicksilverClientOptions _options;
-    private readonly PeerTransport? _transport;
-    private readonly Lazy<GatewayLink> _link;
+    private readonly AdminConnection _connection;
     private readonly SignIn _signIn;
     private readonly string[] _users;
     private readonly AuditLog _log;
@@ -22,14 +21,7 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
         (_signIn, _log, _time) = (signIn, log, time);
         _users = [.. options.Users.Select(user => user.Name)];
         _options = new() { Deadline = options.Deadline, FollowLeader = false, MaxReadBytes = Limits.MaxReadBytes };
-        _transport = ClientCertificate.Load(options.Certificate, time, loggers);
-        _link = new(() =>
-        {
-            var links = new GatewayLinkOptions { Gateways = options.GivenGateways, Transport = _transport };
-            var link = new GatewayLink(links, new HubFirstPolicy(links.Gateways, known, time), new GatewayDialer(links, time, loggers), time, loggers);
-            link.Start();
-            return link;
-        });
+        _connection = new(options.GivenGateways, options.Certificate, time, loggers) { HubFirst = known };
     }
 
     /// <inheritdoc/>
@@ -37,8 +29,8 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     {
         await CheckAsync(request).ConfigureAwait(false);
         var user = _signIn.NameOf(request.Request)!;
-        var client = new QuicksilverClient(_link.Value, _options, _time) { Session = session };
-        client.SessionState.Writer = () => _transport is null ? null : Author.Of(_transport.Current.Name, user);
+        var client = new QuicksilverClient(_connection.Link, _options, _time) { Session = session };
+        client.SessionState.Writer = () => _connection.Transport is { } transport ? Author.Of(transport.Current.Name, user) : null;
         return new LoggedClient(client, user, _users, _log);
     }
 
@@ -53,13 +45,5 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
         // DashboardSite logs what it refuses, and the cluster refuses nothing to a certificate.
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (_link.IsValueCreated)
-        {
-            await _link.Value.DisposeAsync().ConfigureAwait(false);
-        }
-
-        _transport?.Dispose();
-    }
+    public ValueTask DisposeAsync() => _connection.DisposeAsync();
 }

@@ -17,7 +17,7 @@ internal interface IClusterView : IAsyncDisposable
     /// <summary>As <see cref="OverviewReader.TrendAsync"/>.</summary>
     Task<NodeTrend?> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation);
 
-    /// <summary>As <see cref="OverviewReader.Connect"/>.</summary>
+    /// <summary>As <see cref="OverviewReader.Borrow"/>.</summary>
     QuicksilverClient Connect(RegionName region, TimeSpan deadline);
 
     /// <summary>As <see cref="OverviewReader.SteerAsync"/>. A view that only shows has no node to steer.</summary>
@@ -40,7 +40,7 @@ internal sealed class ClusterView(DashboardOptions options, TimeProvider time, I
     public Task<NodeTrend?> TrendAsync(RegionName region, NodeId node, CancellationToken cancellation) => _reader.TrendAsync(region, node, cancellation);
 
     /// <inheritdoc/>
-    public QuicksilverClient Connect(RegionName region, TimeSpan deadline) => _reader.Connect(region, deadline);
+    public QuicksilverClient Connect(RegionName region, TimeSpan deadline) => _reader.Borrow(region, deadline);
 
     /// <inheritdoc/>
     public Task<SteeringOutcome[]> SteerAsync(SteeringCommand command, RegionName region, NodeId? only, CancellationToken cancellation) =>

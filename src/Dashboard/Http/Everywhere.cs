@@ -5,9 +5,12 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>Asks every region which revision of a key it serves now: is a change everywhere?</summary>
-internal sealed class Everywhere(OverviewFeed feed, RegionClients clients, TimeProvider time)
+internal sealed class Everywhere(OverviewFeed feed, IClusterView view, TimeProvider time)
 {
     private const int MaxAtOnce = 10;
+
+    /// <summary>How long a region may take to answer, with connecting.</summary>
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(5);
 
     /// <summary>How long regions that have answered wait to be compared with the hub.</summary>
     private static readonly TimeSpan HubPatience = TimeSpan.FromSeconds(2);
@@ -57,7 +60,8 @@ internal sealed class Everywhere(OverviewFeed feed, RegionClients clients, TimeP
         {
             // Without its value. The first key with a prefix is the one that is all of it.
             var options = new ScanOptions { Prefix = key.Memory, PageSize = 1, Read = ReadOptions.Eventual };
-            var page = await clients.AskAsync(region, client => client.Keyspace(keyspace).ScanKeysPageAsync(options, default, cancellation).AsTask()).ConfigureAwait(false);
+            await using var client = view.Connect(region, Deadline);
+            var page = await client.Keyspace(keyspace).ScanKeysPageAsync(options, default, cancellation).ConfigureAwait(false);
             return new(page.Rows is [var row, ..] && row.Key == key ? row.Revision : null, null);
         }
         catch (QuicksilverException e)

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -6,14 +5,11 @@ namespace Quicksilver.Client;
 
 /// <summary>A region and its table, reached from any gateway of the cluster.</summary>
 /// <param name="client">Owned by the caller.</param>
-/// <param name="certificate">As <see cref="ClusterInspector.Certificate"/>.</param>
+/// <param name="connection">Owned by the caller.</param>
 /// <param name="timeout">As <see cref="ClusterInspector.Timeout"/>.</param>
-internal sealed class ShardCluster(
-    RegionName region, IQuicksilverClient client, IReadOnlyList<string> gateways, string? certificate, TimeSpan timeout, TimeProvider time, ILoggerFactory loggers)
-    : IShardCluster, IAsyncDisposable
+internal sealed class ShardCluster(RegionName region, IQuicksilverClient client, AdminConnection connection, TimeSpan timeout, TimeProvider time)
+    : IShardCluster
 {
-    private GatewayLinks? _links;
-
     /// <summary>To a node of the region, so that a look at its nodes does not visit all regions.</summary>
     private LinkSession? _session;
 
@@ -41,9 +37,7 @@ internal sealed class ShardCluster(
 
     public async Task<ShardSurvey> SurveyAsync(CancellationToken cancellation)
     {
-        _links ??= new(ClientCertificate.Load(certificate, time, loggers), time, loggers);
-        var walk = new ClusterWalk(_links, timeout, time);
-        await walk.RunAsync(gateways, cancellation).ConfigureAwait(false);
+        var walk = await connection.WalkAsync(timeout, null, cancellation).ConfigureAwait(false);
         _session = walk.Sessions.Select(asked => asked.Session).FirstOrDefault(session => session.Hello.Region == region);
         var roster = walk.Roster.Where(entry => entry.Region == region).ToList();
         var nodes = walk.Roster.Where(entry => !entry.IsRetired).Select(entry => (entry.Node, entry.Region));
@@ -100,6 +94,4 @@ internal sealed class ShardCluster(
         var write = table is null ? rows.DeleteAsync(region.Value, options, cancellation) : rows.PutAsync(region.Value, table.ToBytes(), options, cancellation);
         await write.ConfigureAwait(false);
     }
-
-    public ValueTask DisposeAsync() => _links?.DisposeAsync() ?? default;
 }
