@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Shards;
 using Quicksilver.Client;
 using Quicksilver.Model;
 

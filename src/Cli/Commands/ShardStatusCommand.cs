@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Shards;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Quicksilver.Cli.Shards;
 using Quicksilver.Client;
 using Quicksilver.Hosting;
 using Quicksilver.Model;

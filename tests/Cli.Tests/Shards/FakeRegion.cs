@@ -1,7 +1,8 @@
+using Quicksilver.Cli.Shards;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Cli.Tests;
 
 /// <summary>A hub and the nodes eu-0 to eu-4 in memory. They follow the table at once, unless a test changes what they report.</summary>
 internal sealed class FakeRegion : IShardCluster

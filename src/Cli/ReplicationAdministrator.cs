@@ -1,7 +1,8 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cli;
 
 /// <summary>Finds replicas from any gateway of the cluster, and runs a <see cref="SteeringCommand"/> there: behind <c>qs replication</c>.</summary>
 /// <param name="timeout">As <see cref="ClusterInspector.Timeout"/>.</param>

@@ -1,7 +1,8 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cli.Shards;
 
 /// <summary>A request that has passed its checks.</summary>
 /// <param name="Row">As it was read for the checks.</param>

@@ -1,7 +1,8 @@
 using CsCheck;
+using Quicksilver.Cli.Shards;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Cli.Tests;
 
 /// <summary>Goal: a layout is even, and no even one moves less. Method: random changes; small ones are compared with all layouts that there are.</summary>
 public sealed class ShardPlannerTests

@@ -1,8 +1,9 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
-using static Quicksilver.Client.Tests.FakeRegion;
+using static Quicksilver.Cli.Tests.FakeRegion;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Cli.Tests;
 
 /// <summary>Goal: missing copies and unfinished moves are reported, and nothing in a healthy region. Method: the status of a region in memory.</summary>
 public sealed class ShardCensusTests

@@ -1,7 +1,8 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cli.Shards;
 
 /// <summary>The row of a region in <see cref="ShardTable.Keyspace"/>.</summary>
 /// <param name="Table"><see cref="ShardTable.None"/> if there is no row, or it cannot be read.</param>

@@ -1,8 +1,9 @@
 using System.Text.Json;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cli.Shards;
 
 /// <summary>The shard table of a region as scripts read it. Each method writes fields into an object that the caller has begun.</summary>
 internal static class ShardTableJson

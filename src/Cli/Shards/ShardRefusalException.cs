@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cli.Shards;
 
 /// <summary>A change of shards that is not made. The message has a line for each cause, with its fix.</summary>
 internal sealed class ShardRefusalException(string message) : Exception(message)

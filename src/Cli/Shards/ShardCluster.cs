@@ -1,7 +1,8 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cli.Shards;
 
 /// <summary>A region and its table, reached from any gateway of the cluster.</summary>
 /// <param name="client">Owned by the caller.</param>

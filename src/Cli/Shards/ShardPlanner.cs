@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cli.Shards;
 
 /// <summary>
 /// Computes an even layout with the fewest moves, as a minimum-cost flow: every shard starts at its cheapest owners, and copies are then passed from the

@@ -1,8 +1,9 @@
+using Quicksilver.Cli.Shards;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
-using static Quicksilver.Client.Tests.FakeRegion;
+using static Quicksilver.Cli.Tests.FakeRegion;
 
-namespace Quicksilver.Client.Tests;
+namespace Quicksilver.Cli.Tests;
 
 /// <summary>Goal: no node is told to drop a value before its next owners have it, and every move can be finished or undone. Method: a region in memory.</summary>
 public sealed class ShardMoveTests

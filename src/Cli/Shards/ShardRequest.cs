@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cli.Shards;
 
 /// <summary>What an operator asks of the shards of a region.</summary>
 internal abstract record ShardRequest

@@ -1,6 +1,6 @@
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cli.Shards;
 
 /// <summary>What the step from one layout to another means for each node.</summary>
 internal sealed record ShardChange(ShardLayout From, ShardLayout To)

@@ -1,7 +1,8 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Cli.Shards;
 
 /// <summary>The nodes of a cluster before the shards of one region are changed, and what speaks against a change.</summary>
 /// <param name="All">The nodes that answered, of all regions.</param>
