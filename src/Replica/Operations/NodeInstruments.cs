@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Quicksilver.Grains;
+using Quicksilver.Model;
 using Quicksilver.Replica;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
@@ -44,6 +45,9 @@ internal sealed class NodeInstruments : IDisposable
         _meter.CreateObservableGauge("quicksilver.storage.stalled", () => node.Store.IsStalled ? 1 : 0, description: "1 while writes wait for compactions or flushes.");
         _meter.CreateObservableCounter("quicksilver.storage.stalls", () => node.Store.Stalled.TotalSeconds, unit: "s", description: "Time that writes have waited for compactions and flushes.");
         _meter.CreateObservableCounter("quicksilver.storage.errors", () => node.Store.BackgroundErrors, description: "Failed compactions and flushes.");
+        _meter.CreateObservableGauge(
+            "quicksilver.clock.skew", () => Measure(ClockSkew.Of(node.Clock.Now, time.GetUtcNow())?.TotalSeconds), unit: "s",
+            description: "How far the hub's time is ahead of this node's wall clock.");
         _meter.CreateObservableCounter("quicksilver.scrub.bytes", () => scrubber.Bytes, unit: "By", description: "Rows and records checked by the scrub.");
         _meter.CreateObservableCounter("quicksilver.scrub.passes", () => scrubber.Passes, description: "Completed scrubs that found no corruption.");
         _meter.CreateObservableGauge("quicksilver.scrub.damaged", () => scrubber.Damage is null ? 0 : 1, description: "1 if corruption was found and is not repaired yet.");

@@ -1,6 +1,7 @@
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
+using Quicksilver.Model;
 using Quicksilver.Replica;
 using Quicksilver.Replication;
 
@@ -32,6 +33,7 @@ internal sealed class NodeMonitor(
             {
                 Notice = notice(), Condition = condition, ReadsPerSecond = _reads.Of(_node.Reads.Total),
                 Scrub = new(scrubber.Passes, scrubber.SincePass, scrubber.Damage?.Message), Disk = disk.Measure(),
+                NotReady = NotReady, ClockSkew = ClockSkew.Of(_node.Clock.Now, time.GetUtcNow()),
             });
         }
     }
