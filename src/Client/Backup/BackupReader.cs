@@ -195,6 +195,8 @@ public static class BackupReader
     /// </summary>
     private static Revision? FindRevision(IBackupPlace backup, IReadOnlyList<BackupFile> files, DateTimeOffset time, CancellationToken cancellation)
     {
+        BackupClock.RequireWallClock(backup, files[^1], TimeProvider.System.GetUtcNow(), cancellation);
+
         // Invariant: found is not later than the time, and later is.
         var (found, later) = (default(Revision?), default(Revision?));
         var damaged = new List<(BackupFile File, Exception Why)>();
