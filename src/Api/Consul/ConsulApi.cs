@@ -193,7 +193,7 @@ internal sealed class ConsulApi(string keyspace, bool isLinearizable, IApiNode n
         {
             { Code: nameof(QuicksilverErrorCode.KeyspaceNotFound) } => (
                 StatusCodes.Status503ServiceUnavailable,
-                $"The keyspace '{keyspace}' (Quicksilver:Consul:Keyspace) does not exist, or the caller has no right to it. Create it, or give the right with qs access set."),
+                $"The keyspace '{keyspace}' (Quicksilver:Consul:Keyspace) does not exist, or the caller has no right to it. Create it, or give the right with 'qs access grant NAME --read {keyspace}'."),
 
             // The hub was restored between two pages.
             { Code: nameof(QuicksilverErrorCode.ForeignPosition) } => (StatusCodes.Status503ServiceUnavailable, error.Message),

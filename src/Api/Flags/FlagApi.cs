@@ -158,7 +158,9 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
         var rights = await caller.FindRightsAsync().ConfigureAwait(false);
         if (!rights.Evaluates.Include(key.Span))
         {
-            throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, $"The caller may not evaluate this flag of keyspace '{keyspace}'. Give it the right with qs access set --evaluate.");
+            throw new QuicksilverException(
+                QuicksilverErrorCode.AccessDenied,
+                $"The caller may not evaluate this flag of keyspace '{keyspace}'. Give it the right with 'qs access grant NAME --evaluate {keyspace}/PREFIX'.");
         }
 
         if (entry is null || !Utf8.IsValid(key.Span))

@@ -17,6 +17,7 @@ internal static class AccessCommands
         var access = new Command("access", "Gives applications and people limited rights");
         access.Subcommands.Add(Add(add));
         access.Subcommands.Add(Set(add));
+        access.Subcommands.Add(Grant(add));
         access.Subcommands.Add(AddKey(add));
         access.Subcommands.Add(AccessKeyCommands.List(add));
         access.Subcommands.Add(AccessKeyCommands.Remove(add));
@@ -120,7 +121,7 @@ internal static class AccessCommands
             using var credentials = Credentials.Create(name, run.Client.Session!.Value.Cluster, AuthoritiesOf(run));
             var result = await PutAsync(run, AccessPolicy.PrincipalPrefix + name, rule with { Keys = [credentials.PublicKey] }, new() { IfAbsent = true });
             return result.Status == CommitStatus.ConditionFailed
-                ? await RefuseAsync(run, $"'{name}' exists already. Change its rights with qs access set, or give it another key with qs access key.")
+                ? await RefuseAsync(run, $"'{name}' exists already. Add rights with qs access grant, or give it another key with 'qs access key {name}'.")
                 : Print(run, credentials);
         });
     }
@@ -136,6 +137,25 @@ internal static class AccessCommands
             var next = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)), Expires = Expiry(parsed.GetValue(expires)) });
             await WarnOfMissingAsync(run, next);
             return await ChangeAsync(run, parsed.GetRequiredValue(principal), "changed", rule => next with { Keys = rule.Keys });
+        });
+    }
+
+    private static Command Grant(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var (principal, rights, roles) = (PrincipalArgument(), new Rights(), RoleOption());
+        var verb = new Verb("grant", "Adds rights or changes limits, and keeps all else", "qs access grant checkout --evaluate flags") { principal, roles };
+        rights.AddTo(verb);
+        rights.AddLimitsTo(verb);
+        return add(verb, async (parsed, run) =>
+        {
+            var more = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)) });
+            await WarnOfMissingAsync(run, more);
+            return await ChangeAsync(run, parsed.GetRequiredValue(principal), "changed", rule => rule with
+            {
+                Grants = [.. rule.Grants.Concat(more.Grants).DistinctBy(grant => new AccessRule { Grants = [grant] }.ToString())],
+                Roles = [.. rule.Roles.Union(more.Roles)],
+                MaxCalls = more.MaxCalls ?? rule.MaxCalls, MaxWrites = more.MaxWrites ?? rule.MaxWrites, Fresh = more.Fresh ?? rule.Fresh,
+            });
         });
     }
 

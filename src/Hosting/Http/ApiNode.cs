@@ -145,7 +145,8 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
 
         return who.ForFlags(keyspace) is { IsEmpty: false } flags ? new(flags, who.For(AccessRight.Read, keyspace))
             : who.Sees(keyspace) ? throw new QuicksilverException(
-                QuicksilverErrorCode.AccessDenied, $"'{principal}' may not evaluate flags of keyspace '{Names.Shown(keyspace)}'. Give it the right with qs access set --evaluate.")
+                QuicksilverErrorCode.AccessDenied, $"'{principal}' may not evaluate flags of keyspace '{Names.Shown(keyspace)}'. "
+                + $"Give it the right with 'qs access grant {principal} --evaluate {Names.Shown(keyspace)}'.")
             : throw FlagApi.NoKeyspace(keyspace);
     }
 

@@ -116,5 +116,5 @@ internal sealed class PrincipalLimits(TimeProvider time)
     }
 
     private static QuicksilverException Refuse(string why, TimeSpan after, int writes) =>
-        new(QuicksilverErrorCode.Overloaded, $"{why}. Send fewer, or change the limit with qs access set.", writes > 0 ? WriteOutcome.NotCommitted : WriteOutcome.NotAWrite) { RetryAfter = after };
+        new(QuicksilverErrorCode.Overloaded, $"{why}. Send fewer, or raise the limit with qs access grant.", writes > 0 ? WriteOutcome.NotCommitted : WriteOutcome.NotAWrite) { RetryAfter = after };
 }

@@ -47,6 +47,7 @@ public sealed class CommandTests
         ["access add"] = "Every_cell_of_the_table_is_as_it_says",
         ["access role"] = "Every_cell_of_the_table_is_as_it_says",
         ["access remove"] = "Every_cell_of_the_table_is_as_it_says",
+        ["access grant"] = "Grant_changes_only_what_it_names",
         ["access set"] = "Rights_and_keys_are_changed_and_count_at_once",
         ["access key"] = "Rights_and_keys_are_changed_and_count_at_once",
         ["access list"] = "Rights_and_keys_are_changed_and_count_at_once",
