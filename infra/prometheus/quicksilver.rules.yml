@@ -104,3 +104,16 @@ groups:
         expr: increase(quicksilver_values_mismatched_total[1h]) > 0
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.otel_scope_node }} and another node have different values at the same revision." }
+      - alert: QuicksilverShardMoveUnfinished
+        # All running nodes are ready, and no command takes the last step. A paused node may have an old table.
+        expr: >-
+          max by (otel_scope_region) (quicksilver_shards_moving unless on (otel_scope_node) quicksilver_replication_paused == 1) == 1
+          and min by (otel_scope_region) (quicksilver_shards_settled) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "Region {{ $labels.otel_scope_region }} has a move of shards that was not finished." }
+      - alert: QuicksilverClockSkew
+        expr: abs(quicksilver_clock_skew_seconds) > 10
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "The hub's time differs from the clock of {{ $labels.otel_scope_node }}." }

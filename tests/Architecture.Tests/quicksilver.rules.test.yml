@@ -61,6 +61,8 @@ tests:
       - { alertname: QuicksilverShardMoveStuck, eval_time: 1h }
       - { alertname: QuicksilverValuesUnavailable, eval_time: 1h }
       - { alertname: QuicksilverValuesMismatched, eval_time: 1h }
+      - { alertname: QuicksilverShardMoveUnfinished, eval_time: 1h }
+      - { alertname: QuicksilverClockSkew, eval_time: 1h }
 
   # The hub has lost a member and its leader, after many elections. The region eu has every trouble; us has only little room above a high minimum.
   - interval: 1m
@@ -207,3 +209,25 @@ tests:
         eval_time: 1h
         exp_alerts:
           - { exp_labels: { severity: critical, otel_scope_node: eu-0, otel_scope_region: eu }, exp_annotations: { summary: "eu-0 and another node have different values at the same revision." } }
+
+  # The move in eu was abandoned, that in us goes on, and in ap a paused node has not seen its end. The clock of us-0 is wrong.
+  - interval: 1m
+    input_series:
+      - { series: 'quicksilver_shards_moving{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "1x61" }
+      - { series: 'quicksilver_shards_settled{otel_scope_node="eu-0", otel_scope_region="eu"}', values: "1x61" }
+      - { series: 'quicksilver_shards_moving{otel_scope_node="us-0", otel_scope_region="us"}', values: "1x61" }
+      - { series: 'quicksilver_shards_settled{otel_scope_node="us-0", otel_scope_region="us"}', values: "0x61" }
+      - { series: 'quicksilver_shards_moving{otel_scope_node="ap-0", otel_scope_region="ap"}', values: "1x61" }
+      - { series: 'quicksilver_shards_settled{otel_scope_node="ap-0", otel_scope_region="ap"}', values: "1x61" }
+      - { series: 'quicksilver_replication_paused{otel_scope_node="ap-0", otel_scope_region="ap"}', values: "1x61" }
+      - { series: 'quicksilver_clock_skew_seconds{otel_scope_node="eu-0"}', values: "2x61" }
+      - { series: 'quicksilver_clock_skew_seconds{otel_scope_node="us-0"}', values: "-60x61" }
+    alert_rule_test:
+      - alertname: QuicksilverShardMoveUnfinished
+        eval_time: 1h
+        exp_alerts:
+          - { exp_labels: { severity: warning, otel_scope_region: eu }, exp_annotations: { summary: "Region eu has a move of shards that was not finished." } }
+      - alertname: QuicksilverClockSkew
+        eval_time: 1h
+        exp_alerts:
+          - { exp_labels: { severity: warning, otel_scope_node: us-0 }, exp_annotations: { summary: "The hub's time differs from the clock of us-0." } }

@@ -63,7 +63,7 @@ export class Cluster {
 function shardsOf(node) {
     const owned = node < 2 ? [0, 1, 2, 3] : [];
     return {
-        role: node < 2 ? 'owner' : 'edge', count: 4, copies: 2, owned, complete: owned, cacheOnly: false, moving: false, settled: true, progress: 1, problem: null,
+        role: node < 2 ? 'owner' : 'edge', count: 4, copies: 2, owned, complete: owned, owners: ['eu-0', 'eu-1'], cacheOnly: false, moving: false, settled: true, progress: 1, problem: null,
         cacheBytes: node < 2 ? 0 : 7e8, cacheMaxBytes: 2 ** 30, values: { cache: node < 2 ? 0 : 9_120, owner: node < 2 ? 0 : 870, log: 0, upstream: 0, unavailable: 0 },
     };
 }
