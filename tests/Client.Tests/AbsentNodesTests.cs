@@ -30,6 +30,14 @@ public sealed class AbsentNodesTests
     }
 
     [Fact]
+    public void A_second_gateway_of_a_name_is_asked_and_a_gateway_of_two_names_is_reported()
+    {
+        _absent.AddRoster([Entry("eu-0", version: 2), Entry("eu-0") with { Gateway = "twin:1" }, Entry("us-0") with { Gateway = "eu-0:1" }]);
+        Assert.Contains("twin:1", _absent.GatewaysToTry([Found("eu-0")]));
+        Assert.StartsWith("announces the gateway eu-0:1, as eu-0 does", Assert.Single(_absent.Describe([Found("eu-0")])).Why, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Members_that_a_partitioned_member_cannot_reach_are_asked_directly_and_not_called_down()
     {
         _absent.AddRoster([Entry("hub-0"), Entry("hub-1"), Entry("hub-2")]);

@@ -15,6 +15,7 @@ public sealed class DiagnosisTests
     private static NodeStatus Replica(string name) => Hub(0) with
     {
         Node = NodeId.Parse(name), Role = NodeRole.Replica, RaftRole = RaftRole.None, State = "pulling", Members = [], Lag = TimeSpan.FromSeconds(1),
+        Gateway = $"{name}:1",
     };
 
     private static readonly NodeStatus[] s_healthy = [Hub(0, RaftRole.Leader), Hub(1), Hub(2), Replica("eu-0"), Replica("us-0")];
@@ -32,7 +33,7 @@ public sealed class DiagnosisTests
         Assert.StartsWith("The hub has no leader", Assert.Single(Problems([Hub(0), .. s_healthy[1..]])), StringComparison.Ordinal);
         var two = s_members[..2];
         Assert.Equal(
-            ["hub-2 is a hub node but not a member. Run 'qs hub add', or stop it.", "The hub has two members and needs both. Add the third ('qs hub list' shows one that is invited)."],
+            ["hub-2 is a hub node but not a member. Run 'qs hub add hub-2 --endpoint HOST:PORT', or stop it.", "The hub has two members and needs both. Add the third ('qs hub list' shows one that is invited)."],
             Problems(s_healthy.Select(node => node.Role == NodeRole.Hub ? node with { Members = two } : node)));
         foreach (var (changed, said) in new (Func<NodeStatus, NodeStatus>, string)[]
         {
@@ -43,6 +44,11 @@ public sealed class DiagnosisTests
             (node => node with { State = "retrying: why" }, "eu-0 does not replicate (retrying: why)"),
             (node => node with { Lag = TimeSpan.FromSeconds(70), LagRevisions = 7 }, "eu-0 lags: last caught up 70 s ago, 7 revisions"),
             (node => node with { FreeBytes = 100L << 20 }, "eu-0 has 100 MiB of free disk space."),
+            (node => node with { State = "disconnected: why", Cluster = default }, "eu-0 does not replicate (disconnected: why). It has no data, and serves no"),
+            (node => node with { Cluster = default, NotReady = "why" }, "eu-0 has no data yet, and serves no reads"),
+            (node => node with { NotReady = "why" }, "eu-0 is not ready: why."),
+            (node => node with { State = "disk nearly full: why", FreeBytes = 1 }, "eu-0 takes no new data"),
+            (node => node with { ClockSkew = TimeSpan.FromMinutes(-5) }, "The hub's time is 5 min behind the clock of eu-0."),
             (node => node with { Notice = "its membership store is away" }, "eu-0: its membership store is away."),
             (node => node with { Uptime = TimeSpan.FromSeconds(12) }, "eu-0 started 12 s ago."),
             (node => node with { Cluster = new(2, 2) }, "eu-0 and hub-0 belong to different clusters."),
@@ -51,6 +57,26 @@ public sealed class DiagnosisTests
             var problems = Problems(s_healthy.Select(node => node.Node.Value == "eu-0" ? changed(node) : node));
             Assert.Contains(problems, problem => problem.StartsWith(said, StringComparison.Ordinal));
         }
+    }
+
+    [Fact]
+    public void The_hubs_time_is_blamed_only_if_a_majority_of_its_clocks_differs()
+    {
+        IEnumerable<NodeStatus> Skewed(int count) => s_healthy.Select((node, i) => node with { ClockSkew = TimeSpan.FromDays(i < count ? 30 : 0) });
+        Assert.Empty(Problems(Skewed(0)));
+        Assert.StartsWith("The hub's time is 30 d ahead of the clock of hub-0.", Assert.Single(Problems(Skewed(1))), StringComparison.Ordinal);
+        Assert.StartsWith("The hub's time is 30 d ahead of the clocks of its members.", Assert.Single(Problems(Skewed(5))), StringComparison.Ordinal);
+        Assert.Contains("this machine", Assert.Single(new Inspection(s_healthy, []) { ClockSkew = TimeSpan.FromDays(30) }.Problems), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Two_nodes_of_one_name_degrade_the_cluster_and_a_shared_gateway_is_named()
+    {
+        var twins = new Inspection([.. s_healthy, Replica("eu-0") with { Gateway = "other:1" }], []);
+        Assert.True(twins.IsDegraded);
+        Assert.StartsWith("2 running nodes are named eu-0, at eu-0:1 and other:1.", Assert.Single(twins.Problems), StringComparison.Ordinal);
+        var shared = Problems([.. s_healthy, Replica("eu-1") with { Gateway = "eu-0:1" }]);
+        Assert.StartsWith("eu-0 and eu-1 announce the same gateway eu-0:1.", Assert.Single(shared), StringComparison.Ordinal);
     }
 
     [Fact]

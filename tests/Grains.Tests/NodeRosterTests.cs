@@ -1,4 +1,5 @@
 using CsCheck;
+using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -35,6 +36,19 @@ public sealed class NodeRosterTests : IDisposable
                     Assert.Equal(first.Entries, second.Entries);
                 },
                 iter: 30, threads: 1);
+
+    [Fact]
+    public void An_entry_that_lost_to_another_gateway_of_its_name_is_remembered_for_two_minutes()
+    {
+        var time = new FakeTimeProvider();
+        var roster = new NodeRoster(_directory.Path, Entry("us-0")) { Time = time };
+        roster.Merge(s_cluster, [Entry("eu-0"), Entry("eu-0", version: 2)]);
+        Assert.Empty(roster.Displaced);
+        roster.Merge(s_cluster, [Entry("eu-0", version: 3, port: 2), Entry("us-0", version: 2, port: 2)]);
+        Assert.Equal([Entry("eu-0", version: 2), Entry("us-0", version: 2, port: 2)], roster.Displaced);
+        time.Advance(TimeSpan.FromMinutes(2));
+        Assert.Empty(roster.Displaced);
+    }
 
     [Fact]
     public void A_roster_outlives_its_process_and_is_not_used_for_another_cluster()

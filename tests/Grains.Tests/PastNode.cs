@@ -20,10 +20,11 @@ internal sealed class PastNode : INodeCalls, ILink, IHubReader
     /// <param name="apply">Takes the commands of writes.</param>
     /// <param name="options">Null to look at three records for each answer.</param>
     public PastNode(
-        NodeStore store, TimeProvider time, PastNode? hub = null, Func<IReadOnlyList<ReadOnlyMemory<byte>>, CommitOutcome[]>? apply = null, HistoryHandlerOptions? options = null)
+        NodeStore store, TimeProvider time, PastNode? hub = null, Func<IReadOnlyList<ReadOnlyMemory<byte>>, CommitOutcome[]>? apply = null, HistoryHandlerOptions? options = null,
+        ILogClock? clock = null)
     {
         (_hub, _apply) = (hub, apply);
-        _context = new(NodeId.Parse("n-0"), hub is null ? NodeRole.Hub : NodeRole.Replica, RegionName.Parse("eu"), "eu:1", [], store, new HubLogClock(store, () => true, time));
+        _context = new(NodeId.Parse("n-0"), hub is null ? NodeRole.Hub : NodeRole.Replica, RegionName.Parse("eu"), "eu:1", [], store, clock ?? new HubLogClock(store, () => true, time));
         _history = new(_context, new(_context, this, new(), time), options ?? new() { MaxRecords = 3 });
     }
 

@@ -50,6 +50,7 @@ public sealed class PastTests
         for (var i = 1; i <= 5; i++)
         {
             past.Hub.Commands.IssuedAt = past.Hub.Now = start.Add(TimeSpan.FromMinutes(i));
+            past.Time.SetUtcNow(DateTimeOffset.FromUnixTimeMilliseconds(past.Hub.Now.Value));
             await past.DoAsync(9, "a", "b");
         }
 
@@ -59,6 +60,38 @@ public sealed class PastTests
         past.Hub.Store.CutLog(new(4), Stop);
         Assert.Equal(QuicksilverErrorCode.TooOld, (await Assert.ThrowsAsync<QuicksilverException>(() => FindAsync(1.5))).Code);
         Assert.Equal(4, (await FindAsync(3.5)).Value);
+    }
+
+    [Fact]
+    public async Task A_time_names_no_revision_while_the_hubs_time_is_wrong_nor_if_it_was_wrong_since()
+    {
+        await using var past = new Past();
+        await past.DoAsync(9, "a", "b");
+        var now = past.Time.GetUtcNow();
+        async Task<Revision> FindAsync(SetClock clock, bool isInRegion, DateTimeOffset time)
+        {
+            await using var hub = new PastNode(past.Hub.Store, past.Time, clock: clock);
+            await using var region = new PastNode(past.Hub.Store, past.Time, hub);
+            await using var client = (isInRegion ? region : hub).Connect(past.Time);
+            return await client.Keyspace("flags").History.FindRevisionAsync(time, Stop);
+        }
+
+        var right = new LogTime(now.ToUnixTimeMilliseconds());
+        foreach (var isInRegion in new[] { false, true })
+        {
+            foreach (var clock in new SetClock[] { new(right.Add(TimeSpan.FromDays(30)), LogTime.None), new(right, right) })
+            {
+                var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => FindAsync(clock, isInRegion, now.AddSeconds(-1)));
+                Assert.Contains("Name a revision instead", refusal.Message, StringComparison.Ordinal);
+            }
+
+            Assert.Equal(2, (await FindAsync(new(right, right), isInRegion, now.AddMinutes(1))).Value);
+        }
+    }
+
+    private sealed record SetClock(LogTime Now, LogTime SkewedUntil) : ILogClock
+    {
+        public TimeSpan? Age => TimeSpan.Zero;
     }
 
     [Fact]
@@ -153,6 +186,8 @@ public sealed class PastTests
             RegionNode = new(_region.Store, _time, HubNode);
             Client = HubNode.Connect(_time);
         }
+
+        public FakeTimeProvider Time => _time;
 
         public HubStore Hub { get; }
 

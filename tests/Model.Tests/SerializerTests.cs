@@ -30,7 +30,7 @@ public sealed class SerializerTests : IDisposable
         Node, NodeRole.Replica, Region, "eu:5022", Cluster, Position, Chain, RaftRole.Candidate, new(5), 17, TimeSpan.FromTicks(123), "pulling",
         ["a:1", "b:2"], [Child, Child with { Gateway = "x" }], 3, "0.1.0", TimeSpan.FromHours(2), 12_345, 6, 7, ["hub-0", "hub-1"], [Node], new(8), ["flags"])
     {
-        Notice = "its store is away", SupportedFeatureLevel = 2,
+        Notice = "its store is away", SupportedFeatureLevel = 2, NotReady = "why", ClockSkew = TimeSpan.FromSeconds(-3),
     };
 
     /// <summary>Samples by type. Each field is set in at least one sample of its type.</summary>
@@ -101,6 +101,7 @@ public sealed class SerializerTests : IDisposable
     private static ShardStatus Shards => new(new(9), 32, 2, [1, 2], [2], IsSettled: true)
     {
         IsMoving = true, IsCacheOnly = true, Progress = 0.5, MovedBytes = 3, Problem = "problem", CacheBytes = 4, CacheMaxBytes = 5, Values = new(1, 2, 3, 4, 5),
+        Owners = [Node], NextOwners = [Node],
     };
 
     private static ScrubStatus Scrub => new(3, TimeSpan.FromSeconds(4), "damage");

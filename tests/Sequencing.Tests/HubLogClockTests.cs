@@ -92,6 +92,30 @@ public sealed class HubLogClockTests : IDisposable
         Assert.Equal(_hub.Now.Add(TimeSpan.FromMilliseconds(10)), clock.Now);
     }
 
+    [Fact]
+    public void A_leader_follows_the_clock_of_the_majority_and_not_its_own()
+    {
+        var clock = Clock(new(_time, Stamp.Value + 3_600_000));
+        var hour = TimeSpan.FromHours(1);
+        Assert.Equal(Stamp.Add(hour), clock.Now);
+        clock.Hear(new(-hour, -hour));
+        _time.Advance(TimeSpan.FromMinutes(1));
+        Assert.Equal(Stamp.Add(TimeSpan.FromMinutes(1)), clock.Now);
+    }
+
+    [Fact]
+    public void A_start_by_the_earlier_of_two_clocks_is_corrected_once_when_the_third_is_heard()
+    {
+        var clock = Clock(new(_time, Stamp.Value + 3_600_000));
+        var hour = TimeSpan.FromHours(1);
+        clock.Hear(new(-2 * hour, TimeSpan.Zero));
+        Assert.Equal(Stamp, clock.Now);
+        clock.Hear(default);
+        Assert.Equal(Stamp.Add(hour), clock.Now);
+        clock.Hear(new(hour, hour));
+        Assert.Equal(Stamp.Add(hour), clock.Now);
+    }
+
     public void Dispose()
     {
         _hub.Dispose();

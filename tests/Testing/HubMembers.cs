@@ -56,6 +56,12 @@ public sealed class HubMembers : IAsyncDisposable
         /// <summary>From its next start on: the network in front of each Raft connection that it opens.</summary>
         public Func<EndPoint, Stream, Stream> Link { get; set; } = static (_, stream) => stream;
 
+        /// <summary>From its next start on.</summary>
+        public TimeProvider Time { get; set; } = TimeProvider.System;
+
+        /// <summary>From its next start on: whether it tells the others its gateway and its clock, and asks for theirs.</summary>
+        public bool HasCard { get; set; }
+
         internal PeerTransport? Transport { get; set; }
     }
 
@@ -172,6 +178,7 @@ public sealed class HubMembers : IAsyncDisposable
         var raft = new RaftNodeOptions { Self = member.Node, Members = configured ?? _addresses, LogDirectory = member.Directory.RaftPath, Disk = member.Disk, Link = member.Link };
         raft = raft with
         {
+            Gateway = member.HasCard ? "127.0.0.1:1" : null,
             ListenAt = self => self.Host is { } host ? new(Hosts.GetValueOrDefault(host, IPAddress.Loopback), self.Endpoint.Port) : self.Endpoint,
             Lookup = (host, _) => Task.FromResult<IPAddress[]>([Hosts.GetValueOrDefault(host, IPAddress.Loopback)]),
         };
@@ -192,7 +199,7 @@ public sealed class HubMembers : IAsyncDisposable
 
         var random = new Random();
         member.Engine = await HubEngine.OpenAsync(
-            member.Store, raft, new LivePeers(this, member.Node), _options with { SupportedFeatureLevel = member.FeatureLevel }, TimeProvider.System, () => (ulong)random.NextInt64(), NullLoggerFactory.Instance, stop);
+            member.Store, raft, new LivePeers(this, member.Node), _options with { SupportedFeatureLevel = member.FeatureLevel }, member.Time, () => (ulong)random.NextInt64(), NullLoggerFactory.Instance, stop);
     }
 
     private static PeerTransport Issue(CertificateAuthority authority, NodeId node)

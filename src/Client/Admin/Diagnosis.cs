@@ -166,7 +166,8 @@ internal static class Diagnosis
         else if (node.Steering?.Pause is { } pause)
         {
             yield return Say(
-                2, $"{node.Node} is paused {SteeringText.ByAndUntil(pause)}, or until it restarts: it gets no changes. {reads}",
+                2, $"{node.Node} is paused {SteeringText.ByAndUntil(pause)}, or until it restarts: it gets no changes. {reads} "
+                + $"To end the pause, run 'qs replication resume --node {node.Node}'.",
                 "replication-is-paused-or-pinned", $"qs replication resume --node {node.Node}");
         }
         else if (condition is NodeCondition.Disconnected or NodeCondition.Retrying)
@@ -196,7 +197,8 @@ internal static class Diagnosis
             && (steering.Source is null || (steering.Pause is null && (condition is NodeCondition.Disconnected or NodeCondition.Retrying || node.Lag > MaxLag))))
         {
             yield return Say(
-                1, $"{node.Node} is pinned to {pin.Source} {SteeringText.ByAndUntil(pin)} and gets no current data from there. It does not fail over, and writes through it can fail.",
+                1, $"{node.Node} is pinned to {pin.Source} {SteeringText.ByAndUntil(pin)} and gets no current data from there. It does not fail over, and writes through it can fail. "
+                + $"To end the pin, run 'qs replication source --auto --node {node.Node}'.",
                 "replication-is-paused-or-pinned", $"qs replication source --auto --node {node.Node}");
         }
 

@@ -74,7 +74,7 @@ public sealed class ValueTests(LiveNode node)
     public async Task Status_shows_what_uses_the_disk()
     {
         var lines = (await node.QsAsync("status", "--disk")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Matches("^node +free +data +change log +raft log +undo +wal +snapshot +archived +change log is kept because$", lines[0]);
+        Assert.Matches("^node +free +data +change log +raft log +undo +wal +snapshot +archived +cache +change log is kept because$", lines[0]);
         Assert.Matches(@"^hub-0( +\d+ [MG]iB){8} ", Assert.Single(lines[1..]));
         Assert.Matches("\"writeAheadLogBytes\":[1-9]", (await node.QsAsync("status", "--json")).Output);
     }

@@ -9,6 +9,7 @@ internal sealed class FakeRegion : IShardCluster
 {
     public static readonly RegionName Eu = RegionName.Parse("eu");
     private static readonly HistoryId History = new(1, 1);
+    private static readonly NodeId[] Roster = Ids("eu-0,eu-1,eu-2,eu-3,eu-4");
     private long _revision = 10;
 
     public ShardRow Row { get; set; } = ShardRow.Of(null);
@@ -45,13 +46,17 @@ internal sealed class FakeRegion : IShardCluster
         {
             Node = NodeId.Parse(name), Role = NodeRole.Replica, Region = Eu, Gateway = $"{name}:1", RaftRole = RaftRole.None, State = "pulling", Members = [],
             Upstreams = ["hub-0:1"], Disk = null,
-            Shards = new(Row.Revision, layout.ShardCount, layout.ShardCount == 0 ? 0 : layout.Owners[0].Count, owned, owned, true) { IsMoving = Row.Table.Next is not null },
+            Shards = new(Row.Revision, layout.ShardCount, layout.ShardCount == 0 ? 0 : layout.Owners[0].Count, owned, owned, true)
+            {
+                IsMoving = Row.Table.Next is not null, Owners = [.. layout.Nodes], NextOwners = Row.Table.Next?.Nodes.ToArray(),
+            },
         };
     }
 
     public void Write(ShardTable? table) => Row = table is null ? ShardRow.Of(null) : new(table, new(++_revision), History);
 
-    public Task<ShardSurvey> SurveyAsync(CancellationToken cancellation) => Task.FromResult(new ShardSurvey(Eu, All, Ids("eu-0,eu-1,eu-2,eu-3,eu-4")));
+    public Task<ShardSurvey> SurveyAsync(CancellationToken cancellation) => Task.FromResult(
+        new ShardSurvey(Eu, All, Roster) { Expected = Roster, Elsewhere = Ids("us-0").ToLookup(node => node, _ => RegionName.Parse("us")) });
 
     public Task<IReadOnlyList<NodeStatus>> NodesAsync(CancellationToken cancellation) => Task.FromResult<IReadOnlyList<NodeStatus>>(All.FindAll(node => node.Region == Eu));
 

@@ -29,12 +29,14 @@ public sealed class ShardCensusTests
         Assert.All(_region.All, node => Assert.Equal(HealthLevel.Ok, node.GetLevel()));
         _region.Changes["eu-0"] = node => node with { Shards = node.Shards! with { Complete = [0] } };
         Assert.Contains("fewer than 2 complete copies of 1 of 3 shards", Assert.Single(Problems()).Text, StringComparison.Ordinal);
+        Assert.False(new Inspection(_region.All, []).IsDegraded);
         _region.Changes["eu-2"] = _ => null;
-        Assert.Equal([HealthLevel.Failed, HealthLevel.Attention], Problems().Select(problem => problem.Level));
+        Assert.True(new Inspection(_region.All, []).IsDegraded);
+        Assert.Equal([HealthLevel.Failed, HealthLevel.Attention, HealthLevel.Attention], Problems().Select(problem => problem.Level));
         Assert.Contains("no complete copy of 1 of 3 shards", Problems()[0].Text, StringComparison.Ordinal);
         _region.Write(new(new ShardLayout(Subscription.All, Layout.Owners, isCacheOnly: true)));
         _region.Changes["eu-0"] = node => node with { Shards = node.Shards! with { IsCacheOnly = true } };
-        Assert.Empty(Problems());
+        Assert.Equal("eu-2", Assert.Single(Problems()).Node?.Value);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using Quicksilver.Cli.Shards;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using static Quicksilver.Cli.Tests.FakeRegion;
@@ -53,6 +54,7 @@ public sealed class ShardMoveTests
             _region.Changes[node.Value] = _ => null;
         }
 
+        Assert.StartsWith("us-0 is a node or an owner of region us", await RefusalAsync(request with { Owners = Ids("eu-7,us-0") }), StringComparison.Ordinal);
         await RunAsync(request);
         await RunAsync(request);
         Assert.Equal("78", Written);
@@ -165,9 +167,64 @@ public sealed class ShardMoveTests
     public async Task Unreadable_row_is_replaced_by_set_without_making_every_node_fetch_everything()
     {
         _region.Row = ShardRow.Of(new("{}"u8.ToArray(), default, new(3)));
-        Assert.Contains("Replace it with 'qs region shard set'", await RefusalAsync(new ShardRequest.Resume()), StringComparison.Ordinal);
+        Assert.Contains("Replace it with 'qs region shard set eu --owners NODES'", await RefusalAsync(new ShardRequest.Resume()), StringComparison.Ordinal);
         await RunAsync(Set("eu-0,eu-1"));
         Assert.Equal("01", Written);
+    }
+
+    [Fact]
+    public async Task Move_names_the_nodes_that_it_left_out_and_first_waits_for_one_that_is_low_on_disk()
+    {
+        static NodeStatus Stuck(NodeStatus node, string state) => node with { State = state, Shards = node.Shards! with { Table = Revision.None } };
+        _region.Changes["eu-2"] = node => Stuck(node, "paused");
+        _region.Changes["eu-3"] = node => Stuck(node, "disk nearly full");
+        _region.Changes["eu-4"] = _ => null;
+        Assert.Equal("eu-3 does not have the table yet (disk nearly full)", await WaitsAsync(Set("eu-0,eu-1")));
+
+        var hasty = new ShardMove(Eu, _region, TimeProvider.System) { DiskPatience = TimeSpan.Zero };
+        var outcome = await hasty.RunAsync(await hasty.PlanAsync(Set("eu-0,eu-1"), checksDisk: true, Stop), _ => { }, Stop);
+        Assert.Equal(Ids("eu-2,eu-3,eu-4"), outcome.LeftOut.Select(node => node.Node));
+    }
+
+    /// <summary>The advice is followed until there is none. A region that refuses it fails the test.</summary>
+    [Theory]
+    [InlineData("eu-0,eu-1", "eu-0", "replace eu eu-0 eu-2")]
+    [InlineData("eu-0,eu-1,eu-2,eu-3,eu-4", "eu-0,eu-1", "leave eu eu-0 eu-1")]
+    [InlineData("eu-0,eu-1,eu-2,eu-3", "eu-0,eu-1", "replace eu eu-0 eu-4; leave eu eu-1")]
+    public async Task Advice_for_dead_owners_is_accepted_and_restores_all_copies(string owners, string dead, string expected)
+    {
+        await ShardAsync(owners);
+        Array.ForEach(Ids(dead), node => _region.Changes[node.Value] = _ => null);
+        var followed = new List<string>();
+        while (followed.Count < 3 && new Inspection(_region.All, []).Findings.FirstOrDefault(problem => problem.Node is not null) is { } advice)
+        {
+            followed.Add(advice.Command!["qs region shard ".Length..]);
+            var words = followed[^1].Split(' ');
+            var nodes = Array.ConvertAll(words[2..], NodeId.Parse);
+            await RunAsync(words[0] == "replace" ? new ShardRequest.Replace(nodes[0], nodes[1]) : new ShardRequest.Leave(nodes));
+        }
+
+        Assert.Equal(expected, string.Join("; ", followed));
+        Assert.Empty(new Inspection(_region.All, []).Findings);
+    }
+
+    [Fact]
+    public async Task Move_to_a_dead_node_is_to_be_cancelled_and_not_resumed()
+    {
+        await ShardAsync();
+        _region.BeforeWrite = () => _region.Changes["eu-3"] = _ => null;
+        await WaitsAsync(new ShardRequest.Join(Ids("eu-3")));
+        Assert.Equal("qs region shard cancel eu", Assert.Single(new Inspection(_region.All, []).Findings).Command);
+    }
+
+    [Fact]
+    public async Task Advice_to_keep_fewer_copies_repeats_the_other_settings()
+    {
+        Assert.True(Subscription.TryCreate(["a*", "b"], out var some, out _));
+        await RunAsync(Set("eu-0,eu-1") with { Keyspaces = some, IsCacheOnly = true });
+        Assert.EndsWith(
+            "'qs region shard set eu --owners eu-0 --copies 1 --shards 8 --keyspaces \"a*,b\" --cache-only'.",
+            await RefusalAsync(new ShardRequest.Leave(Ids("eu-1"))), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -178,6 +235,7 @@ public sealed class ShardMoveTests
         foreach (var (request, said) in new (ShardRequest, string)[]
         {
             (new ShardRequest.Leave(Ids("eu-1")), "2 copies need at least 2 owners"), (new ShardRequest.Leave(Ids("eu-9")), "eu-9 is not a node of region eu"),
+            (Set("eu-0,eu-1,eu-0"), "eu-0 is named twice"),
             (new ShardRequest.Join(Ids("eu-9")), "eu-9 is not a running node"), (new ShardRequest.Join(Ids("hub-0")), "hub-0 is a node of hub"),
             (new ShardRequest.Replace(Ids("eu-0")[0], Ids("eu-1")[0]), "eu-1 is an owner already"), (Set("eu-0,eu-1,eu-2") with { Shards = 1 }, "3 owners cannot share"),
         })
