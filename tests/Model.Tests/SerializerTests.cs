@@ -80,8 +80,8 @@ public sealed class SerializerTests : IDisposable
         Pin, Steering, Status with { Steering = Steering }, new SteeringAnswer(Status, "refusal"),
         Copy, Scrub, Status with { Condition = NodeCondition.Pulling, ReadsPerSecond = 1.5, Copy = Copy, Scrub = Scrub },
         Disk, Status with { Disk = Disk },
-        Shards, Shards.Values, Status with { Shards = Shards }, new GetManyRequest(Requirement, Bytes) { MayDefer = true, Hops = 3 },
-        new FetchRequest(Position, Bytes), new FetchAnswer(Position, Bytes, CopyState.Leaving),
+        Shards, Shards.Values, Status with { Shards = Shards }, new GetManyRequest(Requirement, Bytes) { MayDefer = true, Hops = 3, Stubs = Bytes, IsBulk = true },
+        new FetchRequest(Position, Bytes) { IsLocal = true, IsBulk = true }, new FetchAnswer(Position, Bytes, CopyState.Leaving),
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
         new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, new([Bytes], Bytes), [Below]),
     ];
@@ -96,7 +96,7 @@ public sealed class SerializerTests : IDisposable
 
     private static CopyStatus Copy => new(NodeId.Parse("hub-0"), 1, 2);
 
-    private static DiskUsage Disk => new(1, 2, 3, 4, 5, 6, 7, "because");
+    private static DiskUsage Disk => new(1, 2, 3, 4, 5, 6, 7, "because") { CacheBytes = 8 };
 
     private static ShardStatus Shards => new(new(9), 32, 2, [1, 2], [2], IsSettled: true)
     {

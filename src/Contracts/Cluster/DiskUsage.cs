@@ -16,4 +16,8 @@ public sealed record DiskUsage(
     [property: Id(4)] long WriteAheadLogBytes,
     [property: Id(5)] long SnapshotBytes,
     [property: Id(6)] long ArchivedBytes,
-    [property: Id(7)] string? ChangeLogKeptBecause);
+    [property: Id(7)] string? ChangeLogKeptBecause)
+{
+    /// <summary>Sharded regions only: the cache of values that the node has fetched.</summary>
+    [Id(8)] public long CacheBytes { get; init; }
+}

@@ -72,4 +72,4 @@ public sealed record AuditAnswer(
     [property: Id(3)] Revision Next,
     [property: Id(4)] bool HasMore,
     [property: Id(5)] Revision Oldest,
-    [property: Id(6)] string? Problem);
+    [property: Id(6)] string? Problem) : IReadAnswer;

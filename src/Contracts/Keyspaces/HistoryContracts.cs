@@ -89,7 +89,7 @@ public sealed record HistoryAnswer(
     [property: Id(5)] Revision Next,
     [property: Id(6)] HistoryEnd End,
     [property: Id(7)] Revision Oldest,
-    [property: Id(8)] string? Problem)
+    [property: Id(8)] string? Problem) : IReadAnswer
 {
     /// <summary>
     /// With <see cref="HistoryEnd.Log"/>: as of this revision or a later one, a key that has neither an earlier change nor a kept row did not exist. Null if that is

@@ -9,7 +9,7 @@ public sealed record ResolveAnswer(
     [property: Id(0)] ReadStatus Status,
     [property: Id(1)] AnswerContext Context,
     [property: Id(2)] KeyspaceInfo? Keyspace,
-    [property: Id(3)] string? Problem);
+    [property: Id(3)] string? Problem) : IReadAnswer;
 
 /// <param name="After">Only names after this one; null for the first page.</param>
 /// <param name="Limit">Most names of the page, 1 to <see cref="Limits.MaxScanRows"/>.</param>
@@ -26,7 +26,7 @@ public sealed record ListKeyspacesAnswer(
     [property: Id(1)] AnswerContext Context,
     [property: Id(2)] KeyspaceInfo[] Keyspaces,
     [property: Id(3)] bool HasMore,
-    [property: Id(4)] string? Problem);
+    [property: Id(4)] string? Problem) : IReadAnswer;
 
 /// <summary>Names and settings of keyspaces (key: 0). Runs on every silo and holds no state.</summary>
 [Alias("qs.ICatalog")]

@@ -82,6 +82,9 @@ public enum ReadStatus : byte
 
     /// <summary>The key exists, but this node does not keep its value, and no owner or upstream has supplied it.</summary>
     ValueUnavailable = 13,
+
+    /// <summary>As <see cref="ValueUnavailable"/>, but a retry will not help soon: each source lacks the value or is known to be down.</summary>
+    NoValueSource = 14,
 }
 
 /// <summary>A multi-read of one keyspace: all keys from one View.</summary>
@@ -96,6 +99,15 @@ public sealed record GetManyRequest(
 
     /// <summary>How many nodes have passed this read on to their upstream, because they lack the values.</summary>
     [Id(3)] internal byte Hops { get; init; }
+
+    /// <summary>
+    /// Not empty if a downstream node wants the values behind its stubs, which may have been replaced since: see <see cref="FetchBlocks"/>.
+    /// A node that does not know this field answers with the current values.
+    /// </summary>
+    [Id(4)] internal Payload Stubs { get; init; }
+
+    /// <summary>True if the values are for a move or a big scan, so that no node caches them.</summary>
+    [Id(5)] internal bool IsBulk { get; init; }
 }
 
 /// <param name="Rows">One row per key, in the order of the request; see <see cref="ReadBlocks"/>. Empty unless the status is Ok.</param>
@@ -105,7 +117,7 @@ public sealed record GetManyAnswer(
     [property: Id(0)] ReadStatus Status,
     [property: Id(1)] AnswerContext Context,
     [property: Id(2)] Payload Rows,
-    [property: Id(3)] string? Problem);
+    [property: Id(3)] string? Problem) : IReadAnswer;
 
 /// <summary>What a scan sends of each row, and in which order. On the wire: explicit numbers, append-only.</summary>
 [Flags]
@@ -151,4 +163,4 @@ public sealed record ScanAnswer(
     [property: Id(1)] AnswerContext Context,
     [property: Id(2)] Payload Rows,
     [property: Id(3)] Payload Cursor,
-    [property: Id(4)] string? Problem);
+    [property: Id(4)] string? Problem) : IReadAnswer;

@@ -38,7 +38,7 @@ public sealed record WatchAnswer(
     [property: Id(2)] Payload Changes,
     [property: Id(3)] LogPosition To,
     [property: Id(4)] Revision Oldest,
-    [property: Id(5)] string? Problem)
+    [property: Id(5)] string? Problem) : IReadAnswer
 {
     /// <summary>
     /// For each revision of <see cref="Changes"/> in their order: log time <c>varint</c>, and the principal as <c>bytes</c>, empty for who was trusted with

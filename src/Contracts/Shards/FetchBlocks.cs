@@ -4,7 +4,8 @@ namespace Quicksilver.Contracts;
 
 /// <summary>
 /// The packed blocks of a fetch. Wanted: a count, then for each value its key with its length, the revision of its row, and its stub. Values: in the same order,
-/// each with its length; 0 for one that the owner does not have. Readers throw <see cref="MalformedDataException"/>.
+/// each with its length; 0 for one that the owner does not have. Stubs: for each key of a <see cref="GetManyRequest"/>, the revision
+/// of its row and its stub. Readers throw <see cref="MalformedDataException"/>.
 /// </summary>
 internal static class FetchBlocks
 {
@@ -29,18 +30,46 @@ internal static class FetchBlocks
     {
         var reader = new ByteReader(block.Span);
         var wanted = new WantedValue[ReadBlocks.ReadKeyCount(ref reader)];
-        var bytes = 0;
         for (var i = 0; i < wanted.Length; i++)
         {
             wanted[i] = new(Key.From(ReadBlocks.ReadKey(ref reader)), new(reader.ReadVarint()), Stub.Read(ref reader));
-            if ((bytes += wanted[i].Stub.Length) > MaxValuesBytes)
-            {
-                throw reader.Malformed($"a fetch asks for more than {MaxValuesBytes} bytes");
-            }
         }
 
+        return Checked(wanted, ref reader);
+    }
+
+    public static Payload PackStubs(IReadOnlyList<WantedValue> wanted)
+    {
+        var writer = new ByteWriter(24 * wanted.Count);
+        foreach (var (_, revision, stub) in wanted)
+        {
+            writer.WriteVarint(revision.Value);
+            stub.Write(writer);
+        }
+
+        return new(writer.WrittenMemory);
+    }
+
+    public static WantedValue[] ReadWanted(GetManyRequest request)
+    {
+        var keys = new ByteReader(request.Keys.Span);
+        var stubs = new ByteReader(request.Stubs.Span);
+        var wanted = new WantedValue[ReadBlocks.ReadKeyCount(ref keys)];
+        for (var i = 0; i < wanted.Length; i++)
+        {
+            wanted[i] = new(Key.From(ReadBlocks.ReadKey(ref keys)), new(stubs.ReadVarint()), Stub.Read(ref stubs));
+        }
+
+        keys.ExpectEnd();
+        return Checked(wanted, ref stubs);
+    }
+
+    private static WantedValue[] Checked(WantedValue[] wanted, ref ByteReader reader)
+    {
         reader.ExpectEnd();
-        return wanted;
+        return wanted.Sum(value => (long)value.Stub.Length) <= MaxValuesBytes
+            ? wanted
+            : throw reader.Malformed($"a fetch asks for more than {MaxValuesBytes} bytes");
     }
 
     public static Payload PackValues(byte[]?[] values)

@@ -21,7 +21,14 @@ internal enum CopyState : byte
 /// <param name="Position">Of the node that asks.</param>
 /// <param name="Wanted">See <see cref="FetchBlocks"/>.</param>
 [GenerateSerializer, Immutable, Alias("qs.FetchRequest")]
-internal sealed record FetchRequest([property: Id(0)] LogPosition Position, [property: Id(1)] Payload Wanted);
+internal sealed record FetchRequest([property: Id(0)] LogPosition Position, [property: Id(1)] Payload Wanted)
+{
+    /// <summary>True if the owner must not ask its upstream, which it otherwise does in a cache-only region.</summary>
+    [Id(2)] public bool IsLocal { get; init; }
+
+    /// <summary>As <see cref="GetManyRequest.IsBulk"/>.</summary>
+    [Id(3)] public bool IsBulk { get; init; }
+}
 
 /// <param name="Position">Of the owner.</param>
 /// <param name="Values">See <see cref="FetchBlocks"/>.</param>
