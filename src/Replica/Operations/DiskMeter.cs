@@ -27,13 +27,16 @@ internal sealed class DiskMeter(NodeStore store, Func<string?> logKeptBecause, T
                 _listing = listing = new(
                     time.GetTimestamp(), BytesOf(new(database.Path), "*.log"),
                     root.EnumerateDirectories("set-aside-*").Concat(root.EnumerateDirectories("quarantined-*")).Sum(archived => BytesOf(archived, "*")),
-                    BytesOf(new(store.Directory.SnapshotPath), "*"));
+                    BytesOf(new(store.Directory.SnapshotPath), "*"), BytesOf(new(store.Cache.Path), "*"));
             }
 
             long Bytes(ColumnFamily family) => database.FileBytesOf(family);
             return new(
                 Bytes(ColumnFamily.Data) + Bytes(ColumnFamily.Meta) + Bytes(ColumnFamily.Expiry), Bytes(ColumnFamily.Log) + Bytes(ColumnFamily.KeyspaceLog),
-                Bytes(ColumnFamily.Raft), Bytes(ColumnFamily.Default), listing.WriteAheadLogBytes, listing.SnapshotBytes, listing.ArchivedBytes, logKeptBecause());
+                Bytes(ColumnFamily.Raft), Bytes(ColumnFamily.Default), listing.WriteAheadLogBytes, listing.SnapshotBytes, listing.ArchivedBytes, logKeptBecause())
+            {
+                CacheBytes = listing.CacheBytes,
+            };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
         {
@@ -54,5 +57,5 @@ internal sealed class DiskMeter(NodeStore store, Func<string?> logKeptBecause, T
         }
     }
 
-    private sealed record Listing(long At, long WriteAheadLogBytes, long ArchivedBytes, long SnapshotBytes);
+    private sealed record Listing(long At, long WriteAheadLogBytes, long ArchivedBytes, long SnapshotBytes, long CacheBytes);
 }

@@ -13,7 +13,7 @@ namespace Quicksilver.Storage;
 /// </summary>
 internal sealed class ValueCache(NodeStore store) : IDisposable
 {
-    private const int Generations = 8;
+    public const int Generations = 8;
 
     /// <summary>A hit in this many of the oldest generations of a full cache is copied to the newest.</summary>
     private const int OldGenerations = 2;
@@ -45,7 +45,7 @@ internal sealed class ValueCache(NodeStore store) : IDisposable
     /// <summary>Why the cache is not used now; null if it is.</summary>
     public string? Problem => _problem;
 
-    private string Path => System.IO.Path.Combine(store.Path, "cache");
+    public string Path => System.IO.Path.Combine(store.Path, "cache");
 
     /// <summary>The value of a key, if it is here and is the one that the stub stands for.</summary>
     public byte[]? Find(KeyspaceId keyspace, ReadOnlySpan<byte> key, Stub stub)
