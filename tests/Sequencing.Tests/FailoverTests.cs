@@ -20,7 +20,11 @@ public sealed class FailoverTests : IDisposable
     public async Task A_leader_that_ends_is_replaced_before_any_election_timeout(bool isPlanned)
     {
         var addresses = Enumerable.Range(0, 3).Select(i => new HubMember(NodeId.Parse($"hub-{i}"), new(IPAddress.Loopback, Ports.Free()))).ToList();
-        await using var hub = HubMembers.Empty(new(), electionTimeout: 10 * Eventually.Deadline);
+
+        // The library counts the start of the machine as a heartbeat, and refuses votes for up to two election timeouts after it.
+        var start = TimeProvider.System.GetTimestamp();
+        var timeout = TimeSpan.FromTicks(Math.Min(10 * Eventually.Deadline.Ticks, TimeProvider.System.GetElapsedTime(0, start).Ticks / 2));
+        await using var hub = HubMembers.Empty(new(), timeout);
         hub.Members.AddRange(addresses.Select(address => new HubMembers.Member(address.Node, _directory.Sub(address.Node.Value))));
         var first = hub.Members[0];
         first.ElectionTimeout = HubMembers.Patient;
@@ -31,6 +35,7 @@ public sealed class FailoverTests : IDisposable
         await (isPlanned ? hub.StopAsync(first, Stop) : hub.KillAsync(first));
 
         Assert.NotSame(first, await hub.LeaderAsync(Stop));
+        Assert.InRange(TimeProvider.System.GetElapsedTime(start), TimeSpan.Zero, timeout);
     }
 
     public void Dispose() => _directory.Dispose();
