@@ -108,9 +108,11 @@ public sealed class CertificateTests : IDisposable
     public async Task A_certificate_that_is_over_is_refused_and_one_that_is_renewed_with_the_same_key_is_not()
     {
         using var hub = Node();
-        _authority.IssueNode("hub-1", "hub", [], TimeSpan.FromHours(1)).Dispose();
+
+        // Seconds: each transport reads its files again for every two that pass.
+        _authority.IssueNode("hub-1", "hub", [], TimeSpan.FromSeconds(5)).Dispose();
         using var old = Load("hub-1");
-        _time.Advance(TimeSpan.FromHours(2));
+        _time.Advance(TimeSpan.FromSeconds(10));
         Assert.Contains("valid from", (await MeetAsync(old, hub)).Client, StringComparison.Ordinal);
         Assert.Contains("valid from", Assert.Throws<CertificateException>(() => Load("hub-1")).Message, StringComparison.Ordinal);
         var key = await File.ReadAllTextAsync(Files("hub-1").Key, Stop);

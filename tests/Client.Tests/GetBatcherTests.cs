@@ -165,14 +165,14 @@ public sealed class GetBatcherTests
     public async Task What_waits_is_bounded()
     {
         var straight = new[] { Get("a"), Get("b") };
-        var waiting = Enumerable.Range(0, GetBatcher.MaxWaiting).Select(_ => Get("k")).ToList();
+        var waiting = Task.WhenAll(Enumerable.Range(0, GetBatcher.MaxWaiting).Select(_ => Get("k")));
         var refused = Assert.Throws<QuicksilverException>(() => { _ = Get("k"); });
         Assert.Equal(QuicksilverErrorCode.Overloaded, refused.Code);
         Assert.NotNull(refused.RetryAfter);
-        for (var number = 1; !Task.WhenAll(waiting).IsCompleted; number++)
+        for (var number = 1; !waiting.IsCompleted; number++)
         {
             (await CallNumber(number)).Done.SetResult();
-            await Task.WhenAny(Task.WhenAll(waiting), CallNumber(number + 1));
+            await Task.WhenAny(waiting, CallNumber(number + 1));
         }
 
         await Task.WhenAll(straight);
