@@ -10,22 +10,14 @@ public sealed class CloneTests(Installation installation)
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     /// <summary>From a clone, because that proves as well that all it takes is committed.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Tool_packed_from_a_clone_installs_and_works()
     {
         await CloneAsync("tool-source");
 
         // The sources were analyzed when the tests were built.
         await installation.DotnetAsync(installation.Sub("tool-source"), Stop, "pack", "src/Cli", "-o", "packages", "-p:RunAnalyzers=false");
-        await installation.DotnetAsync(
-            installation.Sub(), Stop, "tool", "install", "Quicksilver.Orleans.Cli", "--tool-path", "tools", "--add-source", installation.Sub("tool-source", "packages"));
-
-        async Task<string> QsAsync(params string[] args) =>
-            await installation.RunAsync(installation.Sub("tools", "qs"), installation.Sub(), Stop, [.. args, "--gateway", installation.Gateway, "--timeout", "60"]);
-        await QsAsync("keyspace", "create", "tour");
-        await QsAsync("put", "tour", "checkout", "on");
-        Assert.Equal("on", await QsAsync("get", "tour", "checkout"));
-        Assert.Contains("eu-0", await QsAsync("status"), StringComparison.Ordinal);
+        await installation.AssertToolWorksAsync(installation.Sub("tool-source", "packages"), "from-clone");
     }
 
     [Fact(Explicit = true)]

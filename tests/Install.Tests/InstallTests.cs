@@ -73,6 +73,9 @@ public sealed partial class InstallTests(Installation installation)
     }
 
     [Fact]
+    public Task Tool_installs_from_its_package_and_works() => installation.AssertToolWorksAsync(installation.Packages, "tool");
+
+    [Fact]
     public async Task Application_with_the_client_package_writes_and_reads()
     {
         var program = await installation.BuildAsync("Client", Stop);

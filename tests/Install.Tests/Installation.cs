@@ -75,6 +75,20 @@ public sealed class Installation : IAsyncLifetime
         Assert.Equal(0, await cluster.SignalAsync(15, stop));
     }
 
+    /// <summary>Fails where <c>qs</c> cannot be installed from a folder of packages, or does not work with the cluster.</summary>
+    /// <param name="name">Of the folder of the tool, and of the keyspace that it creates.</param>
+    public async Task AssertToolWorksAsync(string packages, string name)
+    {
+        var stop = TestContext.Current.CancellationToken;
+        await DotnetAsync(Sub(), stop, "tool", "install", "Quicksilver.Orleans.Cli", "--tool-path", name, "--source", packages);
+
+        Task<string> QsAsync(params string[] args) => RunAsync(Sub(name, "qs"), Sub(), stop, [.. args, "--gateway", Gateway, "--timeout", "60"]);
+        await QsAsync("keyspace", "create", name);
+        await QsAsync("put", name, "checkout", "on");
+        Assert.Equal("on", await QsAsync("get", name, "checkout"));
+        Assert.Contains("eu-0", await QsAsync("status"), StringComparison.Ordinal);
+    }
+
     /// <summary>
     /// A package folder of its own for what is restored here, with links to everything that is restored already but an earlier build of this product:
     /// NuGet takes a package of the same version from there and does not look at a newer one.

@@ -120,7 +120,7 @@ public sealed class CommandTests
         ["install -D -m 640 -g quicksilver infra/systemd/node.env /etc/quicksilver/hub-0.env"] = "Changes the machine, as root.",
         ["install -m 644 infra/systemd/quicksilver@.service /etc/systemd/system/"] = "Changes the machine, as root.",
         ["dotnet pack Quicksilver.Orleans.sln -c Release -o packages"] = "Packages_have_documentation_symbols_and_true_metadata",
-        ["dotnet pack src/Cli -c Release -o packages"] = "Tool_packed_from_a_clone_installs_and_works",
+        ["dotnet pack src/Cli -c Release -o packages"] = "Tool_installs_from_its_package_and_works",
         ["dotnet run --project samples/PublicSuffix -- import"] = "The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again",
         ["dotnet run --project samples/PublicSuffix -- lookup www.example.co.uk --gateway 127.0.0.1:30001"] = "The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again",
         ["dotnet run --project samples/Shop"] = "The_shop_follows_its_settings_its_flag_and_its_route",

@@ -269,24 +269,30 @@ public sealed class LargeValueTests(SharedCluster shared) : IDisposable
 
     /// <summary>With the longest value that a hub takes by default.</summary>
     [Fact]
-    public async Task Qs_writes_and_reads_files_moves_them_to_another_keyspace_and_restores_them_from_a_backup()
+    public Task Qs_writes_and_reads_files_moves_them_to_another_keyspace_and_restores_them_from_a_backup() => UseQsAsync((5 << 20) + 1);
+
+    [Fact(Explicit = true)]
+    public Task Qs_does_that_with_a_file_of_25_MiB() => UseQsAsync(25 << 20);
+
+    private async Task UseQsAsync(int length)
     {
-        await using var client = await ConnectAsync("us", "large-qs");
-        await client.Catalog.CreateAsync("large-qs2", cancellation: Stop);
-        var value = NewValue(8, 25 << 20);
+        var (name, copy) = ($"large-qs-{length}", $"large-copy-{length}");
+        await using var client = await ConnectAsync("us", name);
+        await client.Catalog.CreateAsync(copy, cancellation: Stop);
+        var value = NewValue(8, length);
         await File.WriteAllBytesAsync(_directory.Sub("in"), value, Stop);
-        await using var watch = client.Keyspace("large-qs").WatchAsync(cancellation: Stop).GetAsyncEnumerator(Stop);
+        await using var watch = client.Keyspace(name).WatchAsync(cancellation: Stop).GetAsyncEnumerator(Stop);
         Assert.True(await watch.MoveNextAsync());
 
-        await QsAsync("put", "large-qs", "k", "--file", _directory.Sub("in"));
-        Same((await QsAsync("get", "large-qs", "k")).OutputBytes);
-        Assert.Equal(value[^100..], (await QsAsync("get", "large-qs", "k", "--range", "-100")).OutputBytes);
-        Assert.Contains(value.Length.ToString("N0", CultureInfo.InvariantCulture), (await QsAsync("scan", "large-qs")).Output, StringComparison.Ordinal);
+        await QsAsync("put", name, "k", "--file", _directory.Sub("in"));
+        Same((await QsAsync("get", name, "k")).OutputBytes);
+        Assert.Equal(value[^100..], (await QsAsync("get", name, "k", "--range", "-100")).OutputBytes);
+        Assert.Contains(value.Length.ToString("N0", CultureInfo.InvariantCulture), (await QsAsync("scan", name)).Output, StringComparison.Ordinal);
 
         // Who changed what is told without the value, which may be gone.
         await using (var line = new TcpProxy(GatewayAddress.Parse(Cluster.Gateway("eu")).Port))
         {
-            var audit = await QsRun.StartAsync("audit", "large-qs", "--gateway", line.Address, "--timeout", "60");
+            var audit = await QsRun.StartAsync("audit", name, "--gateway", line.Address, "--timeout", "60");
             Assert.EndsWith("\tput\tk\n", audit.Output, StringComparison.Ordinal);
             Assert.InRange(line.BytesToClients, 1, value.Length / 2);
         }
@@ -297,10 +303,10 @@ public sealed class LargeValueTests(SharedCluster shared) : IDisposable
         }
 
         Same(Assert.IsType<Change.Put>(Assert.Single(((WatchEvent.Changed)watch.Current).Changes)).Entry.Value.Span);
-        await QsAsync("export", "large-qs", _directory.Sub("rows"));
-        Assert.Contains("\"imported\":1", (await QsAsync("import", "large-qs2", _directory.Sub("rows"), "--json")).Output, StringComparison.Ordinal);
-        Assert.Contains("\"unchanged\":1", (await QsAsync("import", "large-qs2", _directory.Sub("rows"), "--json")).Output, StringComparison.Ordinal);
-        Same((await client.Keyspace("large-qs2").GetAsync("k", ReadOptions.Linearizable, Stop))!.Value.Span);
+        await QsAsync("export", name, _directory.Sub("rows"));
+        Assert.Contains("\"imported\":1", (await QsAsync("import", copy, _directory.Sub("rows"), "--json")).Output, StringComparison.Ordinal);
+        Assert.Contains("\"unchanged\":1", (await QsAsync("import", copy, _directory.Sub("rows"), "--json")).Output, StringComparison.Ordinal);
+        Same((await client.Keyspace(copy).GetAsync("k", ReadOptions.Linearizable, Stop))!.Value.Span);
 
         await QsAsync("backup", _directory.Sub("backup"));
         var restored = Cluster["hub"].Settings with
@@ -309,7 +315,7 @@ public sealed class LargeValueTests(SharedCluster shared) : IDisposable
         };
         Assert.Equal(0, (await QsRun.StartAsync("restore", _directory.Sub("backup"), restored.DataDirectory)).ExitCode);
         await using var hub = await NodeHost.StartAsync(restored, TimeProvider.System, logging => logging.SetMinimumLevel(LogLevel.None), Stop);
-        Same((await QsRun.StartAsync("get", "large-qs2", "k", "--gateway", restored.GatewayText, "--timeout", "60")).OutputBytes);
+        Same((await QsRun.StartAsync("get", copy, "k", "--gateway", restored.GatewayText, "--timeout", "60")).OutputBytes);
 
         async Task<QsRun> QsAsync(params string[] args)
         {

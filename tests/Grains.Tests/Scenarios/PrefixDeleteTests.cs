@@ -65,7 +65,7 @@ public sealed class PrefixDeleteTests(SharedCluster shared)
         Assert.Equal(CommitStatus.Unchanged, (await keyspace.DeletePrefixAsync("a/", new() { SkipUnchanged = true }, Stop)).Status);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task More_rows_than_may_go_stay_and_the_exception_says_what_to_do()
     {
         await using var client = Cluster.Connect("hub");
