@@ -94,9 +94,13 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 # The compiler and the processes of tests live for seconds: profiles for a better second compilation would cost them a quarter of the time and
 # give nothing, as would compiling again what was called 30 times: 0x400 calls it is.
 export DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=400 DOTNET_EnableDiagnostics=0
+# The processors are always busy: a thread that spins takes time from one that has work. And code that is never writable and executable at once
+# costs system calls for each method that is compiled. The soak tests run without these two, as nodes do.
+[ "$explicit" = off ] && export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_EnableWriteXorExecute=0
 echo "Building ..."
 start=$SECONDS
-dotnet build Quicksilver.Orleans.sln -c Release --nologo -v quiet -clp:ErrorsOnly || {
+# Copies of the libraries would be more than a gigabyte, which the disk writes while the first tests wait for their flushes.
+dotnet build Quicksilver.Orleans.sln -c Release --nologo -v quiet -clp:ErrorsOnly -p:CreateHardLinksForCopyLocalIfPossible=true || {
     echo "0 passed, 1 failed, 0 skipped"
     exit 1
 }
@@ -148,15 +152,27 @@ run_project() {
 }
 export -f run_project
 
-# Two projects at a time keep two cores busy, the longest first. Long tests measure, and have the machine for themselves.
-lanes=2
-[ "$explicit" = only ] && lanes=1
-projects=(Grains.Tests Cluster.Tests Sequencing.Tests Install.Tests Storage.Tests Replication.Tests Upgrade.Tests)
-for project in tests/*.Tests tests/Simulation; do
+# run_projects LANES PRIORITY NAME...
+run_projects() {
+    printf '%s\n' "${@:3}" | nice -n "$2" xargs -P "$1" -I{} bash -c 'run_project "$@"' _ {} "$explicit" "$work"
+}
+
+# Two projects at a time: beside the longest at first those that wait most, and the short ones last.
+foreground=(Grains.Tests Sequencing.Tests Upgrade.Tests Replication.Tests Cluster.Tests Storage.Tests Install.Tests Dashboard.Tests)
+# These only compute and have no deadlines. They get the processor time that the others leave.
+background=(Simulation Model.Tests Architecture.Tests Testing.Tests)
+for project in tests/*.Tests; do
     name=$(basename "$project")
-    [[ " ${projects[*]} " == *" $name "* ]] || projects+=("$name")
+    [[ " ${foreground[*]} ${background[*]} " == *" $name "* ]] || foreground+=("$name")
 done
-printf '%s\n' "${projects[@]}" | xargs -P "$lanes" -I{} bash -c 'run_project "$@"' _ {} "$explicit" "$work"
+projects=("${foreground[@]}" "${background[@]}")
+if [ "$explicit" = only ]; then
+    # Long tests measure, and have the machine for themselves.
+    run_projects 1 0 "${projects[@]}"
+else
+    # A pipe, because a job that is started with & ignores an interrupt.
+    { run_projects 1 10 "${background[@]}" >&3 | run_projects 2 0 "${foreground[@]}"; } 3>&1
+fi
 
 passed=0 failed=0 skipped=0
 for name in "${projects[@]}"; do
