@@ -76,6 +76,20 @@ public sealed class ScrubTests : IDisposable
     }
 
     [Fact]
+    public void The_rows_of_a_large_transaction_read_its_record_once()
+    {
+        var puts = Enumerable.Range(0, 1_000).Select(i => Mutation.Put($"k{i}", default));
+        _hub.ApplyOne(_hub.Commands.Transaction(HubStore.Flags, [.. puts]));
+        var walk = new ScrubPass(_hub.Store);
+        while (walk.Step(1 << 20) > 0)
+        {
+        }
+
+        // The other row and record are those that created the keyspace.
+        Assert.Equal((1_001, 2), (walk.Rows, walk.RecordsLoaded));
+    }
+
+    [Fact]
     public void A_pass_ends_although_more_is_written_at_each_step_than_it_looks_at()
     {
         Write(new(5), 50);

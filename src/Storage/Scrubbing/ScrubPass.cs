@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
@@ -20,9 +21,11 @@ public sealed class ScrubPass(NodeStore store)
 
     private readonly KeyspaceChains _chains = new();
 
-    // Where in its record the mutation of the last row ends. Rows of a large transaction often follow each other in both, and each would be looked for from
-    // the beginning.
-    private (Revision Revision, int Offset) _found;
+    // The record of the last row, and where that row's mutation ends. Rows of a large transaction often follow each other in both,
+    // and each would read all of the record again. Valid for one step: the next may see another log.
+    private readonly ArrayBufferWriter<byte> _mutations = new();
+    private (Revision Revision, RecordHeader Header) _loaded;
+    private int _searchFrom;
     private Part _part = Part.Rows;
     private byte[] _after = [];
     private (Database? Database, Subscription? Subscription) _of;
@@ -37,6 +40,9 @@ public sealed class ScrubPass(NodeStore store)
 
     /// <summary>Records looked at.</summary>
     public long Records { get; private set; }
+
+    /// <summary>How often a record was read to check rows.</summary>
+    internal long RecordsLoaded { get; private set; }
 
     /// <summary>
     /// Looks at about so many bytes more, at least one row or record; returns how many, 0 where the pass is over. Throws
@@ -77,6 +83,7 @@ public sealed class ScrubPass(NodeStore store)
     private long WalkRows(View view, IntPtr options, int maxBytes)
     {
         long bytes = 0;
+        _loaded = default;
         byte[] start = _after.Length == 0 ? [] : [.. _after, 0];
         using var rows = new DbIterator(view, ColumnFamily.Data, start, StorageKeys.KeyspacesEnd, fillsCache: false);
         for (var more = rows.Seek(start); more; more = rows.Next())
@@ -132,53 +139,71 @@ public sealed class ScrubPass(NodeStore store)
             return;
         }
 
-        Span<byte> at = stackalloc byte[StorageKeys.RevisionBytes];
-        StorageKeys.WriteRevision(at, row.Revision);
-        using var pinned = Pinned.Get(view.Database, options, ColumnFamily.Log, at);
-        if (!pinned.Found || !Makes(pinned.Bytes, keyspace, key[StorageKeys.KeyspaceBytes..], row))
+        if (!LoadRecord(view, options, row.Revision) || !Makes(keyspace, key[StorageKeys.KeyspaceBytes..], row))
         {
             throw Damaged($"A row of keyspace {keyspace} does not match the change-log record of revision {row.Revision}");
         }
     }
 
-    private bool Makes(ReadOnlySpan<byte> bytes, KeyspaceId keyspace, ReadOnlySpan<byte> key, in DataRow row)
+    /// <summary>False if the log has no such record.</summary>
+    private bool LoadRecord(View view, IntPtr options, Revision revision)
     {
+        if (_loaded.Revision == revision)
+        {
+            return true;
+        }
+
+        Span<byte> at = stackalloc byte[StorageKeys.RevisionBytes];
+        StorageKeys.WriteRevision(at, revision);
+        using var pinned = Pinned.Get(view.Database, options, ColumnFamily.Log, at);
+        if (!pinned.Found)
+        {
+            return false;
+        }
+
         try
         {
-            var record = RecordView.Parse(bytes);
-            if (record.Header.Keyspace != keyspace)
-            {
-                return false;
-            }
-
-            var mutations = record.MutationBytes;
-            var reader = new ByteReader(mutations);
+            var record = RecordView.Parse(pinned.Bytes);
+            var reader = new ByteReader(record.MutationBytes);
             reader.ReadCount(Limits.MaxMutations, "the number of mutations");
-            var begin = reader.Offset;
-            var next = _found.Revision == row.Revision ? _found.Offset : begin;
-            foreach (var (from, to) in new[] { (next, mutations.Length), (begin, next) })
-            {
-                for (reader = new(mutations[from..to]); reader.Remaining > 0;)
-                {
-                    var mutation = MutationFormat.Read(ref reader);
-
-                    // A prefix delete makes no row, also where the row's key is just the prefix: what puts it comes behind.
-                    if (mutation.Kind is not (MutationKind.DropKeyspace or MutationKind.DeletePrefix) && mutation.Key.SequenceEqual(key))
-                    {
-                        _found = (row.Revision, from + reader.Offset);
-                        return mutation.IsPut && row.IsReference == (mutation.Kind == MutationKind.PutReference) && mutation.Metadata.SequenceEqual(row.Metadata)
-                            && (row.IsStub ? row.Stub.Matches(mutation.Value) : mutation.Value.SequenceEqual(row.Value))
-                            && mutation.ExpiresAt(record.Header.LogTime) == row.ExpiresAt;
-                    }
-                }
-            }
-
-            return false;
+            _mutations.ResetWrittenCount();
+            _mutations.Write(record.MutationBytes[reader.Offset..]);
+            (_loaded, _searchFrom) = ((revision, record.Header), 0);
+            RecordsLoaded++;
+            return true;
         }
         catch (MalformedDataException e)
         {
-            throw Damaged($"The change-log record of revision {row.Revision} cannot be read: {e.Message}");
+            throw Damaged($"The change-log record of revision {revision} cannot be read: {e.Message}");
         }
+    }
+
+    private bool Makes(KeyspaceId keyspace, ReadOnlySpan<byte> key, in DataRow row)
+    {
+        if (_loaded.Header.Keyspace != keyspace)
+        {
+            return false;
+        }
+
+        var mutations = _mutations.WrittenSpan;
+        foreach (var (from, to) in new[] { (_searchFrom, mutations.Length), (0, _searchFrom) })
+        {
+            for (var reader = new ByteReader(mutations[from..to]); reader.Remaining > 0;)
+            {
+                var mutation = MutationFormat.Read(ref reader);
+
+                // A prefix delete makes no row, also where the row's key is just the prefix: what puts it comes behind.
+                if (mutation.Kind is not (MutationKind.DropKeyspace or MutationKind.DeletePrefix) && mutation.Key.SequenceEqual(key))
+                {
+                    _searchFrom = from + reader.Offset;
+                    return mutation.IsPut && row.IsReference == (mutation.Kind == MutationKind.PutReference) && mutation.Metadata.SequenceEqual(row.Metadata)
+                        && (row.IsStub ? row.Stub.Matches(mutation.Value) : mutation.Value.SequenceEqual(row.Value))
+                        && mutation.ExpiresAt(_loaded.Header.LogTime) == row.ExpiresAt;
+                }
+            }
+        }
+
+        return false;
     }
 
     private long WalkRecords(View view, IntPtr options, int maxBytes)
