@@ -14,7 +14,6 @@ namespace Quicksilver.Grains.Tests.Scenarios;
 /// Goal: everybody can do what he has a right to, and nothing else, over both protocols and at every region. Method: each cell of access-cells.txt, in a
 /// cluster with certificates whose policies <c>qs</c> made.
 /// </summary>
-[Collection(Alone.Name)]
 public sealed partial class AccessTests : IAsyncDisposable
 {
     private static readonly (string Name, string[]? Rights)[] Principals =
