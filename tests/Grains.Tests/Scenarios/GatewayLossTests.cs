@@ -174,26 +174,13 @@ public sealed class GatewayLossTests(CuttableCluster cuttable)
         cluster.Network("us").BlackHole();
         await cluster.StartAsync("us", Stop);
 
-        // Asked alone, it knows of no keyspace.
-        await using var alone = Connect(cluster.Gateway("us"));
+        // Asked alone, it refuses, and the client tries again until its deadline.
+        await using var alone = cluster.Connect("us", TimeSpan.FromSeconds(1));
         var e = await Assert.ThrowsAsync<QuicksilverException>(async () => await alone.Keyspace(Keyspace).GetAsync("k0", cancellation: Stop));
-        Assert.Equal(QuicksilverErrorCode.KeyspaceNotFound, e.Code);
+        Assert.Equal(QuicksilverErrorCode.Unavailable, e.Code);
 
-        // Passed over where it says in time that it has nothing, and eu is there in time: a client that could not hear that asks what it has.
-        await Eventually.TrueAsync(
-            async () =>
-            {
-                await using var client = Connect(cluster.Gateway("us"), cluster.Gateway("eu"));
-                try
-                {
-                    return (await client.Keyspace(Keyspace).GetAsync("k0", cancellation: Stop))!.Text == "v";
-                }
-                catch (QuicksilverException early) when (early.Code == QuicksilverErrorCode.KeyspaceNotFound)
-                {
-                    return false;
-                }
-            },
-            "a read past the region that has nothing", Stop, Patience);
+        await using var client = Connect(cluster.Gateway("us"), cluster.Gateway("eu"));
+        Assert.Equal("v", (await client.Keyspace(Keyspace).GetAsync("k0", cancellation: Stop))!.Text);
         await cluster.StopAsync("us");
         cluster.Change("us", _ => settings);
         await cluster.StartAsync("us", Stop);
