@@ -171,7 +171,7 @@ if [ "$explicit" = only ]; then
     run_projects 1 0 "${projects[@]}"
 else
     # A pipe, because a job that is started with & ignores an interrupt.
-    { run_projects 1 10 "${background[@]}" >&3 | run_projects 2 0 "${foreground[@]}"; } 3>&1
+    { run_projects 1 5 "${background[@]}" >&3 | run_projects 2 0 "${foreground[@]}"; } 3>&1
 fi
 
 passed=0 failed=0 skipped=0
