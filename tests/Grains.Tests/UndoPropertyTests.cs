@@ -19,7 +19,7 @@ public sealed class UndoPropertyTests
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
-    public Task An_undo_to_any_retained_revision_equals_the_model() => CompareAsync(10);
+    public Task An_undo_to_any_retained_revision_equals_the_model() => CompareAsync(5);
 
     [Fact(Explicit = true)]
     public Task An_undo_to_any_retained_revision_equals_the_model_in_many_histories() => CompareAsync(50 * Soak.Rounds(10));

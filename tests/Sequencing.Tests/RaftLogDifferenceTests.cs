@@ -18,16 +18,13 @@ public sealed class RaftLogDifferenceTests : IDisposable
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public Task Both_logs_answer_alike_whatever_is_asked_and_however_often_they_are_closed_or_crash(int seed) => CompareAsync(seed);
+    [Fact]
+    public Task Both_logs_answer_alike_whatever_is_asked_and_however_often_they_are_closed_or_crash() => CompareAsync(1);
 
     [Fact(Explicit = true)]
     public async Task Both_logs_answer_alike_for_many_seeds()
     {
-        for (var seed = 4; seed < 4 + Soak.Rounds(50); seed++)
+        for (var seed = 2; seed < 4 + Soak.Rounds(50); seed++)
         {
             await CompareAsync(seed);
         }

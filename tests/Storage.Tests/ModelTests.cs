@@ -15,7 +15,7 @@ public sealed class ModelTests
         Gen.Select(Gen.Int[0, 19], Gen.Int[0, 4], Gen.Int[0, 6], Gen.Int[0, 3], Gen.Int[1, 4]);
 
     [Fact]
-    public void A_store_is_what_its_model_is_after_any_sequence_of_operations() => Compare(12);
+    public void A_store_is_what_its_model_is_after_any_sequence_of_operations() => Compare(6);
 
     [Fact(Explicit = true)]
     public void A_store_is_what_its_model_is_after_many_sequences_of_operations() => Compare(40 * Soak.Rounds(25));

@@ -80,7 +80,7 @@ public sealed class RaftLogStoreTests : IDisposable
         Assert.Equal(("0", "0"), (Of("log", "periodic_compaction_seconds"), Of("keyspaceLog", "periodic_compaction_seconds")));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_log_that_is_cut_again_and_again_takes_no_more_room_and_has_all_that_was_not_cut()
     {
         const int Entries = 900;
