@@ -31,6 +31,7 @@ spec:
         - name: restore
           image: quicksilver
           # For an earlier state, add --at and a revision or time.
+          # For a drill or for staging, add --copy: without it this hub replaces the one that was backed up.
           command: [/qs/qs, restore, $(BACKUP), /data/node]
           envFrom:
             - secretRef: { name: backup }

@@ -11,6 +11,14 @@ namespace Quicksilver.Cli.Commands;
 /// <summary><c>qs backup</c>, <c>qs backup verify</c> and <c>qs restore</c></summary>
 internal static class BackupCommands
 {
+    private const string AboutCopy =
+        "The copy is another cluster, and logs its id when it starts. Its replicas need empty data directories, and its "
+        + "backup needs a place of its own. Credentials files name the cluster: issue new ones with 'qs access key'. "
+        + "Secrets work in both clusters.";
+
+    private const string AboutReplacement =
+        "This hub replaces the one that was backed up: that one takes no writes once it hears of the restore. For a test, use --copy.";
+
     private static readonly TimeSpan ReportPeriod = TimeSpan.FromMilliseconds(250);
 
     public static Command Backup(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
@@ -135,13 +143,18 @@ internal static class BackupCommands
         var backup = PlaceArgument("backup");
         var data = new Argument<string>("data") { Description = "Empty data directory of the first node of the new hub" };
         var at = Moment.Option("--at", "State to restore, if not the end of the backup");
+        var copy = new Option<bool>("--copy")
+        {
+            Description = "Make another cluster, for a test or for staging. Without it the new hub replaces the running one",
+        };
         var ignore = RestoredAccessReport.IgnoreOption();
         var exact = ExactOption();
         return add(
             new Verb(
                 "restore", "Copies a backup into an empty data directory. The hub node that starts with it becomes a new hub",
+                "qs restore /backups/prod /var/lib/quicksilver/staging-0 --copy",
                 "qs restore /backups/prod /var/lib/quicksilver/hub-0", "qs restore /backups/prod /var/lib/quicksilver/hub-0 --at 2026-12-24T08:00:00Z")
-            { backup, data, at, ignore, exact },
+            { backup, data, copy, at, ignore, exact },
             WithNewest(backup, exact, (parsed, run, place) =>
             {
                 (Revision? Revision, DateTimeOffset? Time) then = default;
@@ -151,7 +164,7 @@ internal static class BackupCommands
                     then.Time = then.Revision is null ? time : null;
                 }
 
-                var access = new RestoredAccess(keepsRevocations: !parsed.GetValue(ignore));
+                var access = new RestoredAccess(keepsRevocations: !parsed.GetValue(ignore)) { IsCopy = parsed.GetValue(copy) };
                 var done = BackupReader.PrepareRestore(place, parsed.GetRequiredValue(data), then.Revision, then.Time, run.Cancellation, access);
                 RestoredAccessReport.Write(run, access);
                 if (run.Json)
@@ -160,11 +173,18 @@ internal static class BackupCommands
                     {
                         json.WriteNumber("revision", done.Revision.Value);
                         json.WriteString("time", Text(done.Time));
+                        json.WriteBoolean("copy", access.IsCopy);
                         RestoredAccessReport.Write(json, access);
+                        RestoredLayoutReport.Write(json, access);
                     });
                 }
                 else
                 {
+                    foreach (var line in RestoredLayoutReport.Lines(access).Append(access.IsCopy ? AboutCopy : AboutReplacement))
+                    {
+                        run.WriteLine(line);
+                    }
+
                     run.WriteLine($"prepared revision {done.Revision} ({Text(done.Time)}). Start the hub node that has this data directory.");
                 }
 

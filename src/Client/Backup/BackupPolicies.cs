@@ -5,23 +5,26 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// The rows of <see cref="AccessRows.Keyspace"/> at one revision of a backup. Read without a store, by docs/snapshot-format.md and docs/log-format.md.
+/// The rows of the keyspaces of <see cref="KeptChanges"/> at one revision of a backup. Read without a store, by
+/// docs/snapshot-format.md and docs/log-format.md.
 /// Throws <see cref="MalformedDataException"/> for a corrupted file, and has the last revision before the corruption then.
 /// </summary>
 internal sealed class BackupPolicies
 {
     private const int KeyspaceBytes = 4;
 
-    private static readonly byte[] s_name = Encoding.ASCII.GetBytes(AccessRows.Keyspace.Value);
+    private readonly Dictionary<string, Dictionary<string, string>> _byName =
+        KeptChanges.All.ToDictionary(kept => kept.Keyspace.Value, _ => new Dictionary<string, string>(StringComparer.Ordinal));
 
-    private KeyspaceId? _keyspace;
+    // Those that exist at this revision.
+    private readonly Dictionary<KeyspaceId, Dictionary<string, string>> _byId = [];
 
     private BackupPolicies(BackupPosition at) => At = at;
 
     public BackupPosition At { get; private set; }
 
     /// <summary>Keys and values as Latin-1.</summary>
-    public Dictionary<string, string> Rows { get; } = new(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, string> RowsOf(KeptChanges kept) => _byName[kept.Keyspace.Value];
 
     /// <summary>Reads a state only as far as necessary: rows are ordered by keyspace, and the catalog is the first.</summary>
     public static BackupPolicies OfState(Stream file, CancellationToken cancellation)
@@ -32,7 +35,7 @@ internal sealed class BackupPolicies
         {
             cancellation.ThrowIfCancellationRequested();
             var (last, isLast) = SnapshotBlockReader.Read(block.Span, SnapshotSection.Rows, after, onRow: policies.AddRow);
-            if (isLast || KeyspaceOf(last).Value > (policies._keyspace ?? KeyspaceId.Catalog).Value)
+            if (isLast || KeyspaceOf(last).Value > policies._byId.Keys.Append(KeyspaceId.Catalog).Max(id => id.Value))
             {
                 return policies;
             }
@@ -50,7 +53,7 @@ internal sealed class BackupPolicies
     {
         const byte HasMetadata = 1, HasExpiry = 2;
         var keyspace = KeyspaceOf(key);
-        if (keyspace != KeyspaceId.Catalog && keyspace != _keyspace)
+        if (keyspace != KeyspaceId.Catalog && !_byId.ContainsKey(keyspace))
         {
             return;
         }
@@ -67,11 +70,11 @@ internal sealed class BackupPolicies
     {
         if (keyspace != KeyspaceId.Catalog)
         {
-            Rows[Encoding.Latin1.GetString(key)] = Encoding.Latin1.GetString(value);
+            _byId[keyspace][Encoding.Latin1.GetString(key)] = Encoding.Latin1.GetString(value);
         }
-        else if (key.SequenceEqual(s_name))
+        else if (_byName.TryGetValue(Encoding.Latin1.GetString(key), out var rows))
         {
-            _keyspace = KeyspaceOf(value);
+            _byId[KeyspaceOf(value)] = rows;
         }
     }
 
@@ -111,7 +114,7 @@ internal sealed class BackupPolicies
         var reader = new ByteReader(record);
         reader.Take(2 + (2 * sizeof(long)));
         var keyspace = new KeyspaceId(reader.ReadUInt32());
-        if (keyspace != KeyspaceId.Catalog && keyspace != _keyspace)
+        if (keyspace != KeyspaceId.Catalog && !_byId.ContainsKey(keyspace))
         {
             return;
         }
@@ -132,15 +135,17 @@ internal sealed class BackupPolicies
             {
                 Put(keyspace, mutation.Key, mutation.Value);
             }
-            else if (mutation.Kind == MutationKind.DropKeyspace && mutation.DroppedKeyspace == _keyspace)
+            else if (mutation.Kind == MutationKind.DropKeyspace && _byId.Remove(mutation.DroppedKeyspace, out var dropped))
             {
-                _keyspace = null;
-                Rows.Clear();
+                dropped.Clear();
             }
             else if (keyspace != KeyspaceId.Catalog)
             {
-                List<string> deleted = mutation.Kind == MutationKind.DeletePrefix ? [.. Rows.Keys.Where(row => row.StartsWith(key, StringComparison.Ordinal))] : [key];
-                deleted.ForEach(row => Rows.Remove(row));
+                var rows = _byId[keyspace];
+                List<string> deleted = mutation.Kind == MutationKind.DeletePrefix
+                    ? [.. rows.Keys.Where(row => row.StartsWith(key, StringComparison.Ordinal))]
+                    : [key];
+                deleted.ForEach(row => rows.Remove(row));
             }
         }
     }

@@ -147,7 +147,7 @@ public static class BackupReader
         var plan = Path.Combine(restore, PlanFile);
         using (var partial = PrivateFiles.Open(plan + ".partial", new() { Mode = FileMode.Create, Access = FileAccess.Write, Options = FileOptions.WriteThrough }))
         {
-            partial.Write(Encoding.ASCII.GetBytes(wanted.Value.ToString(CultureInfo.InvariantCulture)));
+            partial.Write(Encoding.ASCII.GetBytes(new RestorePlan(wanted, access?.IsCopy == true).ToString()));
         }
 
         // Invariant: also after a power cut, there is no plan without its files and revocations.

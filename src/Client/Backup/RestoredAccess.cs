@@ -2,9 +2,27 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
-/// <summary>The step of a restore that finds out who will have access, and leaves the <see cref="KeptRevocations"/> for the node.</summary>
+/// <summary>
+/// The step of a restore that finds out who will have access and how the regions are sharded, and leaves the <see cref="KeptChanges"/>
+/// for the node.
+/// </summary>
 internal sealed class RestoredAccess(bool keepsRevocations = true)
 {
+    /// <summary>True if the hub is to be another cluster.</summary>
+    public bool IsCopy { get; init; }
+
+    /// <summary>
+    /// Changes of shard tables, by region. The hub gets the newest tables, because the disks of the nodes were laid out by them. A copy
+    /// gets none, because they name the nodes of the original.
+    /// </summary>
+    public IReadOnlyList<PolicyChange> Layouts { get; private set; } = [];
+
+    /// <summary>The shard tables as the restored hub will have them, by region.</summary>
+    public IReadOnlyDictionary<string, string> Tables { get; private set; } = new Dictionary<string, string>();
+
+    /// <summary>Changes of layouts after this position are not known.</summary>
+    public BackupPosition? End { get; private set; }
+
     /// <summary>The policies as the restored hub will have them.</summary>
     public Dictionary<string, string> Rows { get; private set; } = [];
 
@@ -35,14 +53,16 @@ internal sealed class RestoredAccess(bool keepsRevocations = true)
             policies.Follow(changes, revision, cancellation);
         }
 
-        Rows = new(policies.Rows);
+        Rows = new(policies.RowsOf(KeptChanges.Revocations));
+        var tables = new Dictionary<string, string>(policies.RowsOf(KeptChanges.Layouts));
+        KnownUntil = policies.At;
+        policies = ReadLatest(policies, backup, [.. files], cancellation);
+        End = policies.At;
         if (keepsRevocations)
         {
-            policies = ReadLatest(policies, backup, [.. files], cancellation);
-            Kept = KeptRevocations.Between(Rows, policies.Rows);
+            (Kept, KnownUntil) = (KeptRevocations.Between(Rows, policies.RowsOf(KeptChanges.Revocations)), End);
         }
 
-        KnownUntil = policies.At;
         foreach (var (key, value) in Kept)
         {
             Rows.Remove(key);
@@ -52,7 +72,15 @@ internal sealed class RestoredAccess(bool keepsRevocations = true)
             }
         }
 
-        KeptRevocations.Write(directory, Kept);
+        Tables = IsCopy ? new Dictionary<string, string>() : policies.RowsOf(KeptChanges.Layouts);
+        Layouts =
+        [
+            .. from region in tables.Keys.Union(Tables.Keys).Order(StringComparer.Ordinal)
+               where RegionName.TryParse(region, out _) && tables.GetValueOrDefault(region) != Tables.GetValueOrDefault(region)
+               select new PolicyChange(region, Tables.GetValueOrDefault(region)),
+        ];
+        KeptChanges.Revocations.Write(directory, Kept);
+        KeptChanges.Layouts.Write(directory, Layouts);
     }
 
     /// <summary>Reads on as far as the files permit. A corrupted or archived one does not fail the restore: it may be the reason for restoring an earlier revision.</summary>

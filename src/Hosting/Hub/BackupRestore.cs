@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -32,7 +31,7 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
         {
             if (!Directory.Exists(directory.DatabasePath))
             {
-                Build(new(long.Parse(File.ReadAllText(PlanPath), NumberStyles.None, CultureInfo.InvariantCulture)), cancellation);
+                Build(RestorePlan.Parse(File.ReadAllText(PlanPath)), cancellation);
             }
 
             RestoredHub.Form(directory.RaftPath, settings.NodeId, settings.HubMembers);
@@ -52,7 +51,7 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
         }
     }
 
-    private void Build(Revision revision, CancellationToken cancellation)
+    private void Build(RestorePlan plan, CancellationToken cancellation)
     {
         if (Directory.Exists(BuildPath))
         {
@@ -63,8 +62,17 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
         using (var aside = DataDirectory.Take(BuildPath))
         {
             using var store = NodeRuntime.OpenStore(settings.ToRuntime(), aside);
-            var progress = Fill(store, revision, cancellation);
-            RevocationInstaller.Install(store, KeptRevocations.Read(_source));
+            var progress = Fill(store, plan, cancellation);
+            foreach (var kept in KeptChanges.All)
+            {
+                KeptChangesInstaller.Install(store, kept.Keyspace, kept.Read(_source));
+            }
+
+            if (plan.IsCopy)
+            {
+                LogCopy(progress.Cluster);
+            }
+
             LogRestored(progress.Position.Revision.Value, DateTimeOffset.FromUnixTimeMilliseconds(progress.LogTime.Value));
             built = aside.DatabasePath;
         }
@@ -73,8 +81,9 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
         DirectorySync.Flush(directory.Path);
     }
 
-    private StoreProgress Fill(NodeStore store, Revision revision, CancellationToken cancellation)
+    private StoreProgress Fill(NodeStore store, RestorePlan plan, CancellationToken cancellation)
     {
+        var revision = plan.Revision;
         var files = BackupFile.Select(BackupFile.List(_source), revision) ?? throw new MalformedDataException($"It does not have revision {revision}.");
         BackupInstaller? installer = null;
         try
@@ -102,7 +111,8 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
             }
 
             var before = store.Progress.Position.History;
-            return installer!.Complete(before.Restored(time.GetUtcNow(), random()), EntryApplier.SupportedFeatureLevel);
+            var cluster = plan.IsCopy ? new ClusterUuid(random(), random()) : store.Progress.Cluster;
+            return installer!.Complete(cluster, before.Restored(time.GetUtcNow(), random()), EntryApplier.SupportedFeatureLevel);
         }
         finally
         {
@@ -112,4 +122,7 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
 
     [LoggerMessage(1, LogLevel.Information, "Restored revision {Revision} of {Time:u} from a backup. This node is the only member of a new hub; the others join when they start with empty data directories")]
     private partial void LogRestored(long revision, DateTimeOffset time);
+
+    [LoggerMessage(2, LogLevel.Information, "This hub is a copy. Its cluster id is {Cluster}")]
+    private partial void LogCopy(ClusterUuid cluster);
 }

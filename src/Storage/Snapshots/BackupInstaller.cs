@@ -137,7 +137,10 @@ public sealed class BackupInstaller : IDisposable
     /// </summary>
     /// <param name="history">Later than that of the backup.</param>
     /// <param name="featureLevel">Of the new hub, where that of the backup is not higher. A replica does not know it.</param>
-    public StoreProgress Complete(HistoryId history, int featureLevel)
+    public StoreProgress Complete(HistoryId history, int featureLevel) => Complete(_store.Progress.Cluster, history, featureLevel);
+
+    /// <param name="cluster">That of the backup, or a new one for a copy.</param>
+    internal StoreProgress Complete(ClusterUuid cluster, HistoryId history, int featureLevel)
     {
         var changes = _changes ?? throw new MalformedDataException("The state in the backup is not whole.");
         changes.Commit();
@@ -145,8 +148,16 @@ public sealed class BackupInstaller : IDisposable
         lock (_store.Writing)
         {
             var progress = _store.Progress;
+            if (progress.Position.Revision == Revision.None)
+            {
+                // An empty log has the first chain of its cluster and history, with which a replica starts.
+                var first = StoreProgress.FirstChain(cluster, history);
+                progress = progress with { Chain = first, OldestChain = first };
+            }
+
             _store.WriteAndPublish(new(), progress with
             {
+                Cluster = cluster,
                 Position = progress.Position with { History = history },
                 FeatureLevel = Math.Max(progress.FeatureLevel, featureLevel),
                 OperationsFloor = progress.LogTime,

@@ -1,17 +1,19 @@
 using System.Text;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Storage;
 
-/// <summary>Writes the <see cref="KeptRevocations"/> into a restored store, as the first records of its new history. For a store that no one else uses yet.</summary>
-internal static class RevocationInstaller
+/// <summary>
+/// Writes <see cref="KeptChanges"/> into a restored store, as the first records of its new history. For a store that no one
+/// else uses yet.
+/// </summary>
+internal static class KeptChangesInstaller
 {
     /// <summary>The author of these records in the audit.</summary>
     private static ReadOnlySpan<byte> Author => "qs-restore"u8;
 
     /// <summary>Durable on return. Throws <see cref="StorageException"/>.</summary>
-    public static void Install(NodeStore store, IReadOnlyList<PolicyChange> changes)
+    public static void Install(NodeStore store, KeyspaceName name, IReadOnlyList<PolicyChange> changes)
     {
         if (changes.Count == 0)
         {
@@ -23,11 +25,12 @@ internal static class RevocationInstaller
         batch.Begin();
         try
         {
-            var existing = batch.FindKeyspace(AccessPolicy.Keyspace);
+            var existing = batch.FindKeyspace(name);
             var keyspace = existing?.Id ?? batch.NextKeyspace;
             if (existing is null)
             {
-                Append(batch, KeyspaceId.Catalog, AccessPolicy.Keyspace.Value, CatalogRow.Write(keyspace, KeyspaceSettings.Default, batch.Revision.Next), now);
+                var row = CatalogRow.Write(keyspace, KeyspaceSettings.Default, batch.Revision.Next);
+                Append(batch, KeyspaceId.Catalog, name.Value, row, now);
             }
 
             foreach (var (key, value) in changes)
