@@ -5,7 +5,8 @@ namespace Quicksilver.Client;
 
 /// <summary>
 /// What a client has seen: the position no read may fall behind, and the log time from which new operation ids are made.
-/// Thread-safe. Invariant: within one history the position only grows, and a history is only left for one that replaces it.
+/// Thread-safe. Invariant: within one history the position only grows, and a history is only left for one that replaces it, or if
+/// an operator has dismissed it.
 /// </summary>
 internal sealed class Session(TimeProvider time)
 {
@@ -132,13 +133,21 @@ internal sealed class Session(TimeProvider time)
 
     /// <summary>
     /// Learns from a refusal: if the node names a history that replaces the session's, the session continues at the start of that one. Returns true if
-    /// the session is of the node's restored history now, so that another attempt can succeed.
+    /// the session is of the node's restored history now, so that another attempt can succeed. The same if the session's
+    /// history was dismissed.
     /// </summary>
     public bool Follow(AnswerContext context)
     {
         var history = context.Position.History;
         lock (_gate)
         {
+            if (context.Dismissed is { } dismissed && context.Cluster == _cluster)
+            {
+                // Another call of this session may have moved it already.
+                _position = dismissed == _position.History ? context.Position with { Revision = Revision.None } : _position;
+                return true;
+            }
+
             if (!history.IsRestored || context.Cluster.IsNone || (!_cluster.IsNone && context.Cluster != _cluster))
             {
                 return false;
@@ -158,7 +167,9 @@ internal sealed class Session(TimeProvider time)
     {
         lock (_gate)
         {
-            return _position.History.Replaces(context.Position.History) && !context.Position.History.IsNone && context.Cluster == _cluster;
+            // A refusal that names a dismissed history is the one answer that may lead back.
+            return context.Dismissed is null && context.Cluster == _cluster
+                && _position.History.Replaces(context.Position.History) && !context.Position.History.IsNone;
         }
     }
 

@@ -15,4 +15,8 @@ public readonly record struct AnswerContext(
     [property: Id(0)] ClusterUuid Cluster,
     [property: Id(1)] LogPosition Position,
     [property: Id(2)] LogTime LogTime,
-    [property: Id(3)] string? WriteGateway);
+    [property: Id(3)] string? WriteGateway)
+{
+    /// <summary>In a refusal: the history that the request named, if an operator has declared its restore a mistake. Else null.</summary>
+    [Id(20)] public HistoryId? Dismissed { get; init; }
+}

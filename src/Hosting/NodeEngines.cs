@@ -84,7 +84,7 @@ internal sealed class NodeEngines : IAsyncDisposable
 
                 var locator = new HubLocator(settings, directory, registration, time);
                 (store, var hub) = await OpenHubAsync(settings, directory, locator, time, loggers, report, cancellation);
-                role = new HubRole(settings, store, hub, findPeer, time);
+                role = new HubRole(settings, store, hub, locator, findPeer, time);
                 peers = new(settings, store, registration, (hub, locator), time, loggers);
             }
             else

@@ -12,9 +12,14 @@ internal interface IHistoryFence
 
     bool IsReplaced { get; }
 
-    void Hear(ClusterUuid cluster, HistoryId history);
+    HeardRestore? Unconfirmed { get; }
 
-    void HearFromUpstream(ClusterUuid cluster, HistoryId history);
+    HistoryId[] Dismissed { get; }
+
+    void Hear(ClusterUuid cluster, HistoryId history, string source, string gateway);
+
+    /// <summary>Learns of the dismissed restores, then of the upstream's history.</summary>
+    void HearFromUpstream(OpenPullAnswer answer);
 
     LogPosition Tell(StoreProgress progress);
 }
@@ -28,9 +33,18 @@ internal sealed class StoreFence(NodeStore store) : IHistoryFence
 
     public bool IsReplaced => store.Fence.IsReplaced;
 
-    public void Hear(ClusterUuid cluster, HistoryId history) => store.Fence.Hear(cluster, history);
+    public HeardRestore? Unconfirmed => store.Fence.Unconfirmed;
 
-    public void HearFromUpstream(ClusterUuid cluster, HistoryId history) => store.Fence.HearFromUpstream(cluster, history);
+    public HistoryId[] Dismissed => store.Fence.Dismissed;
+
+    public void Hear(ClusterUuid cluster, HistoryId history, string source, string gateway) =>
+        store.Fence.Hear(cluster, history, source, gateway);
+
+    public void HearFromUpstream(OpenPullAnswer answer)
+    {
+        store.Fence.HearDismissed(answer.Cluster, answer.Dismissed);
+        store.Fence.HearFromUpstream(answer.Cluster, answer.Source.History, !answer.IsRestoreUnconfirmed);
+    }
 
     public LogPosition Tell(StoreProgress progress) => store.Fence.Tell(progress);
 }

@@ -125,7 +125,8 @@ public sealed class CommitHandlerTests : IDisposable
         _hub.Store.Fence.Hear(_hub.Store.Progress.Cluster, Restored);
         foreach (var history in new[] { default, Own, Restored })
         {
-            Assert.Equal((CommitKind.Unavailable, Restored), await CommitInAsync(history));
+            // The session stays in the history that the node still serves.
+            Assert.Equal((CommitKind.Unavailable, Own), await CommitInAsync(history));
         }
 
         Assert.Single(_path.Commands);
@@ -146,6 +147,9 @@ public sealed class CommitHandlerTests : IDisposable
         Assert.Equal(CommitKind.Unavailable, (await CommitInAsync(Restored, gate: region)).Kind);
         Assert.Equal((CommitKind.Committed, Own), ((await CommitInAsync(HistoryId.Original, gate: region)).Kind, _path.History));
         _hub.Store.Fence.Hear(_hub.Store.Progress.Cluster, Restored);
+        Assert.Equal((CommitKind.Unavailable, Own), await CommitInAsync(HistoryId.Original, gate: region));
+        Assert.Equal((CommitKind.Unavailable, Own), await CommitInAsync(default, gate: region));
+        _hub.Store.Fence.HearFromUpstream(_hub.Store.Progress.Cluster, Restored);
         Assert.Equal((CommitKind.Unavailable, Restored), await CommitInAsync(HistoryId.Original, gate: region));
         Assert.Equal((CommitKind.Committed, Restored), ((await CommitInAsync(default, gate: region)).Kind, _path.History));
     }

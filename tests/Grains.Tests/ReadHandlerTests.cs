@@ -68,18 +68,20 @@ public sealed class ReadHandlerTests : IDisposable
 
     private LogPosition Restored => Here with { History = Here.History.Restored(DateTimeOffset.UnixEpoch.AddYears(50), 1) };
 
-    private void HearOfRestore() => _hub.Store.Fence.Hear(_hub.Store.Progress.Cluster, Restored.History);
+    private void HearOfRestore() => _hub.Store.Fence.HearFromUpstream(_hub.Store.Progress.Cluster, Restored.History);
 
     [Fact]
-    public async Task A_hub_node_refuses_a_caller_who_has_seen_a_restore_and_everybody_once_it_has_heard_of_one()
+    public async Task A_hub_node_that_has_heard_of_a_restore_serves_only_eventual_reads_and_sessions_of_its_own_history()
     {
         _asked.Barrier = Here.Revision;
         Assert.Equal(ReadStatus.Unavailable, (await Read(Linearizable() with { AtLeast = Restored })).Status);
         Assert.Equal(ReadStatus.Unavailable, (await Read(Session(Restored, allowStale: true))).Status);
         Assert.Equal(ReadStatus.Ok, (await Read(Linearizable())).Status);
-        HearOfRestore();
+        _hub.Store.Fence.Hear(_hub.Store.Progress.Cluster, Restored.History);
         Assert.Equal(ReadStatus.Unavailable, (await Read(Linearizable())).Status);
-        Assert.Equal(ReadStatus.Unavailable, (await Read(Session(default) with { Consistency = ReadConsistency.Eventual })).Status);
+        Assert.Equal(ReadStatus.Unavailable, (await Read(Session(Restored, allowStale: true))).Status);
+        Assert.Equal(ReadStatus.Ok, (await Read(Session(Here))).Status);
+        Assert.Equal(ReadStatus.Ok, (await Read(Session(Restored) with { Consistency = ReadConsistency.Eventual })).Status);
     }
 
     [Fact]

@@ -38,12 +38,38 @@ public sealed class RestoreTests : IDisposable
     public void The_fence_keeps_the_newest_history_of_its_own_cluster_over_a_restart()
     {
         Assert.False(Fence.Hear(new(9, 9), New) || Fence.Hear(default, New) || Fence.Hear(Cluster, new(7, 7)));
-        Assert.Equal((Old, false, false), (Fence.Newest, Fence.IsReplaced, Fence.Replaced.IsCompleted));
-        Assert.True(Fence.Hear(Cluster, Newer));
+        Assert.Equal((Old, false), (Fence.Newest, Fence.IsReplaced));
+        Assert.True(Fence.Hear(Cluster, Newer, "node eu-0", "eu:1"));
         Assert.False(Fence.Hear(Cluster, New));
         _hub.Reopen();
-        Assert.Equal((Newer, true, true), (Fence.Newest, Fence.IsReplaced, Fence.Replaced.IsCompleted));
+        Assert.Equal((Newer, true, new HeardRestore(Newer, "node eu-0", "eu:1")), (Fence.Newest, Fence.IsReplaced, Fence.Unconfirmed));
         Assert.Equal((true, false, false), (Fence.Excludes(Cluster, New), Fence.Excludes(Cluster, Newer), Fence.Excludes(new(9, 9), Old)));
+    }
+
+    [Fact]
+    public void A_confirmed_restore_stays_confirmed_over_a_restart()
+    {
+        Fence.HearFromUpstream(Cluster, New, isConfirmed: false);
+        Assert.NotNull(Fence.Unconfirmed);
+        Fence.HearFromUpstream(Cluster, New);
+        _hub.Reopen();
+        Assert.Equal((true, null), (Fence.IsReplaced, Fence.Unconfirmed));
+    }
+
+    [Fact]
+    public async Task A_dismissed_restore_does_not_fence_again_after_a_restart_and_another_one_does()
+    {
+        Fence.Hear(Cluster, Newer);
+        Fence.Dismiss(Newer);
+        _hub.Reopen();
+        using var source = Source();
+        var answer = await source.OpenAsync(Request(Newer) with { Newest = Newer }, Stop);
+        Assert.Equal((OpenPullStatus.Diverged, Old, Newer), (answer.Status, answer.Source.History, Assert.Single(answer.Dismissed!)));
+        Assert.Equal((false, true), (Fence.IsReplaced, Fence.Excludes(Cluster, Newer)));
+
+        // Even one whose clock was behind that of the mistake.
+        await source.OpenAsync(Request(New), Stop);
+        Assert.Equal((true, New), (Fence.IsReplaced, Fence.Newest));
     }
 
     [Fact]
@@ -53,7 +79,7 @@ public sealed class RestoreTests : IDisposable
         var fence = replica.Store.Fence;
         fence.HearFromUpstream(Cluster, New);
         fence.HearFromUpstream(Cluster, Old);
-        Assert.Equal((New, true, false, false), (fence.Newest, fence.Excludes(Cluster, Old), fence.IsReplaced, fence.Replaced.IsCompleted));
+        Assert.Equal((New, true, false), (fence.Newest, fence.Excludes(Cluster, Old), fence.IsReplaced));
         fence.HearFromUpstream(new(9, 9), Old);
         Assert.Equal(Old, fence.Newest);
     }
@@ -67,7 +93,7 @@ public sealed class RestoreTests : IDisposable
         Assert.Equal(OpenPullStatus.Unavailable, (await source.OpenAsync(Request(Old) with { Newest = New }, Stop)).Status);
         Assert.Equal(PageStatus.SessionLost, (await source.NextAsync(new(open.Session, 0, default, 1_000, TimeSpan.Zero), Stop)).Status);
         var again = await source.OpenAsync(Request(Old), Stop);
-        Assert.Equal((OpenPullStatus.Unavailable, New), (again.Status, again.Source.History));
+        Assert.Equal((OpenPullStatus.Unavailable, New, true), (again.Status, again.Source.History, again.IsRestoreUnconfirmed));
         Assert.Null(source.Describe().Age);
     }
 

@@ -7,7 +7,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
-/// <summary><c>qs hub list|add|remove|repair|transfer|upgrade</c></summary>
+/// <summary><c>qs hub list|add|remove|repair|transfer|upgrade|dismiss-restore</c></summary>
 internal static class HubCommands
 {
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
@@ -19,6 +19,7 @@ internal static class HubCommands
         hub.Subcommands.Add(Repair(add));
         hub.Subcommands.Add(Transfer(add));
         hub.Subcommands.Add(Upgrade(add));
+        hub.Subcommands.Add(DismissRestoreCommand.Build(add));
         return hub;
     }
 
@@ -180,7 +181,7 @@ internal static class HubCommands
     }
 
     /// <summary>A leader that is to be removed hands over first, which takes an election.</summary>
-    private static TimeSpan Longer(TimeSpan deadline) => deadline > TimeSpan.FromSeconds(20) ? deadline : TimeSpan.FromSeconds(20);
+    internal static TimeSpan Longer(TimeSpan deadline) => deadline > TimeSpan.FromSeconds(20) ? deadline : TimeSpan.FromSeconds(20);
 
     internal static void Say(Invocation run, NodeId node, string step, string text)
     {

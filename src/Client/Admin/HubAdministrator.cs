@@ -67,6 +67,17 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
     /// </summary>
     public Task<string?> UpgradeAsync(TimeSpan timeout, CancellationToken cancellation) => ChangeAsync(hub => hub.Upgrade(), static _ => false, timeout, cancellation);
 
+    /// <summary>
+    /// As <see cref="IHubGrain.DismissRestore"/>; returns null, or why the member refused. Throws as <see cref="RemoveAsync"/>.
+    /// </summary>
+    internal async Task<string?> DismissRestoreAsync(HistoryId history, bool isDryRun, TimeSpan timeout, CancellationToken cancellation)
+    {
+        var answer = await RepeatAsync(
+            hub => hub.DismissRestore(history, isDryRun), answer => answer.Status is HubAnswerStatus.Ok or HubAnswerStatus.Refused,
+            answer => answer.Problem, timeout, cancellation).ConfigureAwait(false);
+        return answer.Problem;
+    }
+
     /// <param name="isDone">True where the members are as they were to be.</param>
     private async Task<string?> ChangeAsync(
         Func<IHubGrain, Task<HubChangeAnswer>> change, Func<HubMembership, bool> isDone, TimeSpan timeout, CancellationToken cancellation)

@@ -45,10 +45,17 @@ internal static class Wire
             ? throw new MalformedDataException("A position is negative.")
             : new(new((int)position.Log), position.History.ToHistory(), new(position.Revision));
 
-    public static Context ToWire(this AnswerContext context) => new() { Cluster = context.Cluster.ToWire(), Position = context.Position.ToWire(), LogTime = context.LogTime.Value };
+    public static Context ToWire(this AnswerContext context) => new()
+    {
+        Cluster = context.Cluster.ToWire(), Position = context.Position.ToWire(), LogTime = context.LogTime.Value,
+        Dismissed = context.Dismissed?.ToWire() ?? ByteString.Empty,
+    };
 
     public static AnswerContext ToContext(this Context? context) =>
-        context is null ? default : new(context.Cluster.ToCluster(), context.Position.ToPosition(), new(context.LogTime), null);
+        context is null ? default : new(context.Cluster.ToCluster(), context.Position.ToPosition(), new(context.LogTime), null)
+        {
+            Dismissed = context.Dismissed.IsEmpty ? null : context.Dismissed.ToHistory(),
+        };
 
     public static Requirement ToWire(this ReadRequirement requirement) => new()
     {

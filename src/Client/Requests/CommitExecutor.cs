@@ -122,6 +122,7 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
         // Cancelled before it began, it was certainly not sent; later nobody can tell.
         cancellation.ThrowIfCancellationRequested();
         var tries = new CommitRetryPolicy(id, isKnownId, settings, deadline.Limit, command.IfUnknown);
+        HistoryId? dismissed = null;
         while (true)
         {
             if (requests.IsClosed)
@@ -129,7 +130,7 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
                 throw tries.OnStoppedWaiting("the client was disposed", wasSent: false) ?? (Exception)new ObjectDisposedException(nameof(QuicksilverClient));
             }
 
-            if (!command.OnlyIn.IsNone && session.History.Replaces(command.OnlyIn))
+            if (!command.OnlyIn.IsNone && (session.History.Replaces(command.OnlyIn) || dismissed == command.OnlyIn))
             {
                 var failed = CommitOutcome.ConditionFailed(0, Revision.None);
                 return tries.OnAnswer(failed, deadline.Left).Failure is { } unknown ? throw unknown : (failed, default);
@@ -143,6 +144,7 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
                 sentTo = link;
                 var sent = MergerOf(link, command).CommitAsync([command.Bytes], deadline, cancellation);
                 var answer = await sent.WaitOrAbandonAsync(link, deadline.Left, requests.Time, cancellation).ConfigureAwait(false);
+                dismissed = answer.Context.Dismissed;
                 next = tries.OnAnswer(answer.Outcomes[0], deadline.Left);
                 if (next is { Failure: null, Pause: null })
                 {

@@ -65,6 +65,9 @@ public enum NodeCondition : byte
 
     /// <summary>An operator has paused its replication.</summary>
     Paused = 13,
+
+    /// <summary>Has heard of a restore of the hub: serves reads, and takes no writes. See <see cref="NodeStatus.Restore"/>.</summary>
+    Fenced = 20,
 }
 
 /// <summary>A snapshot that a node receives.</summary>
@@ -178,6 +181,14 @@ public sealed record NodeStatus(
     /// <summary>Null from hub nodes, from embedded replicas, and from builds that do not know shards.</summary>
     [Id(60)]
     public ShardStatus? Shards { get; init; }
+
+    /// <summary>A restore that the node has only heard of, and takes no writes for. Null for none, and from older nodes.</summary>
+    [Id(70)]
+    public HeardRestore? Restore { get; init; }
+
+    /// <inheritdoc cref="OpenPullAnswer.Dismissed"/>
+    [Id(71)]
+    public HistoryId[]? DismissedRestores { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

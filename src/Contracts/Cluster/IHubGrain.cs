@@ -133,6 +133,16 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
     Task<HubChangeAnswer> JoinAs(NodeId newcomer, int supportedFeatureLevel) =>
         throw new NotSupportedException($"{GetType()} does not implement {nameof(JoinAs)}.");
 
+    /// <summary>
+    /// Declares a restore a mistake, at the member that answers; needs no leader. The other members and the regions learn it from there.
+    /// Refused if that member reaches the restored hub, or if the history does not replace its own. May be repeated.
+    /// </summary>
+    /// <param name="history">That of the restored hub.</param>
+    /// <param name="isDryRun">Only answers whether it would be refused.</param>
+    [Alias("DismissRestore"), AlwaysInterleave, ResponseTimeout("00:00:15")]
+    Task<HubChangeAnswer> DismissRestore(HistoryId history, bool isDryRun) =>
+        throw new NotSupportedException($"{GetType()} does not implement {nameof(DismissRestore)}.");
+
     /// <summary>Progress of the node that answers. To copy it, pull its log up to exactly this position.</summary>
     [Alias("Progress"), AlwaysInterleave]
     ValueTask<HubProgress> Progress();

@@ -50,6 +50,10 @@ public sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices 
     public Task<HubChangeAnswer> JoinAs(NodeId newcomer, int supportedFeatureLevel) => ChangeAsync(leader => leader.AddMemberAs(newcomer, supportedFeatureLevel));
 
     /// <inheritdoc/>
+    public Task<HubChangeAnswer> DismissRestore(HistoryId history, bool isDryRun) =>
+        hub.DismissRestore?.Invoke(history, isDryRun) ?? Task.FromResult(new HubChangeAnswer(HubAnswerStatus.Refused, NoLeader));
+
+    /// <inheritdoc/>
     public ValueTask<HubProgress> Progress()
     {
         var progress = node.Store.Progress;

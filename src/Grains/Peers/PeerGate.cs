@@ -63,7 +63,7 @@ internal sealed class PeerGate(NodeContext node, PeerTransport? transport, TimeP
             return null;
         }
 
-        node.Store.Fence.Hear(request.Cluster, request.History);
+        node.Store.Fence.Hear(request.Cluster, request.History, $"hub node {request.From}");
         return "only one of the two nodes has the data of the restored hub";
     }
 

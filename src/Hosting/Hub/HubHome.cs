@@ -26,7 +26,7 @@ internal sealed partial class HubHome(NodeSettings settings, DataDirectory direc
     public async Task<NodeStore> OpenAsync(CancellationToken cancellation)
     {
         var store = Store = NodeRuntime.OpenStore(settings.ToRuntime(), directory);
-        locator.Fence = store.Fence;
+        locator.Store = store;
         if (!store.Progress.Cluster.IsNone && locator.HasOthers)
         {
             report("asking the other members whether the hub was restored");
@@ -48,7 +48,7 @@ internal sealed partial class HubHome(NodeSettings settings, DataDirectory direc
     public void Archive(string why)
     {
         Store?.Dispose();
-        (Store, locator.Fence) = (null, null);
+        (Store, locator.Store) = (null, null);
         LogArchived(why, directory.SetAside(time.GetUtcNow()) ?? "no directory (an incomplete snapshot, deleted)");
     }
 

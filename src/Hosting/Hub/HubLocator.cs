@@ -22,8 +22,10 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
     /// <summary>For a link, which may be the first of this process.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Of the store that is open. It hears the history of every member that is asked.</summary>
-    public HistoryFence? Fence { get; set; }
+    /// <summary>The store that is open. Its fence hears the history of every member that is asked.</summary>
+    public NodeStore? Store { get; set; }
+
+    public HistoryFence? Fence => Store?.Fence;
 
     /// <summary>The other nodes that the table lists as running, of whatever cluster.</summary>
     public IEnumerable<TableNode> Listed => table?.View?.Running.Where(node => node.Node != settings.NodeId) ?? [];
@@ -41,10 +43,10 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
         cancellation.ThrowIfCancellationRequested();
     }
 
-    /// <summary>The gateways of the members that run. Leaves out those whose history another one has replaced.</summary>
+    /// <summary>The gateways of the members that run. Leaves out those whose history was dismissed, or replaced by another one.</summary>
     public async Task<IReadOnlyList<(NodeId Node, string Gateway)>> FindAllAsync(CancellationToken cancellation)
     {
-        var cards = await AskAllAsync(cancellation);
+        var cards = (await AskAllAsync(cancellation)).FindAll(card => Fence?.IsDismissed(card.History) != true);
         return
         [
             .. from card in cards
@@ -88,11 +90,30 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
     /// </summary>
     public async Task CheckTableAsync(NodeStore store, CancellationToken cancellation)
     {
-        var (cluster, newest) = (store.Progress.Cluster, store.Fence.Newest);
-        var gateways = table?.View?.Running.Where(node => node.Label?.Cluster == cluster && node.Label.History.Replaces(newest)).Select(node => node.Gateway).ToList();
-        if (gateways is not { Count: > 0 } || store.Fence.IsReplaced)
+        var (fence, newest) = (store.Fence, store.Fence.Newest);
+        bool IsNews(HistoryId history) => history.Replaces(newest) && !fence.IsDismissed(history);
+        if (!fence.IsReplaced && await AskListedAsync(store.Progress.Cluster, IsNews, cancellation) is { } card)
         {
-            return;
+            fence.Hear(card.Cluster, card.History, $"hub node {card.Node} of the membership table", card.Gateway);
+        }
+    }
+
+    /// <summary>A running hub node that has the data of a history, among the members and in the table; null if none answers.</summary>
+    public async Task<MemberCard?> FindHistoryAsync(ClusterUuid cluster, HistoryId history, CancellationToken cancellation)
+    {
+        List<MemberCard?> cards = [.. await AskAllAsync(cancellation)];
+        cards.Add(await AskListedAsync(cluster, listed => listed == history, cancellation));
+        return cards.Find(card => card?.Cluster == cluster && card.History == history);
+    }
+
+    /// <summary>What one of the nodes says of itself whose rows have a wanted history; null if none answers.</summary>
+    private async Task<MemberCard?> AskListedAsync(ClusterUuid cluster, Func<HistoryId, bool> isWanted, CancellationToken cancellation)
+    {
+        var gateways = table?.View?.Running.Where(node => node.Label?.Cluster == cluster && isWanted(node.Label.History))
+            .Select(node => node.Gateway).ToList();
+        if (gateways is not { Count: > 0 })
+        {
+            return null;
         }
 
         try
@@ -101,19 +122,31 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
             link.Start();
             var session = await link.ConnectAsync(ConnectTimeout, cancellation);
             var answer = await session.Node.PingAsync().AsTask().WaitOrAbandonAsync(session, ConnectTimeout, time, cancellation);
-            store.Fence.Hear(answer.Cluster, answer.Position.History);
+            return new(session.Hello.Node, answer.Cluster, answer.Position.History, session.Gateway);
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
         {
             // It is asked again for as long as its row says that it runs.
+            return null;
         }
     }
 
     private async Task<List<MemberCard>> AskAllAsync(CancellationToken cancellation)
     {
         List<MemberCard> cards = [.. (await Task.WhenAll(Others().Select(member => AskAsync(member, cancellation)))).OfType<MemberCard>()];
-        cards.ForEach(card => Fence?.Hear(card.Cluster, card.History));
+        cards.ForEach(Hear);
         return cards;
+    }
+
+    /// <summary>Learns of restores and dismissals from another member.</summary>
+    public void Hear(MemberCard card)
+    {
+        if (Store is { } store)
+        {
+            // A hub does not give up its own history on the word of the hub that it has replaced.
+            store.Fence.HearDismissed(card.Cluster, [.. card.Dismissed.Where(history => history != store.Progress.Position.History)]);
+            store.Fence.Hear(card.Cluster, card.History, $"hub node {card.Node}", card.Gateway);
+        }
     }
 
     /// <summary>The members that Raft agreed on, and the configured ones: either may be outdated on a node that was down for long.</summary>

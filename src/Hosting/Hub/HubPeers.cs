@@ -52,7 +52,12 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
         {
-            Complain(e.Message);
+            // A fenced member has logged why it asks. That no restored hub answers is no news.
+            if (locator.Fence?.IsReplaced != true)
+            {
+                Complain(e.Message);
+            }
+
             return null;
         }
     }

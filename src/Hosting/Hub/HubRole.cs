@@ -21,10 +21,12 @@ internal sealed class HubRole : INodeRole
     private readonly HubEngine _hub;
     private readonly HandOverWait _handOver;
     private readonly HubRouter _router;
+    private readonly RestoreDismissal _dismissal;
 
     /// <param name="hub">Running; disposed with this.</param>
     /// <param name="findPeer">Another member, if it can be called now.</param>
-    public HubRole(NodeSettings settings, NodeStore store, HubEngine hub, Func<NodeId, Peer?> findPeer, TimeProvider time)
+    public HubRole(
+        NodeSettings settings, NodeStore store, HubEngine hub, HubLocator locator, Func<NodeId, Peer?> findPeer, TimeProvider time)
     {
         _hub = hub;
         var runtime = settings.ToRuntime();
@@ -34,7 +36,7 @@ internal sealed class HubRole : INodeRole
         };
         _handOver = new(() => hub.Raft.Leaderless, time);
         _router = new(Node, hub.Sequencer, findPeer, _handOver, time);
-        Fault = Task.WhenAny(hub.Fault, ReplacedAsync(store)).Unwrap();
+        _dismissal = new(store, locator);
     }
 
     public NodeContext Node { get; }
@@ -47,7 +49,7 @@ internal sealed class HubRole : INodeRole
 
     public NodeId[] Path => [];
 
-    public Task<Exception> Fault { get; }
+    public Task<Exception> Fault => _hub.Fault;
 
     public long? LagRevisions => 0;
 
@@ -58,17 +60,13 @@ internal sealed class HubRole : INodeRole
     /// <summary>
     /// A member that has just started is not ready until it has caught up: a rolling restart continues when one member is ready, and
     /// would otherwise take the majority away. A low disk is no reason, because the member still applies what the others commit.
+    /// A fenced member has nothing to catch up with, and is ready for reads.
     /// </summary>
     public string? NotReady
     {
         get
         {
-            if (Node.Store.Fence.IsReplaced)
-            {
-                return "the hub was restored from a backup, and this node has the data from before";
-            }
-
-            if (_hub.HasCaughtUp)
+            if (_hub.HasCaughtUp || Node.Store.Fence.IsReplaced)
             {
                 return null;
             }
@@ -88,12 +86,6 @@ internal sealed class HubRole : INodeRole
         { Leader: not null } => RaftRole.Follower,
         _ => RaftRole.Candidate,
     };
-
-    private static async Task<Exception> ReplacedAsync(NodeStore store)
-    {
-        await store.Fence.Replaced;
-        return MemberRemovedException.Restored();
-    }
 
     public (NodeCondition Condition, string Sentence) Describe() => RaftRole switch
     {
@@ -139,7 +131,7 @@ internal sealed class HubRole : INodeRole
 
     public void AddTo(IServiceCollection services)
     {
-        services.AddSingleton(new HubServices(_hub.Sequencer, _hub) { TermOf = TermOf });
+        services.AddSingleton(new HubServices(_hub.Sequencer, _hub) { TermOf = TermOf, DismissRestore = _dismissal.DismissAsync });
         services.AddSingleton<ISequencer>(_hub.Sequencer);
     }
 

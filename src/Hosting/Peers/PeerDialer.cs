@@ -99,7 +99,7 @@ internal sealed class PeerDialer(
         {
             if (settings.Role == NodeRole.Hub)
             {
-                store.Fence.Hear(answer.Cluster, answer.History);
+                store.Fence.Hear(answer.Cluster, answer.History, $"hub node {node}", session.Gateway);
             }
 
             throw new InvalidOperationException($"{session.Gateway}: {problem}");

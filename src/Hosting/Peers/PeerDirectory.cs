@@ -81,7 +81,7 @@ internal sealed class PeerDirectory(NodeSettings settings, NodeStore store, Node
             return null;
         }
 
-        store.Fence.Hear(card.Cluster, card.History);
+        locator.Hear(card);
         return card.Gateway;
     }
 }

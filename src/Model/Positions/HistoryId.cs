@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 
@@ -28,6 +29,9 @@ public readonly record struct HistoryId([property: Id(0)] ulong High, [property:
     /// <summary>Seconds since 1970 when a history was restored.</summary>
     internal uint RestoredAt => (uint)High;
 
+    /// <inheritdoc cref="RestoredAt"/>
+    internal DateTimeOffset RestoreTime => DateTimeOffset.FromUnixTimeSeconds(RestoredAt);
+
     /// <summary>The history of a hub that was restored from a backup of this one. It is later than this one, whatever the clock says.</summary>
     public HistoryId Restored(DateTimeOffset now, ulong random)
     {
@@ -47,6 +51,15 @@ public readonly record struct HistoryId([property: Id(0)] ulong High, [property:
     /// <summary>Reads the binary form from the first 16 bytes of <paramref name="source"/>.</summary>
     public static HistoryId Read(ReadOnlySpan<byte> source) =>
         new(BinaryPrimitives.ReadUInt64BigEndian(source), BinaryPrimitives.ReadUInt64BigEndian(source[8..]));
+
+    /// <summary>Reads what <see cref="ToString"/> writes.</summary>
+    internal static bool TryParse(string text, out HistoryId history)
+    {
+        Span<byte> bytes = stackalloc byte[SizeBytes];
+        var isValid = text.Length == 2 * SizeBytes && Convert.FromHexString(text, bytes, out _, out _) == OperationStatus.Done;
+        history = isValid ? Read(bytes) : default;
+        return isValid;
+    }
 
     /// <summary>Writes the binary form to the first 16 bytes of <paramref name="destination"/>.</summary>
     public void Write(Span<byte> destination)

@@ -108,7 +108,14 @@ public sealed record OpenPullAnswer(
     [property: Id(4)] Revision Oldest,
     [property: Id(5)] LogTime LogTime,
     [property: Id(6)] NodeId[] Path,
-    [property: Id(7)] ChainHash Chain);
+    [property: Id(7)] ChainHash Chain)
+{
+    /// <summary>The histories of restores that an operator has declared mistakes. Null for none, and from older builds.</summary>
+    [Id(20)] public HistoryId[]? Dismissed { get; init; }
+
+    /// <summary>True if <see cref="Source"/> names a restore that the source has only heard of. Never from older builds.</summary>
+    [Id(21)] public bool IsRestoreUnconfirmed { get; init; }
+}
 
 /// <summary>How a source is, for a child that looks for one.</summary>
 /// <param name="Age">How long ago the source's own View was known to be the hub's newest; null where it does not know.</param>
@@ -120,7 +127,11 @@ public sealed record SourceDescription(
     [property: Id(2)] LogPosition Position,
     [property: Id(3)] Revision Oldest,
     [property: Id(4)] TimeSpan? Age,
-    [property: Id(5)] NodeId[] Path);
+    [property: Id(5)] NodeId[] Path)
+{
+    /// <inheritdoc cref="OpenPullAnswer.Dismissed"/>
+    [Id(20)] public HistoryId[]? Dismissed { get; init; }
+}
 
 /// <summary>Asks for the next page of a session. Requests are numbered from 0 and answered in the order of their numbers.</summary>
 /// <param name="Applied">How far the child has applied: lets the source report and, later, hold its log.</param>

@@ -34,6 +34,8 @@ internal sealed class NodeMonitor(
                 Notice = notice(), Condition = condition, ReadsPerSecond = _reads.Of(_node.Reads.Total),
                 Scrub = new(scrubber.Passes, scrubber.SincePass, scrubber.Damage?.Message), Disk = disk.Measure(),
                 NotReady = NotReady, ClockSkew = ClockSkew.Of(_node.Clock.Now, time.GetUtcNow()),
+                Restore = _node.Store.Fence.Unconfirmed,
+                DismissedRestores = _node.Store.Fence.Dismissed is [_, ..] dismissed ? dismissed : null,
             });
         }
     }
@@ -71,11 +73,19 @@ internal sealed class NodeMonitor(
             return (NodeCondition.DiskFull, $"disk nearly full: {problem}");
         }
 
-        return scrubber.Damage is { } damage ? (NodeCondition.Corrupted, $"corrupted, {role.Repair}: {damage.Message}") : role.Describe();
+        if (scrubber.Damage is { } damage)
+        {
+            return (NodeCondition.Corrupted, $"corrupted, {role.Repair}: {damage.Message}");
+        }
+
+        var state = role.Describe();
+        return _node.Store.Fence.Unconfirmed is { } heard && state.Condition is not (NodeCondition.Stopped or NodeCondition.Paused)
+            ? (NodeCondition.Fenced, $"fenced: {heard.Report}")
+            : state;
     }
 
     /// <inheritdoc/>
-    public string? NotPreferred => NotReady ?? role.NotPreferred;
+    public string? NotPreferred => NotReady ?? _node.Store.Fence.Unconfirmed?.Report ?? role.NotPreferred;
 
     /// <inheritdoc/>
     public string? NotReady =>

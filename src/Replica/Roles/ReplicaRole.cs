@@ -95,6 +95,12 @@ internal sealed class ReplicaRole : INodeRole
                 return $"replication stopped ({status.StopReason}): {status.Trouble}";
             }
 
+            // A fenced hub sends nothing, and the data here is all that there is.
+            if (Node.Store.Fence.Unconfirmed is not null)
+            {
+                return null;
+            }
+
             // A paused node serves what it has, as one that is cut off does.
             var age = _clock.Age;
             var isExplained = _steering.Explains(age);

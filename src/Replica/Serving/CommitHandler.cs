@@ -77,12 +77,9 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
         }
 
         var newest = node.Store.Fence.Newest;
-        if (RefusalOf(request.History, newest) is { } refusal)
+        if (HistoryCheck.RefusalOf(node, request.History, newest) is var (refusal, context))
         {
-            var progress = node.Store.Progress;
-            return new(
-                commands.OutcomesWith(refusal),
-                node.Answer(progress) with { Cluster = node.Store.Fence.Cluster, Position = node.Store.Fence.Tell(progress) });
+            return new(commands.OutcomesWith(refusal), context);
         }
 
         var good = request.OnBehalf is { } principal ? Wrap(principal, commands.Good) : commands.Good;
@@ -93,14 +90,6 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
     }
 
     private bool IsReplacedHub => node.Role == NodeRole.Hub && node.Store.Fence.IsReplaced;
-
-    /// <summary>Why commands that are for a history are not taken here; null if they are.</summary>
-    private CommitOutcome? RefusalOf(HistoryId wanted, HistoryId newest) =>
-        IsReplacedHub ? ReplacedHub.Refusal
-        : wanted.IsNone || wanted.IsSameAs(newest) ? null
-        : newest.IsNone ? CommitOutcome.UnavailableBecause($"'{node.Node}' has no data yet")
-        : newest.Replaces(wanted) ? CommitOutcome.UnavailableBecause("the hub was restored from a backup, and the write is for the history before that")
-        : CommitOutcome.UnavailableBecause($"the write is for history {wanted} of a restored hub, which '{node.Node}' has not heard of");
 
     /// <summary>As soon as it can be known: the first part of an upload says how long the value will be, where the client knows.</summary>
     private string? ProblemOfLength(ReadOnlySpan<byte> command) => CommandView.HasLargeValues(command) && CommandView.LeastLength(command) > node.MaxValueBytes

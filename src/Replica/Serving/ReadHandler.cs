@@ -43,7 +43,7 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
         where TAnswer : class
     {
         using var span = node.Serve(Traces.ServeRead);
-        if (Withheld() is { } withheld)
+        if (options.Withheld() is { } withheld)
         {
             return refuse(ReadStatus.Unavailable, node.Answer(node.Store.Progress), withheld);
         }
@@ -58,6 +58,20 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
         {
             // Invariant: a node without data never says that something does not exist.
             return await ForwardAsync(forward, cancellation).ConfigureAwait(false) ?? refuse(ReadStatus.Unavailable, node.Answer(progress), NoData);
+        }
+
+        if (requirement.Consistency != ReadConsistency.Eventual && node.Store.Fence.IsDismissed(requirement.AtLeast.History))
+        {
+            var seen = requirement.AtLeast.History;
+            var context = node.Answer(progress) with { Position = node.Store.Fence.Tell(progress), Dismissed = seen };
+            return refuse(ReadStatus.ForeignPosition, context, $"The session has history {seen}, of a restore that was dismissed.");
+        }
+
+        if (requirement.Consistency == ReadConsistency.Linearizable && node.Store.Fence.Unconfirmed is { } heard)
+        {
+            return refuse(
+                ReadStatus.Unavailable, node.Answer(progress),
+                $"'{node.Node}' serves no linearizable reads: {heard.Report}. {heard.Advice}.");
         }
 
         if (IsReplaced(requirement, progress))
@@ -156,10 +170,6 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
     private static bool IsKnown(in ReadRequirement requirement) =>
         requirement.Consistency is ReadConsistency.Session or ReadConsistency.Eventual or ReadConsistency.Linearizable;
 
-    private string? Withheld() => node.Role == NodeRole.Hub && node.Store.Fence.IsReplaced
-        ? "This hub node has the data from before the hub was restored from a backup."
-        : options.Withheld();
-
     private bool Fits(in ReadRequirement requirement, StoreProgress progress) => !IsReplaced(requirement, progress) && Foreign(requirement, progress) is null;
 
     /// <summary>True if the caller or this node knows that the hub was restored after this data, and the read must not be answered from it.</summary>
@@ -172,7 +182,16 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
         }
 
         var (own, seen) = (progress.Position.History, requirement.AtLeast.History);
-        return seen.Replaces(own) || (node.Store.Fence.Newest.Replaces(own) && !(requirement.IsContinuation && seen == own));
+        if (seen.Replaces(own))
+        {
+            return true;
+        }
+
+        // Until a restore is confirmed, this data is the best there is for a session that has not seen the restored hub.
+        var fence = node.Store.Fence;
+        return fence.IsReplaced
+            && (requirement.Consistency == ReadConsistency.Linearizable
+                || (fence.Unconfirmed is null && !(requirement.IsContinuation && seen == own)));
     }
 
     /// <summary>The position asked for is of another cluster or history: what to say, or null.</summary>
@@ -200,7 +219,7 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
     /// </summary>
     public View? TryAdmit(in ReadRequirement requirement)
     {
-        var view = Withheld() is null && IsKnown(requirement) && !node.IsEmpty ? AcquireFreshEnough(requirement) : null;
+        var view = options.Withheld() is null && IsKnown(requirement) && !node.IsEmpty ? AcquireFreshEnough(requirement) : null;
         if (view is null || Fits(requirement, view.Progress))
         {
             return view;

@@ -139,7 +139,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
     private WatchAnswer Read(View view, KeyspaceId keyspace, WatchRequest request, WatchPrefixes prefixes, LogPosition after)
     {
         var position = view.Position;
-        if (after.History.Replaces(position.History))
+        if (after.History.Replaces(position.History) && !node.Store.Fence.IsDismissed(after.History))
         {
             return Refuse(ReadStatus.Unavailable, node.Answer(view.Progress), "The watch is of a restored hub, whose data this node does not have yet.");
         }

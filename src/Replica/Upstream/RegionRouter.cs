@@ -53,7 +53,7 @@ internal sealed class RegionRouter(NodeContext node, UpstreamLink upstream) : IF
         try
         {
             using var bound = new CallCancellation(session.Lost, cancellation);
-            if (!await upstream.History.MayUseAsync(session).ConfigureAwait(false))
+            if (!await upstream.History.MayReadAsync(session).ConfigureAwait(false))
             {
                 return null;
             }

@@ -56,8 +56,19 @@ internal sealed class UpstreamHistory(HistoryFence fence, TimeProvider time)
         return !fence.Excludes(context.Cluster, context.Position.History);
     }
 
+    /// <summary>
+    /// As <see cref="MayUseAsync"/>, for a read. Until a restore is confirmed, the hub from before it still answers reads.
+    /// </summary>
+    public ValueTask<bool> MayReadAsync(LinkSession session) => fence.Unconfirmed is null ? MayUseAsync(session) : new(true);
+
     /// <summary>As <see cref="Hear"/>, for the answer to a forwarded read.</summary>
-    public bool HearRead(object answer) => Hear(answer switch
+    public bool HearRead(object answer)
+    {
+        var context = ContextOf(answer);
+        return Hear(context) || (fence.Unconfirmed is not null && !fence.IsDismissed(context.Position.History));
+    }
+
+    private static AnswerContext ContextOf(object answer) => answer switch
     {
         GetManyAnswer read => read.Context,
         ScanAnswer read => read.Context,
@@ -67,5 +78,5 @@ internal sealed class UpstreamHistory(HistoryFence fence, TimeProvider time)
         HistoryAnswer read => read.Context,
         AuditAnswer read => read.Context,
         _ => default,
-    });
+    };
 }

@@ -88,6 +88,7 @@ internal sealed class UpstreamPolicy(
         try
         {
             seen = await Describe(session).WaitOrAbandonAsync(session).ConfigureAwait(false);
+            fence.HearDismissed(seen.Cluster, seen.Dismissed);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -110,6 +111,7 @@ internal sealed class UpstreamPolicy(
         while (true)
         {
             var seen = await Describe(other).WaitOrAbandonAsync(DescribeTimeout, Time, stop).ConfigureAwait(false);
+            fence.HearDismissed(seen.Cluster, seen.Dismissed);
             fence.HearFromUpstream(seen.Cluster, seen.Position.History);
             if (fence.Excludes(seen.Cluster, seen.Position.History))
             {

@@ -10,6 +10,12 @@ internal static class DroppedWrites
     /// <param name="snapshot">Of the snapshot that replaces it.</param>
     public static bool AreIn(StoreProgress own, StoreProgress snapshot)
     {
+        // A replica goes back to an earlier history only if its own was dismissed. It cannot tell what was written in that one.
+        if (own.Position.History.Replaces(snapshot.Position.History))
+        {
+            return own.Position.Revision.Value > 0;
+        }
+
         if (own.Position.Revision.Value == 0 || !snapshot.Position.History.Replaces(own.Position.History))
         {
             return false;

@@ -18,8 +18,18 @@ public sealed partial class PullStateMachine
     /// <summary>The newest history that the node knows of, also from others than its source. Nothing is taken from one that it replaces.</summary>
     internal (ClusterUuid Cluster, HistoryId History) Newest { get; set; }
 
+    /// <summary>
+    /// Histories of restores that an operator has declared mistakes. Nothing is taken from them, and their data is given up.
+    /// </summary>
+    internal HistoryId[] Dismissed { get; set; } = [];
+
     private bool IsReplaced(ClusterUuid cluster, HistoryId history) =>
-        cluster == Newest.Cluster && !history.IsNone && Newest.History.Replaces(history);
+        cluster == Newest.Cluster && !history.IsNone && (Newest.History.Replaces(history) || Dismissed.Contains(history));
+
+    private string OfOtherCluster(ClusterUuid upstream) =>
+        $"the upstream belongs to cluster {upstream}, this replica to {_pull.Cluster}; "
+        + "a copy from 'qs restore --copy' is another cluster too. "
+        + "Correct Quicksilver:Upstreams, or stop this node and empty its data directory";
 
     private sealed record Contradiction(LogPosition Own, HistoryId History, ChainHash Chain, NodeId[] Path);
 
@@ -48,9 +58,9 @@ public sealed partial class PullStateMachine
     private void OnDiverged(OpenPullAnswer answer, List<PullAction> effects)
     {
         Source = answer.Source;
-        if (answer.Source.History.Replaces(_own.Position.History))
+        if (answer.Source.History.Replaces(_own.Position.History) || Dismissed.Contains(_own.Position.History))
         {
-            // The hub was restored from a backup. The driver archives what was dropped by that.
+            // The hub was restored from a backup, or such a restore was dismissed. The driver archives what was dropped by that.
             Bootstrap(effects);
             return;
         }

@@ -297,7 +297,7 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
                 OnDiverged(answer, effects);
                 break;
             case OpenPullStatus.OtherCluster:
-                LeaveOrStop(StopReason.OtherCluster, $"the upstream belongs to cluster {answer.Cluster}, this replica to {_pull.Cluster}", effects);
+                LeaveOrStop(StopReason.OtherCluster, OfOtherCluster(answer.Cluster), effects);
                 break;
             case OpenPullStatus.Self:
                 LeaveOrStop(StopReason.Self, "the upstream is this node itself; correct Quicksilver:Upstreams", effects);
@@ -392,7 +392,7 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
 
             if (page.Cluster != _pull.Cluster)
             {
-                LeaveOrStop(StopReason.OtherCluster, $"the upstream belongs to cluster {page.Cluster}, this replica to {_pull.Cluster}", effects);
+                LeaveOrStop(StopReason.OtherCluster, OfOtherCluster(page.Cluster), effects);
                 return;
             }
 

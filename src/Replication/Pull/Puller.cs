@@ -69,7 +69,7 @@ internal sealed partial class Puller
     {
         _followed = link ?? _followed;
         _actions.Clear();
-        _machine.Newest = (_fence.Cluster, _fence.Newest);
+        (_machine.Newest, _machine.Dismissed) = ((_fence.Cluster, _fence.Newest), _fence.Dismissed);
         if (!_awaitsOutcome && CheckDisk() is { } changed)
         {
             _machine.Step(changed, _actions);
@@ -145,7 +145,7 @@ internal sealed partial class Puller
     /// <summary>To be called as soon as the answer arrives. Returns its event.</summary>
     public PullEvent OnOpened(PullAction.Open open, OpenPullAnswer answer)
     {
-        _fence.HearFromUpstream(answer.Cluster, answer.Source.History);
+        _fence.HearFromUpstream(answer);
         if (answer.Status == OpenPullStatus.Open)
         {
             _clock.Hear(answer.LogTime, answer.Source.Revision, _time.GetTimestamp());

@@ -55,7 +55,9 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
         {
             bool IsOfUse(SnapshotHeader header) =>
                 header.Progress.Subscription.Equals(wanted) && Equals(header.Except, held) && header.Suits(store.Options)
-                && (header.Progress.Position.Revision >= store.Progress.Position.Revision || header.Progress.Position.History.Replaces(store.Progress.Position.History))
+                && (header.Progress.Position.Revision >= store.Progress.Position.Revision
+                    || header.Progress.Position.History.Replaces(store.Progress.Position.History)
+                    || store.Fence.IsDismissed(store.Progress.Position.History))
                 && !store.Fence.Excludes(header.Progress.Cluster, header.Progress.Position.History)
                 && isOfUse?.Invoke(header) != false;
 
@@ -155,7 +157,7 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
         }
 
         var header = SnapshotHeader.Read(opened.Header.Span);
-        store.Fence.Hear(header.Progress.Cluster, header.Progress.Position.History);
+        store.Fence.Hear(header.Progress.Cluster, header.Progress.Position.History, $"node {header.Source}");
         try
         {
             Require(header, isOfUse);

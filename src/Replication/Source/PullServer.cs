@@ -72,7 +72,12 @@ internal sealed class PullServer(
 
     /// <summary>How this source is.</summary>
     public SourceDescription Describe(StoreProgress progress) =>
-        new(self, progress.Cluster, progress.Position, progress.Oldest, fence.IsReplaced ? null : clock.Age, Path);
+        new(self, progress.Cluster, progress.Position, progress.Oldest, fence.IsReplaced ? null : clock.Age, Path)
+        {
+            Dismissed = Dismissed,
+        };
+
+    private HistoryId[]? Dismissed => fence.Dismissed is { Length: > 0 } dismissed ? dismissed : null;
 
     /// <summary>Bytes of records in pages that were sent, before and after compression.</summary>
     public (long Raw, long Sent) Bytes => (Interlocked.Read(ref _rawBytes), Interlocked.Read(ref _sentBytes));
@@ -104,13 +109,17 @@ internal sealed class PullServer(
         // A caller without a gateway is an application or a backup, and must not stop a hub. Nodes of older builds name only their position.
         if (request.Gateway.Length > 0)
         {
-            fence.Hear(request.Cluster, request.Newest.IsNone ? request.Position.History : request.Newest);
+            var history = request.Newest.IsNone ? request.Position.History : request.Newest;
+            fence.Hear(request.Cluster, history, $"node {request.Child}", request.Gateway);
         }
 
         if (fence.IsReplaced && status is not (OpenPullStatus.Self or OpenPullStatus.Cycle or OpenPullStatus.OtherCluster))
         {
             var newest = fence.Tell(progress);
-            return new(OpenPullStatus.Unavailable, 0, progress.Cluster, newest, progress.Oldest, clock.Now, path, default);
+            return new(OpenPullStatus.Unavailable, 0, progress.Cluster, newest, progress.Oldest, clock.Now, path, default)
+            {
+                Dismissed = Dismissed, IsRestoreUnconfirmed = fence.Unconfirmed is not null,
+            };
         }
 
         long session = 0;
@@ -146,7 +155,10 @@ internal sealed class PullServer(
             }
         }
 
-        return new(status, session, progress.Cluster, progress.Position, progress.Oldest, clock.Now, path, chain ?? default);
+        return new(status, session, progress.Cluster, progress.Position, progress.Oldest, clock.Now, path, chain ?? default)
+        {
+            Dismissed = Dismissed,
+        };
     }
 
     /// <summary>With the chain at the child's position; null where this source holds some keyspaces only, and does not know it.</summary>

@@ -58,7 +58,10 @@ internal sealed partial class MemberDriver : IAsyncDisposable
     /// <summary>Its gateway and its grains hold the store from then on.</summary>
     private bool IsServing => _ready.Task.IsCompleted;
 
-    /// <summary>Returns the engine when the node is a voter; the caller owns it then. If this throws, nothing is left running.</summary>
+    /// <summary>
+    /// Returns the engine when the node is a voter, or a fenced one that does not reach the restored hub; the caller owns it
+    /// then. If this throws, nothing is left running.
+    /// </summary>
     public async Task<HubEngine> StartAsync(CancellationToken cancellation)
     {
         _loop = RunAsync();
@@ -145,7 +148,7 @@ internal sealed partial class MemberDriver : IAsyncDisposable
         _ when _home.CanArchive && !IsServing => null,
         MemberAction.DemandRepair repair => repair.Why,
         MemberAction.Archive { Why: var why } => why as MemberRemovedException ?? new($"'{_options.Self}' is not a member of its hub."),
-        MemberAction.Report { Notice: MemberNotice.HubRestored } => MemberRemovedException.Restored(),
+        MemberAction.Report { Notice: MemberNotice.HubRestored } when !_home.CanArchive => MemberRemovedException.Restored(),
         _ => null,
     };
 
@@ -182,7 +185,10 @@ internal sealed partial class MemberDriver : IAsyncDisposable
                 _copier!.BeginLog(begin.Source);
                 return true;
             case MemberAction.Ready:
-                _ready.TrySetResult(_engine!);
+                _ready.TrySetResult(StartEngine());
+                return true;
+            case MemberAction.Report { Notice: MemberNotice.HubRestored }:
+                _reporter.ReportRestore(_store!.Fence.Heard);
                 return true;
             case MemberAction.Report notice:
                 _reporter.Report(notice);
@@ -246,6 +252,7 @@ internal sealed partial class MemberDriver : IAsyncDisposable
         _store = await _home.OpenAsync(cancellation).ConfigureAwait(false);
         _members = new(directory, _options.Self, _options.Members);
         _members.MembersChanged += OnChanged;
+        _store.Fence.Changed += OnChanged;
         _files = new(directory, _store.Directory.JoiningMark);
         _copier = _peers is null ? null : new(_store, _files, _options, _peers);
         if (RaftFiles.AreIn(directory))
@@ -270,6 +277,12 @@ internal sealed partial class MemberDriver : IAsyncDisposable
         // A snapshot that was begun, and then not needed.
         _copier?.Dispose();
         _store!.DiscardIncoming();
+        await StartEngine().Raft.StartAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Starts all of it but Raft, once.</summary>
+    private HubEngine StartEngine()
+    {
         if (_engine is null)
         {
             _engine = _newEngine(_store!, _options, _members!, _files!);
@@ -277,7 +290,7 @@ internal sealed partial class MemberDriver : IAsyncDisposable
             _engine.Start();
         }
 
-        await _engine.Raft.StartAsync(cancellation).ConfigureAwait(false);
+        return _engine;
     }
 
     private async Task ArchiveAsync(Exception why)

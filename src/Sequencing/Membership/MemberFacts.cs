@@ -28,6 +28,9 @@ internal enum LifecycleState
 
     /// <summary>The hub has removed this member. Its data is archived.</summary>
     Removed,
+
+    /// <summary>Has heard that the hub was restored. It takes no part in Raft, serves reads, and looks for the restored hub.</summary>
+    Fenced,
 }
 
 /// <summary>What a member's Raft reports; the default while it does not run.</summary>

@@ -58,11 +58,6 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
         // A joining node gets its membership last. Version 0.1 wrote no committed entry, and kept the membership of a larger hub during a second copy.
         var isLearner = facts is { HasMembers: true, IsJoining: true }
             && (facts.Committed is not null || applied != LogIndex.None || (facts.Members.Members.Count == 1 && facts.Store.Position.History.IsRestored));
-        if (facts.IsReplaced)
-        {
-            return LifecycleState.AwaitingRepair;
-        }
-
         if (isVoter || isLearner)
         {
             return applied < facts.Behind ? LifecycleState.Copying : isVoter ? LifecycleState.Voter : LifecycleState.Learner;
@@ -90,15 +85,17 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
             return _actions;
         }
 
-        if (facts.IsReplaced && State != LifecycleState.AwaitingRepair)
+        if (facts.IsReplaced && State is not (LifecycleState.AwaitingRepair or LifecycleState.Fenced))
         {
-            AwaitRestoredHub();  // T12
+            _defect = MemberRemovedException.Restored();
+            Enter(LifecycleState.Fenced, new StopRaft(), new Report(MemberNotice.HubRestored), new AskLeader());  // T15
             return _actions;
         }
 
         switch (State)
         {
             case LifecycleState.Opening or LifecycleState.Removed:
+            case LifecycleState.Fenced when !facts.IsReplaced:  // T16
                 Resume();
                 break;
             case LifecycleState.Forming:
@@ -116,7 +113,7 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
             case LifecycleState.Voter:
                 InVoter(result);
                 break;
-            case LifecycleState.AwaitingRepair:
+            case LifecycleState.AwaitingRepair or LifecycleState.Fenced:
                 InAwaitingRepair(((MemberEvent.LeaderAsked)result).Answer);
                 break;
         }
@@ -411,14 +408,10 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
         Do(new AskLeader());
     }
 
-    /// <summary>The node keeps its data until the restored hub has answered. If it were empty earlier, it could form a new hub with the other members from before.</summary>
-    private void AwaitRestoredHub()
-    {
-        _defect = MemberRemovedException.Restored();
-        Enter(LifecycleState.AwaitingRepair, new StopRaft(), new Report(MemberNotice.HubRestored), new AskLeader());
-    }
-
-    /// <summary>Corruption or loss alone is no reason to drop data: only the leader's answer that this node has no vote.</summary>
+    /// <summary>
+    /// Corruption, loss or a restore alone is no reason to drop data: only the leader's answer that this node has no vote. A fenced node
+    /// that were empty earlier could form a new hub with the other members from before.
+    /// </summary>
     private void InAwaitingRepair(MembershipAnswer? answer)
     {
         if (SaysRemoved(answer))
@@ -440,6 +433,7 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
                 Notify(new Report(MemberNotice.NoLeaderAnswers));
             }
 
+            DoIf(State == LifecycleState.Fenced && answer is null && IsVoter, new Ready());
             Do(new Wait(answer is null ? UnansweredPause : OperatorPause), new AskLeader());
         }
     }
@@ -456,7 +450,7 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
             return;
         }
 
-        var hadVote = State != LifecycleState.AwaitingRepair;
+        var hadVote = State is not (LifecycleState.AwaitingRepair or LifecycleState.Fenced);
         Enter(LifecycleState.Removed, new StopRaft());
         DoIf(hadVote, new SetMembers(null));
         Do(new Archive(why), new Open());

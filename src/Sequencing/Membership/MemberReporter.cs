@@ -35,6 +35,9 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
             case LifecycleState.Voter when before == LifecycleState.Copying:
                 LogCopied(self.Node, revision, index);
                 break;
+            case LifecycleState.Voter when before == LifecycleState.Fenced:
+                LogDismissed(self.Node);
+                break;
             case LifecycleState.Voter:
                 report("joining the hub");
                 break;
@@ -62,10 +65,16 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
                 report("waiting until it is added to the hub ('qs hub add')");
                 LogApprovedElsewhere(self.Node, notice.Member!.EndpointText, self.EndpointText);
                 break;
-            case MemberNotice.HubRestored:
-                report("its data is from before the hub was restored; waiting for the restored hub");
-                LogAwaitsRestoredHub(self.Node);
-                break;
+        }
+    }
+
+    /// <param name="heard">Null if the restore was dismissed meanwhile.</param>
+    public void ReportRestore(HeardRestore? heard)
+    {
+        report("its data is from before the hub was restored; looking for the restored hub");
+        if (heard is not null)
+        {
+            LogFenced(self.Node, heard.Report, heard.Command);
         }
     }
 
@@ -109,6 +118,9 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
     [LoggerMessage(29, LogLevel.Warning, "{Why} Waiting for 'qs hub repair {Node}'; this node then rejoins without a restart")]
     private partial void LogAwaitsRepair(string why, NodeId node);
 
-    [LoggerMessage(30, LogLevel.Warning, "The hub was restored from a backup, and {Node} has the data from before. It serves nothing, and joins the restored hub if that is among its Quicksilver:Hub:Members. Otherwise stop it")]
-    private partial void LogAwaitsRestoredHub(NodeId node);
+    [LoggerMessage(30, LogLevel.Warning, "{Node} takes no writes and serves only reads: {Report}. It joins the restored hub if that is among its Quicksilver:Hub:Members; otherwise stop it. If the restore was a test or a mistake, run '{Command}'")]
+    private partial void LogFenced(NodeId node, string report, string command);
+
+    [LoggerMessage(31, LogLevel.Information, "The restore was dismissed; {Node} takes part in the hub again")]
+    private partial void LogDismissed(NodeId node);
 }

@@ -99,6 +99,7 @@ internal sealed partial class RaftSession : IAsyncDisposable
         return _options.Gateway is not { } gateway ? null : new(_options.Self, own.Cluster, own.Position.History, gateway)
         {
             WallClock = new(Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds())), SkewedUntil = _options.SkewedUntil(),
+            Dismissed = _store.Fence.Dismissed,
         };
     }
 

@@ -21,11 +21,17 @@ internal sealed class SimulatedDisk(World world, SimulatedNode node) : IPulledSt
 
     public bool IsReplaced => false;
 
-    public void Hear(ClusterUuid cluster, HistoryId history)
+    public HeardRestore? Unconfirmed => null;
+
+    public HistoryId[] Dismissed => [];
+
+    public void Hear(ClusterUuid cluster, HistoryId history, string source, string gateway)
     {
     }
 
-    public void HearFromUpstream(ClusterUuid cluster, HistoryId history) => Hear(cluster, history);
+    public void HearFromUpstream(OpenPullAnswer answer)
+    {
+    }
 
     public LogPosition Tell(StoreProgress progress) => progress.Position;
 

@@ -21,6 +21,9 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
     /// <summary>As <see cref="HubLogClock.SkewedUntil"/>; none from older builds.</summary>
     public LogTime SkewedUntil { get; init; }
 
+    /// <summary>Histories of restores that an operator has declared mistakes.</summary>
+    public IReadOnlyList<HistoryId> Dismissed { get; init; } = [];
+
     private static ReadOnlySpan<byte> Magic => "QSCARD1\n"u8;
 
     /// <summary>It begins like the question of <see cref="FormationPort"/>, so that a member of an older build closes the connection without an error.</summary>
@@ -35,6 +38,15 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
         body.WriteBytes(Encoding.ASCII.GetBytes(Gateway));
         body.WriteVarint(WallClock.Value);
         body.WriteVarint(SkewedUntil.Value);
+        if (Dismissed.Count > 0)
+        {
+            body.WriteVarint(Dismissed.Count);
+            foreach (var history in Dismissed)
+            {
+                history.Write(body.Reserve(HistoryId.SizeBytes));
+            }
+        }
+
         return [.. Magic, (byte)(body.Length >> 8), (byte)body.Length, .. body.WrittenSpan];
     }
 
@@ -79,7 +91,15 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
         var name = Encoding.ASCII.GetString(reader.ReadBytes(MaxTextBytes, "the length of the name"));
         var gateway = Encoding.ASCII.GetString(reader.ReadBytes(MaxTextBytes, "the length of the gateway"));
         var (wall, skewedUntil) = reader.Remaining > 0 ? (ReadTime(ref reader), ReadTime(ref reader)) : default;
-        return NodeId.TryParse(name, out var node) ? new(node, cluster, history, gateway) { WallClock = wall, SkewedUntil = skewedUntil } : null;
+        var dismissed = new List<HistoryId>();
+        for (var left = reader.Remaining == 0 ? 0 : reader.ReadCount(ushort.MaxValue, "the number of dismissed restores"); left > 0; left--)
+        {
+            dismissed.Add(HistoryId.Read(reader.Take(HistoryId.SizeBytes)));
+        }
+
+        return NodeId.TryParse(name, out var node)
+            ? new(node, cluster, history, gateway) { WallClock = wall, SkewedUntil = skewedUntil, Dismissed = [.. dismissed] }
+            : null;
     }
 
     private static LogTime ReadTime(ref ByteReader reader)
