@@ -27,12 +27,13 @@ public sealed record Inspection(IReadOnlyList<NodeStatus> Nodes, IReadOnlyList<U
     internal IReadOnlyList<StartingNode> Starting { get; init; } = [];
 
     /// <summary>
-    /// True if a node or region is missing, a hub member has no leader, a hub from before a restore runs, a shard has no running copy, or two nodes
-    /// have one name.
+    /// True if a node or region is missing, a hub member has no leader, a hub from before a restore runs, a shard has no running copy, two nodes
+    /// have one name, or a node is fenced.
     /// </summary>
     internal bool IsDegraded =>
         Unreachable.Count > 0 || Silent.Count > 0 || Nodes.Any(node => node.RaftRole == RaftRole.Candidate) || Diagnosis.Replaced(Nodes).Count > 0
-        || ShardCensus.OfAll(Nodes).Any(census => census.WithoutCopy > 0) || Duplicates.OfNames(Nodes).Any();
+        || ShardCensus.OfAll(Nodes).Any(census => census.WithoutCopy > 0) || Duplicates.OfNames(Nodes).Any()
+        || Nodes.Any(node => node.Restore is not null);
 }
 
 /// <summary>How one node compares.</summary>

@@ -57,8 +57,9 @@ internal static class Diagnosis
     /// <summary>The hub nodes whose data is from before a restore that another node has.</summary>
     public static List<NodeStatus> Replaced(IReadOnlyList<NodeStatus> nodes)
     {
-        var restored = nodes.Where(node => node.Position.History.IsRestored).DistinctBy(node => node.Position.History).ToList();
-        return [.. nodes.Where(node => node.Role == NodeRole.Hub
+        var restored = nodes.Where(node => node.Position.History.IsRestored && !RestoreDiagnosis.HasDismissedData(node, nodes))
+            .DistinctBy(node => node.Position.History).ToList();
+        return [.. nodes.Where(node => node.Role == NodeRole.Hub && !RestoreDiagnosis.IsWaiting(node, nodes)
             && restored.Exists(other => other.Cluster == node.Cluster && other.Position.History.Replaces(node.Position.History)))];
     }
 
@@ -76,7 +77,7 @@ internal static class Diagnosis
         {
             yield return Say(HealthLevel.Failed, "No hub node is reachable: writes fail. Nodes with data still serve reads.", "quicksilvernoleader");
         }
-        else if (leaders.Count == 0)
+        else if (leaders.Count == 0 && !hubs.Exists(node => node.Restore is not null))
         {
             yield return Say(
                 HealthLevel.Failed, "The hub has no leader: writes fail. Nodes with data still serve reads. A majority of the members must run and reach each other.",
@@ -91,7 +92,7 @@ internal static class Diagnosis
                 "quicksilverelectionsfrequent");
         }
 
-        foreach (var node in hubs.Where(node => leaders.Count > 0 && node.RaftRole == RaftRole.Candidate))
+        foreach (var node in hubs.Where(node => leaders.Count > 0 && node is { RaftRole: RaftRole.Candidate, Restore: null }))
         {
             yield return Say(
                 HealthLevel.Attention, $"{node.Node} has no leader, but {leaders[0].Node} leads: check the Raft connection between them.", "quicksilverhubdegraded", node.Node);
@@ -133,6 +134,7 @@ internal static class Diagnosis
     /// <summary>What is wrong with some nodes, the most urgent first, and within each kind by node.</summary>
     public static IReadOnlyList<Problem> OfNodes(IReadOnlyList<NodeStatus> nodes) =>
     [
+        .. RestoreDiagnosis.Of(nodes),
         .. Replaced(nodes).Select(node => new Problem(
             HealthLevel.Failed,
             $"{node.Node} at {node.Gateway} has the data from before the hub was restored. Writes that it takes are lost. Stop it, and empty its data directory.",
@@ -162,6 +164,10 @@ internal static class Diagnosis
         {
             // A replica repairs itself.
             yield return Say(0, $"{node.Node} is {node.State}", "quicksilvercorruption", node.Role == NodeRole.Hub ? $"qs hub repair {node.Node}" : null);
+        }
+        else if (condition == NodeCondition.Fenced)
+        {
+            // Its lag is explained by the problem of the restore.
         }
         else if (node.Steering?.Pause is { } pause)
         {

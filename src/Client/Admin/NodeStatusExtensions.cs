@@ -20,6 +20,7 @@ public static class NodeStatusExtensions
         ("disk nearly full", NodeCondition.DiskFull),
         ("storage failed", NodeCondition.StorageFailed),
         ("corrupted", NodeCondition.Corrupted),
+        ("fenced", NodeCondition.Fenced),
     ];
 
     /// <summary>What the node is doing. An older one only says it in a sentence.</summary>

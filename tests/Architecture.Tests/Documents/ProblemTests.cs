@@ -25,6 +25,7 @@ public sealed class ProblemTests
         Problem[] problems =
         [
             .. new Inspection(replicas, []).Findings,
+            .. new Inspection([replicas[0] with { Restore = new(restored.History, "node eu-1", null) }], []).Findings,
             .. new Inspection([replicas[0] with { Shards = new(new(3), 2, 2, [0], [0], false) { IsMoving = true, Problem = "something" } }], []).Findings,
             .. new Inspection([replicas[0] with { Steering = new(null, [], new("ada", default, null), new("ada", default, "hub-0:30000")) }], []).Findings,
             .. new Inspection([Node("hub-1", NodeRole.Hub, NodeCondition.Leading, RaftRole.Leader), replicas[0] with { Position = restored }], []).Findings,
