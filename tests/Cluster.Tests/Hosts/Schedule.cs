@@ -30,6 +30,7 @@ internal sealed class Schedule(int seed, bool withStore)
             (2, () => [OfReplication()]),
             (2, () => [OfReplication(), OfNetwork()]),
             (1, () => [OfReplication(), new Kill(Any(Members))]),
+            (1, () => [new StrayReplica()]),
             (1, () => [new LostDisk(Any(Nodes))]),
             (1, () => [new Restore(keepsOldDisks: _random.Next(2) == 0)]));
         return new(faults, TimeSpan.FromSeconds(_random.Next(12) == 0 ? _random.Next(20, 31) : _random.Next(3, 9)));

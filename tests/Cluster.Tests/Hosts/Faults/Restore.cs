@@ -91,7 +91,7 @@ internal sealed class Restore(bool keepsOldDisks = false) : IFault
         run.Journal.Say($"started {string.Join(" and ", old)} with the old disks");
     }
 
-    /// <summary>Waits until the old members serve the old history, or have heard of the new one: while they ran, or as they started.</summary>
+    /// <summary>Waits until the old members serve reads, fenced or not, or have reached the restored hub.</summary>
     public static Task DecidedAsync(HostRun run, IReadOnlyList<Host> old) => Task.WhenAll(old.Select(hub =>
     {
         HostAnswer? last = null;

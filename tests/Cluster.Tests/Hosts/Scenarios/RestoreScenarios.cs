@@ -29,9 +29,22 @@ public abstract class RestoreScenarios(bool withStore) : HostTest(withStore)
         var clients = string.Join(", ", misled.Select(call => call.Where).Distinct());
         Assert.True(misled.Count == 0, $"The old members acknowledged {misled.Count} writes, through {clients}.");
 
+        run.Expect(old.TrueForAll(hub => hub.Service.Exits.Count == 0), "A member that only hears of a restore keeps running", "an exit");
+        await run.Cluster.ReadyAsync(old, Stop);
+
+        // They cannot archive data that they serve.
         first.Service.Start();
         await run.SettleAsync();
-        run.Expect(old.Exists(hub => hub.Service.Exits.Contains(15)), "An old member exits with 15", "no such exit");
+        run.Expect(
+            old.Exists(hub => hub.Service.Exits.Contains(15)), "An old member exits with 15 to join the restored hub", "no such exit");
+    });
+
+    [Fact(Explicit = true)]
+    public Task A_replica_from_a_test_restore_stops_writes_until_the_restore_is_dismissed() => RunAsync(async run =>
+    {
+        await run.InjectAsync(new StrayReplica());
+        await run.HoldAsync(Failover);
+        await run.HealAndSettleAsync();
     });
 
     [Fact(Explicit = true)]
