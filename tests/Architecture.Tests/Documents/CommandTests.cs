@@ -28,6 +28,7 @@ public sealed class CommandTests
         ["FILE"] = "flags.jsonl",
         ["BACKUP"] = "backup",
         ["DATA"] = "data",
+        ["HISTORY"] = "ffffffff6b2c1d009f3a5c7e1b2d4f60",
         ["HOST:PORT"] = "127.0.0.1:30000",
         ["2026-12-23T18:00:00Z"] = "2026-12-23T18:00:00Z",
     };
@@ -103,6 +104,7 @@ public sealed class CommandTests
         ["region shard cancel"] = "Qs_shards_a_region_moves_its_shards_and_restores_full_copies",
         ["region shard off"] = "Qs_shards_a_region_moves_its_shards_and_restores_full_copies",
         ["region shard status"] = "Qs_shards_a_region_moves_its_shards_and_restores_full_copies",
+        ["hub dismiss-restore"] = "A_copy_is_harmless_and_a_mistaken_restore_stops_only_writes_until_it_is_dismissed",
         ["hub list"] = "Keyspaces_members_and_lag_are_listed_for_people_and_scripts",
         ["hub add"] = "Members_are_removed_added_again_and_replaced_and_the_leader_hands_over_under_load",
         ["hub remove"] = "Members_are_removed_added_again_and_replaced_and_the_leader_hands_over_under_load",
