@@ -87,9 +87,12 @@ internal static class StatusCommand
         foreach (var node in nodes)
         {
             var disk = node.Disk;
+
+            // Version 0.2 does not measure the files of the cache.
+            var cache = disk is { CacheBytes: > 0 } ? disk.CacheBytes : node.Shards?.CacheBytes;
             table.Add(
                 node.Node.Value, Size(node.FreeBytes), Size(disk?.DataBytes), Size(disk?.ChangeLogBytes), Size(disk?.RaftLogBytes), Size(disk?.UndoBytes),
-                Size(disk?.WriteAheadLogBytes), Size(disk?.SnapshotBytes), Size(disk?.ArchivedBytes), node.Shards is { } shards ? Size(shards.CacheBytes) : "-",
+                Size(disk?.WriteAheadLogBytes), Size(disk?.SnapshotBytes), Size(disk?.ArchivedBytes), cache is null ? "-" : Size(cache),
                 disk?.ChangeLogKeptBecause ?? "?");
         }
 

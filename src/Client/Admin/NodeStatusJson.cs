@@ -83,6 +83,7 @@ internal static class NodeStatusJson
             json.WriteNumber("undoBytes", disk.UndoBytes);
             json.WriteNumber("writeAheadLogBytes", disk.WriteAheadLogBytes);
             json.WriteNumber("snapshotBytes", disk.SnapshotBytes);
+            json.WriteNumber("cacheBytes", disk.CacheBytes);
             json.WriteNumber("archivedBytes", disk.ArchivedBytes);
             json.WriteString("changeLogKeptBecause", disk.ChangeLogKeptBecause);
             json.WriteEndObject();
