@@ -96,44 +96,16 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     public IKeyspace Keyspace(string name) =>
         _keyspaces.GetOrAdd(KeyspaceName.Parse(name), static (name, client) => new(name, client), this);
 
-    /// <summary>
-    /// Makes a read of this session. An answer from a history that the session has left does not count; nodes of older builds give one. If the node has
-    /// left the session's history, the session follows, and the read is made once more.
-    /// </summary>
-    internal async ValueTask<TAnswer> ReadAsync<TAnswer>(
-        Func<INodeCalls, ValueTask<TAnswer>> call, Func<TAnswer, (ReadStatus Status, AnswerContext Context, string? Problem)> describe,
-        ReadOptions options, Deadline deadline, CancellationToken cancellation)
-    {
-        for (var again = true; ; again = false)
-        {
-            var isReplaced = false;
-            var answer = await Requests.ReadAsync(call, IsFinal, deadline, cancellation).ConfigureAwait(false);
-            var (status, context, _) = describe(answer);
-            if (isReplaced)
-            {
-                throw ReadErrorMapper.ToException(ReadStatus.Unavailable, context, "The node has the data from before the hub was restored", "");
-            }
-
-            if (status != ReadStatus.ForeignPosition || !again || !SessionState.Follow(context))
-            {
-                return answer;
-            }
-
-            bool IsFinal(TAnswer answer)
-            {
-                var (status, context, _) = describe(answer);
-                isReplaced = status.IsFinal() && status != ReadStatus.Invalid
-                    && options is { Consistency: not ReadConsistency.Eventual, IsContinuation: false } && SessionState.HasLeft(context);
-                return status.IsFinal() && !isReplaced;
-            }
-        }
-    }
+    /// <summary>Makes a read of this session that does not look up a keyspace. Returns Ok or a final refusal.</summary>
+    internal ValueTask<TAnswer> ReadAsync<TAnswer>(
+        Func<INodeCalls, ValueTask<TAnswer>> call, ReadOptions options, Deadline deadline, CancellationToken cancellation)
+        where TAnswer : class, IReadAnswer => Requests.ReadAsync(call, SessionState, options, deadline, cancellation);
 
     internal async ValueTask<KeyspaceInfo?> FindKeyspaceAsync(KeyspaceName name, ReadOptions options, Deadline deadline, CancellationToken cancellation)
     {
         var answer = await ReadAsync(
             node => node.ResolveAsync(name, SessionState.Require(options)),
-            static answer => (answer.Status, answer.Context, answer.Problem), options, deadline, cancellation).ConfigureAwait(false);
+            options, deadline, cancellation).ConfigureAwait(false);
         switch (answer.Status)
         {
             case ReadStatus.Ok:

@@ -65,11 +65,31 @@ public sealed class DeferredGetTests
         Assert.Equal("The key exists. Retry later; 'qs status' shows which owners are down.", e.Message);
     }
 
+    [Theory]
+    [InlineData(ReadStatus.ValueUnavailable)]
+    [InlineData(ReadStatus.NoValueSource)]
+    public async Task A_watch_that_loads_reports_an_unavailable_value_and_continues_when_it_is_back(ReadStatus refusal)
+    {
+        var node = new Node { ScanStatus = refusal };
+        await using var client = new QuicksilverClient(
+            new TestLink(TimeProvider.System, node: node), new() { Deadline = TimeSpan.FromMilliseconds(20) }, TimeProvider.System);
+        var options = new WatchOptions { WithInitialState = true, Trouble = _ => node.ScanStatus = ReadStatus.Ok };
+        Assert.IsType<WatchEvent.Loaded>(await client.Keyspace("flags").WatchAsync(options, Stop).FirstAsync(Stop));
+    }
+
     private sealed class Node : TestNode
     {
         private static readonly AnswerContext Context = new(new(1, 2), new(LogId.Main, new(3, 4), new(10)), new(1_000), null);
 
         public List<bool> MayDefer { get; } = [];
+
+        public ReadStatus ScanStatus { get; set; }
+
+        public override ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation) =>
+            new(new WatchAnswer(ReadStatus.Ok, Context, default, Context.Position, default, null));
+
+        public override ValueTask<ScanAnswer> ScanAsync(KeyspaceId keyspace, ScanRequest request, CancellationToken cancellation) =>
+            new(new ScanAnswer(ScanStatus, Context, new(new byte[] { 0 }), default, null));
 
         public override ValueTask<ResolveAnswer> ResolveAsync(KeyspaceName name, ReadRequirement requirement, CancellationToken cancellation) =>
             new(new ResolveAnswer(ReadStatus.Ok, Context, new(new(1), name, KeyspaceSettings.Default, new(1)), null));

@@ -94,7 +94,7 @@ internal sealed class CatalogClient(QuicksilverClient client) : ICatalog
     {
         var answer = await client.ReadAsync(
             node => node.ListKeyspacesAsync(new(client.SessionState.Require(options), after, limit)),
-            static answer => (answer.Status, answer.Context, answer.Problem), options, client.Requests.Begin(options.Deadline),
+            options, client.Requests.Begin(options.Deadline),
             cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {
@@ -152,7 +152,7 @@ internal sealed class CatalogClient(QuicksilverClient client) : ICatalog
         var answer = await client.ReadAsync(
             node => node.AuditAsync(
                 new(client.SessionState.RequirePast(ReadOptions.Session, upTo ?? Revision.None), keyspace, filter.Principal, upTo, filter.Limit)),
-            static answer => (answer.Status, answer.Context, answer.Problem), ReadOptions.Session, client.Requests.Begin(),
+            ReadOptions.Session, client.Requests.Begin(),
             cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {

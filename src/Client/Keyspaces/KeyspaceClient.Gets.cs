@@ -92,5 +92,5 @@ internal sealed partial class KeyspaceClient
 
     private ValueTask<GetManyAnswer> ReadRowsAsync(IReadOnlyList<Key> keys, ReadOptions options, bool mayDefer, Deadline deadline, CancellationToken cancellation) => ReadAsync(
         (keyspace, node) => node.GetManyAsync(ShardOf(keyspace, keys[0]), new(Require(options, null), ReadBlocks.PackKeys(keys)) { MayDefer = mayDefer }),
-        static answer => (answer.Status, answer.Context, answer.Problem), options, deadline, cancellation);
+        options, deadline, cancellation);
 }

@@ -196,7 +196,7 @@ internal sealed partial class KeyspaceClient
                 var requirement = client.SessionState.Require(s_partRead) with { AtLeast = seenAt, AllowStaleWhenCutOff = true };
                 return node.GetManyAsync(ShardOf(keyspace, partKey), new(requirement, ReadBlocks.PackKeys([partKey])));
             },
-            static answer => (answer.Status, answer.Context, answer.Problem), s_partRead, deadline, cancellation).ConfigureAwait(false);
+            s_partRead, deadline, cancellation).ConfigureAwait(false);
         return UnpackOne(partKey, answer)?.Value;
     }
 }

@@ -123,7 +123,7 @@ internal sealed partial class KeyspaceClient
         var answer = await ReadAsync(
             (keyspace, node) => node.ScanAsync(
                 keyspace.Id, new(Require(options.Read, null), new(options.Prefix), new(options.Start), new(options.End), options.PageSize, new(cursor)) { Flags = flags }),
-            answer => (answer.Status, answer.Context, answer.Problem), options.Read, client.Requests.Begin(options.Read.Deadline), cancellation).ConfigureAwait(false);
+            options.Read, client.Requests.Begin(options.Read.Deadline), cancellation).ConfigureAwait(false);
         return new(Unpack(answer, read), answer.Cursor.Memory, answer.Context.Position);
     }
 

@@ -58,7 +58,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
                 var answer = await ReadAsync(
                     (keyspace, node) => node.GetManyAsync(
                         ShardOf(keyspace, keys[asked[0]]), new(Require(options, position), ReadBlocks.PackKeys(keys, asked))),
-                    answer => (answer.Status, answer.Context, answer.Problem), options, deadline, cancellation).ConfigureAwait(false);
+                    options, deadline, cancellation).ConfigureAwait(false);
                 if (position is { } first && answer.Context.Position != first)
                 {
                     if (++restarts > MaxRestarts)
@@ -248,34 +248,9 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
     }
 
     /// <summary>A read of this keyspace, once more with a fresh id where the one we knew is gone.</summary>
-    internal async ValueTask<TAnswer> ReadAsync<TAnswer>(
-        Func<KeyspaceInfo, INodeCalls, ValueTask<TAnswer>> call,
-        Func<TAnswer, (ReadStatus Status, AnswerContext Context, string? Problem)> describe, ReadOptions options, Deadline deadline, CancellationToken cancellation)
-    {
-        for (var again = true; ; again = false)
-        {
-            var keyspace = await ResolveAsync(options, deadline, cancellation).ConfigureAwait(false);
-            var answer = await client.ReadAsync(node => call(keyspace, node), describe, options, deadline, cancellation).ConfigureAwait(false);
-            var (status, context, problem) = describe(answer);
-            if (status == ReadStatus.Ok)
-            {
-                client.SessionState.Learn(context, context.Position);
-                return answer;
-            }
-
-            // One that does not hold it cannot tell whether it is there still.
-            if (status is ReadStatus.KeyspaceNotFound or ReadStatus.KeyspaceNotHeld)
-            {
-                Forget();
-                if (again)
-                {
-                    continue;
-                }
-            }
-
-            throw ReadErrorMapper.ToException(status, context, problem, name.Value);
-        }
-    }
+    internal ValueTask<TAnswer> ReadAsync<TAnswer>(
+        Func<KeyspaceInfo, INodeCalls, ValueTask<TAnswer>> call, ReadOptions options, Deadline deadline, CancellationToken cancellation)
+        where TAnswer : class, IReadAnswer => client.Requests.ReadAsync(call, this, client.SessionState, options, deadline, cancellation);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<WatchEvent> WatchAsync(WatchOptions? options, CancellationToken cancellation)

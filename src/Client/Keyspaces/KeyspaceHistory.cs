@@ -130,7 +130,7 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
         var answer = await keyspace.ReadAsync(
             (found, node) => node.HistoryAsync(
                 found.Id, new(client.SessionState.Require(ReadOptions.Session), default, HistoryFlags.Prefix, null, Revision.None, 0) { Time = new(Math.Max(0, time.ToUnixTimeMilliseconds())) }),
-            static answer => (answer.Status, answer.Context, answer.Problem), ReadOptions.Session, client.Requests.Begin(), cancellation).ConfigureAwait(false);
+            ReadOptions.Session, client.Requests.Begin(), cancellation).ConfigureAwait(false);
         if (ClockSkew.Of(answer.Context.LogTime, client.Requests.Time.GetUtcNow()) is { } skew && ClockSkew.IsTooLarge(skew))
         {
             throw new QuicksilverException(
@@ -151,7 +151,7 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
         ReadOnlyMemory<byte> start = default) => keyspace.ReadAsync(
         (found, node) => node.HistoryAsync(
             found.Id, new(client.SessionState.RequirePast(options ?? ReadOptions.Session, upTo ?? after), new(key), flags, upTo, after, limit) { Start = new(start) }),
-        static answer => (answer.Status, answer.Context, answer.Problem), ReadOptions.Session, client.Requests.Begin(), cancellation);
+        ReadOptions.Session, client.Requests.Begin(), cancellation);
 
     /// <summary>The versions of one key.</summary>
     private List<KeyVersion> Unpack(HistoryAnswer answer)

@@ -106,7 +106,7 @@ internal sealed class KeyspaceUndelete(QuicksilverClient client, KeyspaceName na
                 {
                     Start = new(start),
                 }),
-            static answer => (answer.Status, answer.Context, answer.Problem), ReadOptions.Linearizable, client.Requests.Begin(), cancellation).ConfigureAwait(false);
+            ReadOptions.Linearizable, client.Requests.Begin(), cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {
             // To principals the catalog does not exist.

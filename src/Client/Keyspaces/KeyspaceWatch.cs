@@ -107,10 +107,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         // Not a scan of the keyspace client: that continues in a restored hub, and in a new keyspace of the same name.
         var requirement = client.SessionState.Require(ReadOptions.Session) with { Cluster = least.Cluster, AtLeast = least.Position };
         var request = new ScanRequest(requirement, new(prefix), default, default, PageRows, after);
-        var answer = await TryAgainAsync(
-            () => client.Requests.ReadAsync(node => node.ScanAsync(least.Keyspace, request), static answer => answer.Status.IsFinal(), client.Requests.Begin(), cancellation),
-            answer => TroubleOf(answer.Status, answer.Context, answer.Problem),
-            cancellation).ConfigureAwait(false);
+        var answer = await ReadAsync((node, _) => node.ScanAsync(least.Keyspace, request), cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {
             var refused = ReadErrorMapper.ToException(answer.Status, answer.Context, answer.Problem, name.Value);
@@ -219,7 +216,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
             try
             {
-                changes[i] = put with { Entry = await TryAgainAsync(() => put.Entry.LoadAsync(cancellation), static _ => null, cancellation).ConfigureAwait(false) };
+                changes[i] = put with { Entry = await TryAgainAsync(() => put.Entry.LoadAsync(cancellation), cancellation).ConfigureAwait(false) };
             }
             catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.TooOld or QuicksilverErrorCode.KeyspaceNotFound)
             {
@@ -266,22 +263,18 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     }
 
     private Task<KeyspaceInfo> ResolveAsync(CancellationToken cancellation) =>
-        TryAgainAsync(() => keyspace.ResolveAsync(ReadOptions.Session, client.Requests.Begin(), cancellation), static _ => null, cancellation);
+        TryAgainAsync(() => keyspace.ResolveAsync(ReadOptions.Session, client.Requests.Begin(), cancellation), cancellation);
 
     private async Task<WatchAnswer> AskAsync(KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, CancellationToken cancellation)
     {
         var requirement = client.SessionState.Require(ReadOptions.Session) with { Cluster = cluster };
-        var answer = await TryAgainAsync(
-            () =>
+        var answer = await ReadAsync(
+            (node, deadline) =>
             {
-                var deadline = client.Requests.Begin();
                 var wait = deadline.Left / 2 < maxWait ? deadline.Left / 2 : maxWait;
                 var request = new WatchRequest(requirement, new(_prefixes[0]), after, Limits.MaxBatchBytes, wait) { WithAuthors = options.WithAuthors, MorePrefixes = _prefixes.PackMore() };
-                return client.Requests.ReadAsync(
-                    node => node.WatchAsync(id, request),
-                    static answer => answer.Status.IsFinal(), deadline, cancellation);
+                return node.WatchAsync(id, request);
             },
-            answer => TroubleOf(answer.Status, answer.Context, answer.Problem),
             cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {
@@ -299,33 +292,30 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         return answer;
     }
 
-    /// <summary>Null unless a retry can help.</summary>
-    private QuicksilverException? TroubleOf(ReadStatus status, AnswerContext context, string? problem) =>
-        status is ReadStatus.Unavailable or ReadStatus.Overloaded or ReadStatus.NotYet ? ReadErrorMapper.ToException(status, context, problem, name.Value) : null;
+    /// <summary>A read that stays in the history that it names. Returns Ok or a final refusal.</summary>
+    private Task<TAnswer> ReadAsync<TAnswer>(Func<INodeCalls, Deadline, ValueTask<TAnswer>> call, CancellationToken cancellation)
+        where TAnswer : class, IReadAnswer => TryAgainAsync(
+        () =>
+        {
+            var deadline = client.Requests.Begin();
+            return client.Requests.ReadAsync(node => call(node, deadline), session: null, ReadOptions.Session, deadline, cancellation);
+        },
+        cancellation);
 
-    /// <summary>For as long as it takes: a watch outlives what it asks.</summary>
-    private async Task<T> TryAgainAsync<T>(Func<ValueTask<T>> ask, Func<T, QuicksilverException?> problemOf, CancellationToken cancellation)
+    /// <summary>Begins an operation again whenever it has failed for a transient cause: a watch has no deadline.</summary>
+    private async Task<T> TryAgainAsync<T>(Func<ValueTask<T>> ask, CancellationToken cancellation)
     {
         for (var backoff = new Backoff(TimeSpan.FromMilliseconds(50)); ;)
         {
-            QuicksilverException problem;
             try
             {
-                var answer = await ask().ConfigureAwait(false);
-                if (problemOf(answer) is not { } found)
-                {
-                    return answer;
-                }
-
-                problem = found;
+                return await ask().ConfigureAwait(false);
             }
             catch (QuicksilverException e) when (e.IsTransient)
             {
-                problem = e;
+                options.Trouble?.Invoke(e);
+                await Task.Delay(backoff.Next(e.RetryAfter, TimeSpan.MaxValue)!.Value, client.Requests.Time, cancellation).ConfigureAwait(false);
             }
-
-            options.Trouble?.Invoke(problem);
-            await Task.Delay(backoff.Next(problem.RetryAfter, TimeSpan.MaxValue)!.Value, client.Requests.Time, cancellation).ConfigureAwait(false);
         }
     }
 

@@ -94,18 +94,21 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
     {
         if (session.FreshLogTime is not { } logTime)
         {
-            var context = await requests.ReadAsync(
-                static node => node.PingAsync(), static answer => answer.LogTime != LogTime.None, deadline, cancellation).ConfigureAwait(false);
-            if (context.LogTime == LogTime.None)
-            {
-                throw new QuicksilverException(QuicksilverErrorCode.Unavailable, "The region has not reached the hub since it started, so it cannot assign an operation id. Nothing was changed; retry when the hub is reachable, or use a gateway of another region.");
-            }
-
+            var context = (await requests.ReadAsync(PingAsync, null, ReadOptions.Eventual, deadline, cancellation).ConfigureAwait(false)).Context;
             session.Learn(context, default);
             logTime = context.LogTime;
         }
 
         return random is { } known ? new(logTime, known.High, known.Low) : s_ids.Next(logTime);
+
+        static async ValueTask<LogTimeAnswer> PingAsync(INodeCalls node) => new(await node.PingAsync().ConfigureAwait(false));
+    }
+
+    private sealed record LogTimeAnswer(AnswerContext Context) : IReadAnswer
+    {
+        public ReadStatus Status => Context.LogTime == LogTime.None ? ReadStatus.Unavailable : ReadStatus.Ok;
+
+        public string Problem => "The region has not reached the hub since it started, so it cannot assign an operation id. Nothing was changed";
     }
 
     /// <summary>

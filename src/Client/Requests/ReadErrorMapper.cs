@@ -6,9 +6,6 @@ namespace Quicksilver.Client;
 /// <summary>Turns the status of a read that was not Ok into the exception that says what to do.</summary>
 internal static class ReadErrorMapper
 {
-    /// <summary>False where another try may help.</summary>
-    public static bool IsFinal(this ReadStatus status) => status is not (ReadStatus.Unavailable or ReadStatus.Overloaded or ReadStatus.ValueUnavailable);
-
     public static QuicksilverException ToException(ReadStatus status, AnswerContext context, string? problem, string keyspace) => status switch
     {
         ReadStatus.NotYet when problem is not null => new(QuicksilverErrorCode.NotYet, Say(problem, null, "Retry later, or use another node.")) { Position = context.Position },
@@ -22,7 +19,8 @@ internal static class ReadErrorMapper
         ReadStatus.KeyspaceDeleted => new(QuicksilverErrorCode.KeyspaceNotFound, $"The keyspace '{keyspace}' was deleted. Create it again, or stop using it."),
         ReadStatus.Denied => new(QuicksilverErrorCode.AccessDenied, Say(problem, "The credentials do not permit this read", "Check the rights with qs access list.")),
         ReadStatus.Damaged => new(QuicksilverErrorCode.Damaged, Say(problem, "The value is corrupted on the disk of this node", "Configure this client with the gateway of another node.")),
-        ReadStatus.ValueUnavailable => new(QuicksilverErrorCode.Unavailable, Say(problem, "No node has supplied the value", "Retry later; 'qs status' shows which owners are down.")),
+        ReadStatus.ValueUnavailable or ReadStatus.NoValueSource =>
+            new(QuicksilverErrorCode.Unavailable, Say(problem, "No node has supplied the value", "Retry later; 'qs status' shows which owners are down.")),
         _ => new(QuicksilverErrorCode.Unavailable, Say(problem, "The node cannot answer this read now", "Retry later, or use another node.")),
     };
 

@@ -31,32 +31,41 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
 
     private void ThrowIfClosed() => ObjectDisposedException.ThrowIf(IsClosed, typeof(QuicksilverClient));
 
+    /// <summary>Makes a read that does not look up a keyspace. Returns Ok or a final refusal, and throws for a transient one.</summary>
+    /// <param name="session">As for <see cref="ReadRetryPolicy"/>.</param>
+    public ValueTask<TAnswer> ReadAsync<TAnswer>(
+        Func<INodeCalls, ValueTask<TAnswer>> call, Session? session, ReadOptions read, Deadline deadline, CancellationToken cancellation)
+        where TAnswer : class, IReadAnswer => ReadAsync((_, node) => call(node), null, session, read, deadline, cancellation);
+
     /// <summary>
-    /// Makes a read; <paramref name="isFinal"/> tells an answer from one that is worth another try. A caller that gives up is not told
-    /// to the node: a read ends there by itself, and the means of telling would cost every call.
+    /// The loop of every read; <see cref="ReadRetryPolicy"/> decides. A cancellation is not sent to the node: a read ends there by itself,
+    /// and the means to send it would cost every call.
     /// </summary>
+    /// <param name="keyspace">Is looked up for <paramref name="call"/>. If it is not null, only Ok is returned, and the session has seen it.</param>
     public async ValueTask<TAnswer> ReadAsync<TAnswer>(
-        Func<INodeCalls, ValueTask<TAnswer>> call, Func<TAnswer, bool> isFinal, Deadline deadline, CancellationToken cancellation)
+        Func<KeyspaceInfo, INodeCalls, ValueTask<TAnswer>> call, KeyspaceClient? keyspace, Session? session, ReadOptions read, Deadline deadline,
+        CancellationToken cancellation)
+        where TAnswer : class, IReadAnswer
     {
         cancellation.ThrowIfCancellationRequested();
         CarriedTrace.SetCurrent();
-        var backoff = new Backoff(options.MinBackoff);
+        var policy = new ReadRetryPolicy(session, read, keyspace?.Name, options.MinBackoff);
         while (true)
         {
             ThrowIfClosed();
+            var found = keyspace is null ? default : await keyspace.ResolveAsync(read, deadline, cancellation).ConfigureAwait(false);
+            TAnswer? answer = null;
+            ReadDecision next;
             try
             {
-                var session = await link.ConnectAsync(deadline.Left, cancellation).ConfigureAwait(false);
-                var called = call(session.Node);
+                var connection = await link.ConnectAsync(deadline.Left, cancellation).ConfigureAwait(false);
+                var called = call(found!, connection.Node);
 
                 // A node in this process has it at hand.
-                var answer = called.IsCompletedSuccessfully
+                answer = called.IsCompletedSuccessfully
                     ? called.Result
-                    : await called.AsTask().WaitOrAbandonAsync(session, deadline.Left, time, cancellation).ConfigureAwait(false);
-                if (isFinal(answer) || !await PauseAsync(backoff, deadline, cancellation).ConfigureAwait(false))
-                {
-                    return answer;
-                }
+                    : await called.AsTask().WaitOrAbandonAsync(connection, deadline.Left, time, cancellation).ConfigureAwait(false);
+                next = policy.OnAnswer(answer, deadline);
             }
             catch (QuicksilverException e) when (e.Outcome != WriteOutcome.NotAWrite)
             {
@@ -66,24 +75,27 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
             catch (Exception e) when (e is not (QuicksilverException or OutOfMemoryException) && !cancellation.IsCancellationRequested)
             {
                 ThrowIfClosed();
-                if (!await PauseAsync(backoff, deadline, cancellation).ConfigureAwait(false))
-                {
-                    throw new QuicksilverException(
-                        QuicksilverErrorCode.Unavailable, $"No answer after {deadline.Limit.TotalSeconds:0.###} s ({e.Message}). Retry, or set a longer deadline.", WriteOutcome.NotAWrite, e);
-                }
+                next = policy.OnUnanswered(e, deadline);
+            }
+
+            switch (next.Step)
+            {
+                case ReadStep.Accept:
+                    if (keyspace is not null)
+                    {
+                        session?.Learn(answer!.Context, answer.Context.Position);
+                    }
+
+                    return answer!;
+                case ReadStep.Fail:
+                    throw next.Failure!;
+                case ReadStep.Pause:
+                    await Task.Delay(next.Pause, time, cancellation).ConfigureAwait(false);
+                    break;
+                case ReadStep.ResolveAgain:
+                    keyspace!.Forget();
+                    break;
             }
         }
-    }
-
-    /// <summary>Waits before the next try; false where no time is left for one.</summary>
-    private async ValueTask<bool> PauseAsync(Backoff backoff, Deadline deadline, CancellationToken cancellation)
-    {
-        if (backoff.Next(null, deadline.Left) is not { } pause)
-        {
-            return false;
-        }
-
-        await Task.Delay(pause, time, cancellation).ConfigureAwait(false);
-        return true;
     }
 }
