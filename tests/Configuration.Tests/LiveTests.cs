@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -188,6 +190,34 @@ public sealed class LiveTests(Node node) : IClassFixture<Node>
         {
             time.Advance(app.Log.Contains("No answer") ? TimeSpan.FromMilliseconds(2) : KeyspaceFollower.SilenceLimit);
             return app.Settings["k"] == "new";
+        });
+    }
+
+    [Fact]
+    public async Task Load_that_stalls_on_a_live_connection_moves_to_the_next_endpoint()
+    {
+        await node.PutAsync("stalled", ("k", "v"));
+        using var stalled = new TcpListener(IPAddress.Loopback, 0);
+        stalled.Start();
+        var time = new FakeTimeProvider();
+        using var app = new App(
+            $"Endpoint=http://{stalled.LocalEndpoint},{node.Url}", "stalled",
+            options => (options.Time, options.Optional, options.StartTimeout) = (time, true, TimeSpan.Zero));
+        using var socket = await stalled.AcceptSocketAsync(TestContext.Current.CancellationToken);
+        socket.Send("HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\n\r\n"u8);
+        for (var pulses = 0; pulses < 3; pulses++)
+        {
+            socket.Send("\n"u8);
+            await app.IsAsync(HealthStatus.Degraded, "last contact 0 s ago");
+            time.Advance(TimeSpan.FromSeconds(15));
+        }
+
+        // Less than the limit of silence passes after the last pulse.
+        var end = time.GetUtcNow() + TimeSpan.FromSeconds(10);
+        await app.UntilAsync(() =>
+        {
+            time.Advance(time.GetUtcNow() < end ? TimeSpan.FromMilliseconds(50) : TimeSpan.Zero);
+            return app.Settings["k"] == "v";
         });
     }
 

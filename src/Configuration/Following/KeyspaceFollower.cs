@@ -165,9 +165,13 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
             using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(stop.Token).ConfigureAwait(false), bufferSize: 16 * 1024);
             var loading = isResuming ? null : new RowSet();
             patience = SilenceLimit;
-            while (!isFollowing || plan.Time.GetElapsedTime(begun) < StreamLife)
+            for (var isStalled = false; !isFollowing || plan.Time.GetElapsedTime(begun) < StreamLife;)
             {
-                silence.CancelAfter(SilenceLimit);
+                if (!isStalled)
+                {
+                    silence.CancelAfter(SilenceLimit);
+                }
+
                 var next = reader.ReadLineAsync(stop.Token);
                 if (!next.IsCompleted || _unpublished >= MaxBatchedRevisions)
                 {
@@ -176,6 +180,9 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
 
                 var line = await next.ConfigureAwait(false) ?? throw new IOException("The node ended the stream.");
                 Volatile.Write(ref _contact, plan.Time.GetTimestamp());
+
+                // A node that cannot get a value keeps the stream alive without loading more. Another node may have the value.
+                isStalled = line.Length == 0 && loading is not null;
                 if (line.Length == 0)
                 {
                     continue;
