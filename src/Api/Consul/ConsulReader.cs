@@ -58,19 +58,20 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
     /// <summary>Fills <paramref name="rows"/>, and returns the position that all of them are from.</summary>
     public async Task<LogPosition> ReadAsync(ConsulRows rows, CancellationToken cancellation)
     {
-        // Also for one key, which is the first with its prefix: a get does not return its position.
-        var options = new ScanOptions { Prefix = query.Path, PageSize = query.IsList ? Limits.MaxScanRows : 1, Read = read };
+        // Also for one key: a get does not return its position. The range then ends behind that key, so that no other value is fetched.
+        byte[] end = query.IsList || query.Path.Length >= Limits.MaxKeyBytes ? [] : [.. query.Path, 0];
+        var options = new ScanOptions { Prefix = query.Path, End = end, PageSize = query.IsList ? Limits.MaxScanRows : 1, Read = read };
         LogPosition? first = null;
         var (cursor, last, isComplete) = (ReadOnlyMemory<byte>.Empty, LogPosition.None, false);
         while (!isComplete)
         {
             var page = await ReadPageAsync(options, cursor, cancellation).ConfigureAwait(false);
-            foreach (var (key, entry) in page.Rows.Where(row => query.IsList || row.Key.Span.SequenceEqual(query.Path)))
+            foreach (var (key, entry) in page.Rows)
             {
                 rows.Put(key, entry);
             }
 
-            (cursor, last, isComplete) = (page.Cursor, page.Position, page.Cursor.IsEmpty || (!query.IsList && page.Rows.Count > 0));
+            (cursor, last, isComplete) = (page.Cursor, page.Position, page.Cursor.IsEmpty);
             first ??= last;
         }
 

@@ -131,6 +131,7 @@ internal sealed partial class GrpcService(IApiNode node, AnswerMemory memory, IH
         {
             Prefix = request.Prefix.Memory, Prefixes = Parameters.ReadPrefixes([.. request.Prefixes.Select(static prefix => prefix.Memory)]),
             From = Parameters.ReadCursor(request.Cursor), WithInitialState = request.WithInitialState, WithAuthors = request.WithAuthors, WithLargeValues = false,
+            Trouble = request.WithInitialState ? WatchStreams.RefuseUntilStarted(context.GetHttpContext()) : null,
         };
         var client = await OpenAsync(context, request.Session).ConfigureAwait(false);
         node.OnWatch(context.GetHttpContext());

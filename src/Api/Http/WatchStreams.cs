@@ -27,7 +27,7 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
         var options = new WatchOptions
         {
             Prefixes = Parameters.ReadPrefixes(parameters.All("prefix")), From = from, WithInitialState = isInitial && from is null,
-            WithAuthors = parameters.Flag("authors"), WithLargeValues = false,
+            WithAuthors = parameters.Flag("authors"), WithLargeValues = false, Trouble = isInitial && from is null ? RefuseUntilStarted(context) : null,
         };
         parameters.ThrowIfUnknown();
         node.OnWatch(context);
@@ -99,6 +99,18 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
             await events.DisposeAsync().ConfigureAwait(false);
         }
     }
+
+    /// <summary>
+    /// For a watch that loads the initial state. If the node cannot supply the first page, the caller gets that error, so that it can use another
+    /// node or its own cache. Once the response has started, the watch waits.
+    /// </summary>
+    public static Action<QuicksilverException> RefuseUntilStarted(HttpContext context) => trouble =>
+    {
+        if (trouble.Code == QuicksilverErrorCode.Unavailable && !context.Response.HasStarted)
+        {
+            throw trouble;
+        }
+    };
 
     /// <summary>False where the headers are all that is wanted.</summary>
     private static async ValueTask<bool> StartAsync(HttpContext context, bool isForBrowsers)

@@ -2,6 +2,7 @@ using System.Text;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Policies;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
@@ -105,6 +106,11 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
         using var timed = Times?.Begin("get") ?? default;
         try
         {
+            if (request is { Stubs.Length: > 0, Requirement.OnBehalf: null } && reads.TryAdmit(request.Requirement) is { } admitted)
+            {
+                return await DownstreamValues.SupplyAsync(node, admitted, shard.Keyspace, request, cancellation).ConfigureAwait(false);
+            }
+
             return await reads.AnswerValuesAsync(
                 request.Requirement, new(shard.Keyspace, MayDefer: request.MayDefer, Hops: request.Hops),
                 (view, stubs) => _access.Judge(view, request.Requirement.OnBehalf, shard.Keyspace, (view, shard.Keyspace, request.Keys), AccessGate.MayReadAll) is { } refusal

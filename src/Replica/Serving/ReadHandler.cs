@@ -136,7 +136,7 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
                     return answer;
                 }
 
-                if (!await stubs.FetchAsync(cancellation).ConfigureAwait(false))
+                if (!await stubs.FetchAsync(isPaused: node.PauseProblem is not null, cancellation).ConfigureAwait(false))
                 {
                     return need.MayDefer ? answer : refuse(stubs.Refusal.Status, node.Answer(node.Store.Progress), stubs.Refusal.Problem);
                 }

@@ -104,6 +104,7 @@ internal static class StateReader
         var count = 0;
         long read = 0;
         long elsewhere = 0;
+        long stubbed = 0;
         ReadOnlyMemory<byte> cursor = default;
         var last = new byte[Limits.MaxKeyBytes];
         var lastLength = 0;
@@ -156,10 +157,12 @@ internal static class StateReader
             key.CopyTo(last);
             lastLength = key.Length;
             elsewhere += row.ElsewhereBytes;
+            stubbed += stubBytes;
             count++;
             read += key.Length + whole.ValueLength + whole.Metadata.Length;
         }
 
+        stubs?.OnPage(request.Cursor.Span, stubbed, cursor.Span);
         node.Reads.Add(stubs?.IsFirstRun == false ? 0 : count);
         var block = new ByteWriter(rows.Length + 5);
         block.WriteVarint(count);

@@ -205,7 +205,13 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
             }
         }
 
-        return Answer(view, request, new(changes.WrittenMemory), position with { Revision = to }) with { Authors = new(authors.WrittenMemory), Guards = new(guards.WrittenMemory) };
+        var answer = Answer(view, request, new(changes.WrittenMemory), position with { Revision = to });
+        if (changes.Length > 0 && view.Progress.HasStubs)
+        {
+            node.Values?.Admission.OnWatched(view, keyspace, request, answer);
+        }
+
+        return answer with { Authors = new(authors.WrittenMemory), Guards = new(guards.WrittenMemory) };
     }
 
     /// <summary>Why there is no such keyspace here; null where there is.</summary>

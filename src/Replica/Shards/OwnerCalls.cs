@@ -14,6 +14,7 @@ internal sealed class OwnerCalls(NodeId self, IValueSources sources, ValueCounts
     private static readonly TimeSpan SilentFor = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<NodeId, long> _silentSince = new();
+    private readonly ConcurrentDictionary<NodeId, Outage> _outages = new();
 
     /// <summary>Differs among the nodes of a region, so that they share the copies of a shard.</summary>
     private readonly int _turn = self.Value.Sum(letter => letter);
@@ -26,17 +27,13 @@ internal sealed class OwnerCalls(NodeId self, IValueSources sources, ValueCounts
     {
         var owners = layout.Owners[shard];
 
-        // In a cache-only region an owner is the one who asks the upstream.
-        if (layout.IsCacheOnly && owners.Contains(self))
-        {
-            return;
-        }
-
+        // In a cache-only region an owner asks the upstream for the other nodes, but not for an owner, nor for a relay that may be that upstream.
+        var isLocal = fetch.IsForDownstream || (layout.IsCacheOnly && owners.Contains(self));
         var order = owners.Select((_, i) => owners[(i + _turn + shard) % owners.Count]).Where(owner => owner != self).OrderBy(IsSilent).ToList();
         var calls = new List<Task>();
         foreach (var owner in order)
         {
-            var call = CallAsync(fetch, new(new(fetch.Keyspace, (ushort)shard), owner), numbers.FindAll(fetch.IsMissing));
+            var call = CallAsync(fetch, new(new(fetch.Keyspace, (ushort)shard), owner), numbers.FindAll(fetch.IsMissing), isLocal);
             calls.Add(call);
             if (!call.IsCompleted && owner != order[^1])
             {
@@ -61,20 +58,26 @@ internal sealed class OwnerCalls(NodeId self, IValueSources sources, ValueCounts
 
     private bool IsSilent(NodeId owner) => _silentSince.TryGetValue(owner, out var since) && time.GetElapsedTime(since) < SilentFor;
 
-    private async Task CallAsync(ValueFetch fetch, ShardCopy copy, List<int> numbers)
+    private async Task CallAsync(ValueFetch fetch, ShardCopy copy, List<int> numbers, bool isLocal)
     {
         if (numbers.Count == 0)
         {
             return;
         }
 
-        var request = new FetchRequest(fetch.Position, FetchBlocks.PackWanted(numbers.ConvertAll(i => fetch.Wanted[i])));
+        var request = new FetchRequest(fetch.Position, FetchBlocks.PackWanted(numbers.ConvertAll(i => fetch.Wanted[i])))
+        {
+            IsLocal = isLocal, IsBulk = !fetch.FillsCache,
+        };
+        var outage = _outages.GetOrAdd(copy.Node, static (_, clock) => new(clock), time);
         if (await sources.AskOwnerAsync(copy, request).ConfigureAwait(false) is not { } answer || !TryRead(answer, numbers.Count, out var values))
         {
             _silentSince[copy.Node] = time.GetTimestamp();
+            outage.OnFailure(fetch);
             return;
         }
 
+        outage.OnAnswer();
         if (answer.State == CopyState.Filling)
         {
             _silentSince[copy.Node] = time.GetTimestamp();

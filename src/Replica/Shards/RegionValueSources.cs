@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
 using Quicksilver.Model;
@@ -21,11 +22,19 @@ internal sealed class RegionValueSources(IRegionLinks links, IHubReader upstream
     // Together with the wait for a revision they fit into the time that a caller waits for an answer.
     private static readonly TimeSpan OwnerLimit = TimeSpan.FromSeconds(1), UpstreamLimit = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long a read waits for the link to an owner that was down: long enough to connect to one that is back.</summary>
+    private static readonly TimeSpan ReconnectLimit = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>For this long after a failed wait, reads do not wait for that link at all. They still make it reconnect.</summary>
+    private static readonly TimeSpan SkipFor = TimeSpan.FromMilliseconds(500);
+
+    private readonly ConcurrentDictionary<NodeId, long> _downAt = new();
+
     public async ValueTask<FetchAnswer?> AskOwnerAsync(ShardCopy copy, FetchRequest request)
     {
         try
         {
-            if (await links.ConnectAsync(copy.Node).ConfigureAwait(false) is not var (grains, lost))
+            if (await ConnectAsync(copy.Node).ConfigureAwait(false) is not var (grains, lost))
             {
                 return null;
             }
@@ -45,6 +54,33 @@ internal sealed class RegionValueSources(IRegionLinks links, IHubReader upstream
             // A link that has just closed, or a node of an older build. The next source is asked.
             return null;
         }
+    }
+
+    private async ValueTask<(IGrainFactory Grains, CancellationToken Lost)?> ConnectAsync(NodeId owner)
+    {
+        var connecting = links.ConnectAsync(owner).AsTask();
+        if (!connecting.IsCompleted && _downAt.TryGetValue(owner, out var downAt))
+        {
+            if (time.GetElapsedTime(downAt) < SkipFor)
+            {
+                return null;
+            }
+
+            await ((Task)connecting).WaitAsync(ReconnectLimit, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        else
+        {
+            await connecting.ConfigureAwait(false);
+        }
+
+        if (connecting.IsCompleted && await connecting.ConfigureAwait(false) is { } link)
+        {
+            _downAt.TryRemove(owner, out _);
+            return link;
+        }
+
+        _downAt[owner] = time.GetTimestamp();
+        return null;
     }
 
     public async ValueTask<GetManyAnswer?> AskUpstreamAsync(KeyspaceId keyspace, GetManyRequest request)

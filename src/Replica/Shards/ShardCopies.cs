@@ -22,58 +22,25 @@ internal sealed class ShardCopies(ValueResolver resolver, ShardMover mover, IVal
         using (var view = Store.AcquireView())
         {
             (table, position) = (Store.Shards.Of(view).Table, view.Position);
-            fetch = new(shard.Keyspace, wanted, request.Position) { OnValue = table.Current.IsCacheOnly ? CacheFetched : null };
-            FindInRows(view, fetch);
-
-            // An owner that is ahead of the caller has replaced the row, and has the older value in its change log.
-            if (Array.IndexOf(fetch.Values, null) >= 0)
+            fetch = new(shard.Keyspace, wanted, request.Position)
             {
-                ValueResolver.FindInLog(view, fetch);
-            }
+                FillsCache = !request.IsBulk, OnValue = table.Current.IsCacheOnly ? resolver.OnSupplied : null,
+            };
+            var differing = LocalValues.Find(Store, view, fetch);
+            resolver.Counts.AddMismatch(position.History == request.Position.History ? differing.Count : 0);
         }
 
-        if (table.Current.IsCacheOnly)
+        if (table.Current.IsCacheOnly && !request.IsLocal)
         {
             await resolver.Upstream.FetchAsync(fetch).ConfigureAwait(false);
         }
 
-        if (Array.IndexOf(fetch.Values, null) >= 0 && request.Position.History == position.History && request.Position.Revision > position.Revision)
+        if (fetch.HasMissing && request.Position.History == position.History && request.Position.Revision > position.Revision)
         {
             sources.OnBehind();
         }
 
         return new(position, FetchBlocks.PackValues(fetch.Values), StateOf(table, shard.Number));
-    }
-
-    private void CacheFetched(ValueFetch fetch, int number, ValueSource source)
-    {
-        if (source is ValueSource.Log or ValueSource.Upstream)
-        {
-            resolver.Cache(fetch, number, source);
-        }
-    }
-
-    private void FindInRows(View view, ValueFetch fetch)
-    {
-        for (var i = 0; i < fetch.Wanted.Count; i++)
-        {
-            var (key, revision, stub) = fetch.Wanted[i];
-            using var row = view.Get(fetch.Keyspace, key.Span);
-            if (row.Found && !row.Row.IsStub && row.Row.ValueLength == stub.Length && fetch.TryTake(i, row.Row.Value.ToArray(), ValueSource.Owner))
-            {
-                continue;
-            }
-
-            if (row.Found && row.Row.Revision == revision && view.Position.History == fetch.Position.History && row.Row.Stub != stub)
-            {
-                resolver.Counts.AddMismatch();
-            }
-
-            if (view.Progress.HasStubs && Store.Cache.Find(fetch.Keyspace, key.Span, stub) is { } cached)
-            {
-                fetch.TryTake(i, cached, ValueSource.Cache);
-            }
-        }
     }
 
     private CopyState StateOf(ShardTable table, int shard)

@@ -5,7 +5,7 @@ using Quicksilver.Storage;
 namespace Quicksilver.Replica;
 
 /// <summary>How a read needs the values behind stubs.</summary>
-/// <param name="IsScan">True if they are not to enter the cache.</param>
+/// <param name="IsScan">True if they enter the cache only as far as <see cref="CacheAdmission"/> allows, and never the row cache.</param>
 /// <param name="MayDefer">As <see cref="GetManyRequest.MayDefer"/>.</param>
 /// <param name="Hops">As <see cref="GetManyRequest.Hops"/>.</param>
 internal readonly record struct ValueNeed(KeyspaceId Keyspace, bool IsScan = false, bool MayDefer = false, byte Hops = 0);
@@ -30,6 +30,8 @@ internal sealed class StubRead(ValueResolver resolver, ValueNeed need)
     private int _fetches;
     private int _runs;
     private bool _wasOverloaded;
+    private bool _isWorthRetry;
+    private bool _fillsCache = !need.IsScan;
 
     /// <summary>True if the last run lacked values, so that its result is not an answer.</summary>
     public bool HasMissing => _missing is not null;
@@ -52,7 +54,7 @@ internal sealed class StubRead(ValueResolver resolver, ValueNeed need)
 
         // What has changed since the first run is in the change log of this very View, so a busy key cannot starve the read.
         var fetch = NewFetch(missing);
-        ValueResolver.FindInLog(view, fetch);
+        LocalValues.FindInLog(view, fetch);
         Remember(fetch, isFinal: false);
         (_missing, _runs) = (null, _runs + 1);
         return read(view, this);
@@ -95,6 +97,10 @@ internal sealed class StubRead(ValueResolver resolver, ValueNeed need)
         }
     }
 
+    /// <summary>A run of a scan has made a page. See <see cref="CacheAdmission.AdmitPage"/>.</summary>
+    public void OnPage(ReadOnlySpan<byte> cursor, long bytes, ReadOnlySpan<byte> next) =>
+        _fillsCache = resolver.Admission.AdmitPage(cursor, bytes, next);
+
     /// <summary>A page has ended before the row whose value was missing last.</summary>
     public void ForgetMissing() => _missing = null;
 
@@ -102,7 +108,8 @@ internal sealed class StubRead(ValueResolver resolver, ValueNeed need)
     /// Fetches what the last run lacked. True if the read is to run again. False if it has failed, or if it may defer and <see cref="DeferAfter"/> has passed:
     /// the fetch goes on then, and fills the cache.
     /// </summary>
-    public async ValueTask<bool> FetchAsync(CancellationToken cancellation)
+    /// <param name="isPaused">True if the node does not apply, so that it cannot catch up with a source.</param>
+    public async ValueTask<bool> FetchAsync(bool isPaused, CancellationToken cancellation)
     {
         var missing = _missing!;
         _missing = null;
@@ -110,11 +117,12 @@ internal sealed class StubRead(ValueResolver resolver, ValueNeed need)
         if (failed > 0 || ++_fetches > MaxFetches)
         {
             resolver.Counts.Add(ValueSource.Nobody, need.MayDefer ? 0 : Math.Max(failed, 1));
+            _isWorthRetry |= failed == 0;
             return false;
         }
 
         var fetch = NewFetch(missing);
-        var fetching = resolver.FetchAsync(fetch);
+        var fetching = resolver.FetchSharedAsync(fetch);
         if (need.MayDefer && !fetching.IsCompleted)
         {
             await fetching.WaitAsync(DeferAfter, resolver.Time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -126,23 +134,34 @@ internal sealed class StubRead(ValueResolver resolver, ValueNeed need)
         }
 
         await fetching.WaitAsync(cancellation).ConfigureAwait(false);
-        if (!need.MayDefer)
+        if (!need.MayDefer && !isPaused)
         {
             await resolver.CatchUpAsync(fetch, cancellation).ConfigureAwait(false);
         }
 
-        _wasOverloaded = fetch.IsOverloaded;
+        (_wasOverloaded, _isWorthRetry) = (fetch.IsOverloaded, fetch.IsWorthRetry);
         Remember(fetch, isFinal: true);
         return true;
     }
 
     /// <summary>What to answer after <see cref="FetchAsync"/> has returned false.</summary>
-    public (ReadStatus Status, string? Problem) Refusal => _wasOverloaded
-        ? (ReadStatus.Overloaded, null)
-        : (ReadStatus.ValueUnavailable, $"The key exists, but node '{resolver.Store.Options.Node}' does not keep its value, and neither an owner of its shard nor the upstream has supplied it");
+    public (ReadStatus Status, string? Problem) Refusal
+    {
+        get
+        {
+            if (_wasOverloaded)
+            {
+                return (ReadStatus.Overloaded, null);
+            }
+
+            return (
+                _isWorthRetry ? ReadStatus.ValueUnavailable : ReadStatus.NoValueSource,
+                $"The key exists, but node '{resolver.Store.Options.Node}' does not keep its value, and neither an owner of its shard nor the upstream has supplied it");
+        }
+    }
 
     private ValueFetch NewFetch(List<WantedValue> missing) =>
-        new(need.Keyspace, missing, _position) { Hops = need.Hops, OnValue = need.IsScan ? resolver.OnScannedValue : resolver.OnValue };
+        new(need.Keyspace, missing, _position) { Hops = need.Hops, FillsCache = _fillsCache, OnValue = resolver.OnValue };
 
     /// <param name="isFinal">True if all sources were asked.</param>
     private void Remember(ValueFetch fetch, bool isFinal)

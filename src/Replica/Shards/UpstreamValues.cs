@@ -3,122 +3,83 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Replica;
 
-/// <summary>Asks the upstream for values, by an eventual read. A value that is on its way already is not asked for again. Safe for concurrent use.</summary>
-internal sealed class UpstreamValues(IValueSources sources, ValueCounts counts)
+/// <summary>
+/// Asks the upstream for the values behind stubs, by an eventual read that names the stubs. <see cref="DownstreamValues"/> answers it.
+/// Safe for concurrent use.
+/// </summary>
+internal sealed class UpstreamValues
 {
-    /// <summary>Most values that are on their way, and most bytes of them. Beyond that a read is answered Overloaded.</summary>
-    public const int MaxValues = 20_000, MaxBytes = 64 << 20;
-
     /// <summary>More than a chain of regions and relays has. It ends a read that goes round while nodes change their upstreams.</summary>
     public const byte MaxHops = 16;
 
-    private readonly Lock _gate = new();
-    private readonly Dictionary<(KeyspaceId, WantedValue), (Task<Supplied> Call, int Number)> _pending = [];
-    private long _pendingBytes;
+    private readonly IValueSources _sources;
+    private readonly ValueCounts _counts;
+    private readonly Outage _outage;
+    private readonly SharedFetches _shared;
 
-    /// <param name="Position">Of the upstream; the default if it did not answer.</param>
-    private sealed record Supplied(LogPosition Position, byte[]?[] Values);
-
-    public async Task FetchAsync(ValueFetch fetch)
+    public UpstreamValues(IValueSources sources, ValueCounts counts, TimeProvider time)
     {
-        var missing = fetch.Missing();
-        if (missing.Count == 0 || fetch.Hops >= MaxHops)
-        {
-            return;
-        }
-
-        var call = new TaskCompletionSource<Supplied>(TaskCreationOptions.RunContinuationsAsynchronously);
-        List<WantedValue> asked;
-        List<(Task<Supplied> Call, int Number)> awaited;
-        lock (_gate)
-        {
-            asked = [.. missing.Select(i => fetch.Wanted[i]).Distinct().Where(wanted => !_pending.ContainsKey((fetch.Keyspace, wanted)))];
-            var bytes = asked.Sum(wanted => wanted.Stub.Length);
-            if (_pending.Count + asked.Count > MaxValues || _pendingBytes + bytes > MaxBytes)
-            {
-                fetch.IsOverloaded = true;
-                return;
-            }
-
-            _pendingBytes += bytes;
-            for (var i = 0; i < asked.Count; i++)
-            {
-                _pending.Add((fetch.Keyspace, asked[i]), (call.Task, i));
-            }
-
-            awaited = missing.ConvertAll(i => _pending[(fetch.Keyspace, fetch.Wanted[i])]);
-        }
-
-        if (asked.Count > 0)
-        {
-            await AskAsync(fetch, asked, call).ConfigureAwait(false);
-        }
-
-        for (var i = 0; i < missing.Count; i++)
-        {
-            var supplied = await awaited[i].Call.ConfigureAwait(false);
-            if (supplied.Values[awaited[i].Number] is not { } value || !fetch.TryTake(missing[i], value, ValueSource.Upstream))
-            {
-                fetch.OnLacked(supplied.Position);
-            }
-        }
+        (_sources, _counts, _outage) = (sources, counts, new(time));
+        _shared = new(AskAsync);
     }
 
-    private async Task AskAsync(ValueFetch fetch, List<WantedValue> asked, TaskCompletionSource<Supplied> call)
+    public Task FetchAsync(ValueFetch fetch) => fetch.HasMissing && fetch.Hops < MaxHops ? _shared.FetchAsync(fetch) : Task.CompletedTask;
+
+    private async Task AskAsync(ValueFetch fetch)
     {
-        var supplied = new Supplied(default, new byte[asked.Count][]);
+        var keys = ReadBlocks.PackKeys([.. fetch.Wanted.Select(wanted => wanted.Key)]);
+        var request = new GetManyRequest(new(ReadConsistency.Eventual, default, default, false), keys)
+        {
+            Hops = (byte)(fetch.Hops + 1), Stubs = FetchBlocks.PackStubs(fetch.Wanted), IsBulk = !fetch.FillsCache,
+        };
+        _counts.AddUpstreamCall();
+        var answer = await _sources.AskUpstreamAsync(fetch.Keyspace, request).ConfigureAwait(false);
+        if (answer is null || answer.Status is ReadStatus.Unavailable or ReadStatus.ValueUnavailable)
+        {
+            _outage.OnFailure(fetch);
+        }
+        else
+        {
+            _outage.OnAnswer();
+            fetch.IsOverloaded = answer.Status == ReadStatus.Overloaded;
+        }
+
         try
         {
-            var request = new GetManyRequest(new(ReadConsistency.Eventual, default, default, false), ReadBlocks.PackKeys(asked.ConvertAll(wanted => wanted.Key)))
+            if (answer?.Status == ReadStatus.Ok)
             {
-                Hops = (byte)(fetch.Hops + 1),
-            };
-            counts.AddUpstreamCall();
-            if (await sources.AskUpstreamAsync(fetch.Keyspace, request).ConfigureAwait(false) is { } answer)
-            {
-                // Without rows the position still tells: the keyspace may have been deleted.
-                supplied = supplied with { Position = answer.Context.Position };
-                Unpack(answer, asked, answer.Context.Position.History == fetch.Position.History, supplied.Values);
+                Unpack(answer, fetch);
             }
         }
         catch (MalformedDataException)
         {
             // What was read before counts, because each value is checked.
         }
-        finally
-        {
-            lock (_gate)
-            {
-                asked.ForEach(wanted => _pending.Remove((fetch.Keyspace, wanted)));
-                _pendingBytes -= asked.Sum(wanted => wanted.Stub.Length);
-            }
 
-            call.SetResult(supplied);
+        // Without rows the position still tells: the keyspace may have been deleted.
+        if (answer is not null && fetch.HasMissing)
+        {
+            fetch.OnLacked(answer.Context.Position);
         }
     }
 
-    private void Unpack(GetManyAnswer answer, List<WantedValue> asked, bool isSameHistory, byte[]?[] values)
+    private void Unpack(GetManyAnswer answer, ValueFetch fetch)
     {
         var reader = new ByteReader(answer.Rows.Span);
-        if (answer.Status != ReadStatus.Ok || reader.ReadCount(Limits.MaxKeysPerRead, "the number of rows") != asked.Count)
+        if (reader.ReadCount(Limits.MaxKeysPerRead, "the number of rows") != fetch.Wanted.Count)
         {
             return;
         }
 
-        for (var i = 0; i < asked.Count; i++)
+        var isSameHistory = answer.Context.Position.History == fetch.Position.History;
+        for (var i = 0; i < fetch.Wanted.Count; i++)
         {
-            if (ReadBlocks.ReadRow(ref reader, out var row) != RowState.Found || row.IsReference)
+            var state = ReadBlocks.ReadRow(ref reader, out var row);
+            fetch.IsWorthRetry |= state == RowState.AskAgain;
+            if (state == RowState.Found && !row.IsReference && !fetch.TryTake(i, row.Value.ToArray(), ValueSource.Upstream)
+                && isSameHistory && row.Revision == fetch.Wanted[i].Revision)
             {
-                continue;
-            }
-
-            if (asked[i].Stub.Matches(row.Value))
-            {
-                values[i] = row.Value.ToArray();
-            }
-            else if (isSameHistory && row.Revision == asked[i].Revision)
-            {
-                counts.AddMismatch();
+                _counts.AddMismatch();
             }
         }
     }

@@ -21,7 +21,7 @@ internal sealed class ValueCounts
 
     public void Add(ValueSource source, int values = 1) => Interlocked.Add(ref _bySource[(int)source], values);
 
-    public void AddMismatch() => Interlocked.Increment(ref _mismatches);
+    public void AddMismatch(int values = 1) => Interlocked.Add(ref _mismatches, values);
 
     public void AddUpstreamCall() => Interlocked.Increment(ref _upstreamCalls);
 }

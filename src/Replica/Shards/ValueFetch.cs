@@ -33,11 +33,22 @@ internal sealed class ValueFetch(KeyspaceId keyspace, IReadOnlyList<WantedValue>
     /// <summary>As <see cref="Contracts.GetManyRequest.Hops"/>, of the read that needs the values.</summary>
     public byte Hops { get; init; }
 
+    /// <summary>True for a node that has this one as its upstream. It may be an owner, so owners must not pass the fetch on.</summary>
+    public bool IsForDownstream => Hops > 0;
+
+    /// <summary>True if <see cref="OnValue"/> caches the values, and other nodes may. False for a move and for a big scan.</summary>
+    public bool FillsCache { get; init; }
+
     /// <summary>Is told of each value that comes, with its number.</summary>
     public Action<ValueFetch, int, ValueSource>? OnValue { get; init; }
 
-    /// <summary>True if the upstream was not asked, because too many values wait for it.</summary>
+    /// <summary>True if a source was not asked, because too many values wait for it.</summary>
     public bool IsOverloaded { get; set; }
+
+    /// <summary>True if a source has failed that is not known to be down, so that a retry may get what is missing.</summary>
+    public bool IsWorthRetry { get; set; }
+
+    public bool HasMissing => Array.IndexOf(Values, null) >= 0;
 
     /// <summary>The highest revision of the sources that lacked a value and are ahead of <see cref="Position"/>; none if no such source has answered.</summary>
     public Revision Ahead
@@ -70,6 +81,14 @@ internal sealed class ValueFetch(KeyspaceId keyspace, IReadOnlyList<WantedValue>
         }
 
         return true;
+    }
+
+    /// <summary>Another fetch has asked the sources for a value of this one, and has not got it.</summary>
+    public void OnFailed(ValueFetch other)
+    {
+        IsOverloaded |= other.IsOverloaded;
+        IsWorthRetry |= other.IsWorthRetry;
+        OnLacked(other.Position with { Revision = other.Ahead });
     }
 
     /// <summary>A source at this position did not have a value. Positions of two histories are not compared.</summary>

@@ -134,6 +134,35 @@ public sealed class EdgeTests(ShardedCluster sharded) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Consul_fetches_only_the_values_that_it_returns_and_each_of_them_once()
+    {
+        Cluster[Edge].Store.Cache.Delete();
+        using var consul = new ConsulClient(HttpOf(await AddPrincipalAsync("consul", BeforeTable)), $"https://127.0.0.1:{Cluster.ConsulPort(Edge)}");
+        Assert.Equal("", (await consul.GetAsync("k1")).Body);
+        Assert.Contains("k19", (await consul.GetAsync("k1?keys")).Body, StringComparison.Ordinal);
+        Assert.Equal(0, FromOwners);
+        foreach (var query in new[] { "k20?raw", "k3?recurse", "k20", "k3?recurse", "k31" })
+        {
+            Assert.NotEmpty((await consul.GetAsync(query)).Body);
+        }
+
+        Assert.Equal((11, _upstreamCalls), (FromOwners, UpstreamCalls));
+    }
+
+    [Fact]
+    public async Task An_edge_that_does_not_apply_gets_a_replaced_value_from_the_kept_rows_of_the_hub()
+    {
+        await sharded.CreateAgedAsync("s-held");
+        using (new HeldStore(Cluster[Edge].Store))
+        {
+            await sharded.WriteAsync("s-held", ["k00"], "second");
+            await Task.WhenAll(Owners.Select(owner => Cluster.LevelAsync(owner, Stop)));
+            var briefly = ReadOptions.Eventual with { Deadline = TimeSpan.FromSeconds(10) };
+            Assert.Equal(ValueOf("k00"), (await _client.Keyspace("s-held").GetAsync("k00", briefly, Stop))!.Text);
+        }
+    }
+
+    [Fact]
     public async Task Scans_have_all_values_in_both_directions_and_keys_need_no_owner()
     {
         await sharded.CreateAgedAsync("s-scans");
@@ -145,8 +174,8 @@ public sealed class EdgeTests(ShardedCluster sharded) : IAsyncLifetime
         Assert.Equal(rows, await keyspace.ScanAsync(new() { PageSize = 25 }, Stop).Select(row => (row.Key, row.Entry.Text)).ToListAsync(Stop));
         Assert.Equal(Enumerable.Reverse(rows), await keyspace.ScanAsync(new() { PageSize = 25, Reverse = true }, Stop).Select(row => (row.Key, row.Entry.Text)).ToListAsync(Stop));
 
-        // Each scan has fetched all values: none has entered the cache.
-        Assert.Equal((2 * Keys.Length, _upstreamCalls), (FromOwners, UpstreamCalls));
+        // The second scan has found all values in the cache.
+        Assert.Equal((Keys.Length, _upstreamCalls), (FromOwners, UpstreamCalls));
     }
 
     [Fact]
@@ -268,8 +297,14 @@ public sealed class EdgeTests(ShardedCluster sharded) : IAsyncLifetime
         settings.AddQuicksilverConfiguration("s-app-settings", options =>
             (options.ConnectionString, options.StartTimeout) = ($"Endpoint={http.BaseAddress};Credentials={credentials}", Eventually.Deadline));
         Assert.Equal(Keys.Select(key => ValueOf(key)), Keys.Select(key => settings[key]));
-        await sharded.WriteAsync("s-app-settings", ["k00"], "second");
+        await sharded.WriteAsync("s-app-settings", ["k00", "added"], "second");
         await Eventually.TrueAsync(() => settings["k00"] == ValueOf("k00", "second"), "the new setting", Stop);
         AssertServedByOwners();
+
+        // All of it is cached, also the setting that only the watch has delivered.
+        var fetched = FromOwners;
+        (await Ofrep.PostAsync(http, "s-app-flags", null, Ofrep.Context("eve"))).AssertIs(200, "\"key\":\"b\"");
+        Assert.Equal(Keys.Length + 1, await _client.Keyspace("s-app-settings").ScanAsync(cancellation: Stop).CountAsync(Stop));
+        Assert.Equal(fetched, FromOwners);
     }
 }

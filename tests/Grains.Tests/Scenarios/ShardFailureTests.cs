@@ -1,4 +1,6 @@
 using System.Buffers;
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
@@ -33,9 +35,13 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
     private static async Task AssertReadsAsync(IKeyspace keyspace, string[] keys, string version = "first") =>
         Assert.Equal(keys.Select(key => ValueOf(key, version)), (await keyspace.GetManyAsync([.. keys.Select(key => (Key)key)], cancellation: Stop)).Select(entry => entry?.Text));
 
-    /// <summary>Reads all keys without filling the cache.</summary>
-    private static async Task AssertScansAsync(IKeyspace keyspace, string[] changed) => Assert.Equal(
-        Keys.Select(key => ValueOf(key, changed.Contains(key) ? "second" : "first")), await keyspace.ScanAsync(cancellation: Stop).Select(row => row.Entry.Text).ToListAsync(Stop));
+    /// <summary>Reads all keys, and leaves the cache of the edge empty.</summary>
+    private async Task AssertScansAsync(IKeyspace keyspace, string[] changed)
+    {
+        var values = await keyspace.ScanAsync(cancellation: Stop).Select(row => row.Entry.Text).ToListAsync(Stop);
+        Assert.Equal(Keys.Select(key => ValueOf(key, changed.Contains(key) ? "second" : "first")), values);
+        Cluster[Edge].Store.Cache.Delete();
+    }
 
     /// <summary>No attempt has an answer. On a busy machine some time out before the node has told why.</summary>
     private static Task AssertUnavailableAsync(Func<Task> read, string reason)
@@ -74,10 +80,23 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
         await AssertUnavailableAsync(async () => await keyspace.GetAsync(missed[0], Briefly, Stop), "The key exists");
         await AssertUnavailableAsync(async () => await keyspace.GetAsync(missed[1], ReadOptions.Eventual with { Deadline = Briefly.Deadline }, Stop), "The key exists");
         await AssertUnavailableAsync(async () => await keyspace.ScanPageAsync(new() { Read = Briefly }, default, Stop), "The key exists");
+        await AssertLoadIsRefusedAsync("s-down");
 
         await sharded.HealAsync();
         await AssertScansAsync(keyspace, missed);
         Assert.Equal(await sharded.KeysOfAsync("s-down", "eu-2"), sharded.KeptKeysOf("eu-2", "s-down"));
+    }
+
+    /// <summary>The node does not retry until its deadline, which is as long as the patience of the test.</summary>
+    private async Task AssertLoadIsRefusedAsync(string keyspace)
+    {
+        using var certificate = X509Certificate2.CreateFromPemFile(sharded.Certificate, sharded.PathOf("ca/app.key"));
+        using var http = new HttpClient(
+            new SocketsHttpHandler { SslOptions = new() { ClientCertificates = [certificate], RemoteCertificateValidationCallback = (_, _, _, _) => true } });
+        http.Timeout = TimeSpan.FromSeconds(7);
+        using var response = await http.GetAsync(new Uri($"https://127.0.0.1:{Cluster.HttpPort(Edge)}/v1/{keyspace}?watch&initial"), Stop);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode);
+        Assert.Contains("The key exists", await response.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
     }
 
     /// <summary>The edge keeps its cache, and reaches the owners that it knew.</summary>
@@ -93,6 +112,7 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
             await AssertReadsAsync(keyspace, cached);
             Assert.Equal(0, sharded.CountsOf(Edge).Sources.Owner);
             await AssertScansAsync(keyspace, changed);
+            await AssertReadsAsync(keyspace, cached);
         }
         finally
         {

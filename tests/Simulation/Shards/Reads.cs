@@ -28,7 +28,8 @@ internal sealed class Reads : IHubReader, ILogClock
     {
         _store = store;
         var node = new NodeContext(store.Options.Node, resolver is null ? NodeRole.Hub : NodeRole.Replica, SimulatedRegion.Name, "", [], store, this) { Values = resolver };
-        Calls = new(node, new(node, this, new() { MaxWait = TimeSpan.Zero }, time), watches: null!, history: null!, commits: null!);
+        var reads = new ReadHandler(node, this, new() { MaxWait = TimeSpan.Zero }, time);
+        Calls = new(node, reads, new(node, reads, new(), time), history: null!, commits: null!);
     }
 
     public NodeCalls Calls { get; }
@@ -38,6 +39,20 @@ internal sealed class Reads : IHubReader, ILogClock
     TimeSpan? ILogClock.Age => null;
 
     public Task<Answer> GetAsync(params string[] keys) => GetAsync(keys, Eventual);
+
+    /// <summary>Reads all pages of a scan.</summary>
+    public async Task ScanAllAsync(string prefix, int pageRows)
+    {
+        Payload cursor = default;
+        do
+        {
+            var request = new ScanRequest(Eventual, new(Encoding.ASCII.GetBytes(prefix)), default, default, pageRows, cursor);
+            var answer = await Calls.ScanAsync(HubStore.Flags, request, CancellationToken.None);
+            Assert.Equal(ReadStatus.Ok, answer.Status);
+            cursor = answer.Cursor;
+        }
+        while (cursor.Length > 0);
+    }
 
     public async Task<Answer> GetAsync(string[] keys, ReadRequirement requirement, bool mayDefer = false, byte hops = 0)
     {

@@ -73,6 +73,12 @@ internal sealed class SimulatedNode : IValueSources, IDisposable
     /// <summary>False if it answers no call.</summary>
     public bool IsUp { get; set; } = true;
 
+    /// <summary>Its upstream; null for the hub.</summary>
+    public SimulatedNode? Relay { get; set; }
+
+    /// <summary>What the upstream understands of a request.</summary>
+    public Func<GetManyRequest, GetManyRequest> OnRequest { get; set; } = request => request;
+
     /// <summary>Whom it has asked for values.</summary>
     public ConcurrentQueue<string> Asked { get; } = new();
 
@@ -215,7 +221,8 @@ internal sealed class SimulatedNode : IValueSources, IDisposable
         try
         {
             await BeforeCall(Hub);
-            var answer = _region.IsCutOff ? null : await _region.Hub.Reads.Calls.GetManyAsync(new(keyspace, 0), request, CancellationToken.None);
+            var upstream = Relay?.Reads ?? (_region.IsCutOff ? null : _region.Hub.Reads);
+            var answer = upstream is null ? null : await upstream.Calls.GetManyAsync(new(keyspace, 0), OnRequest(request), CancellationToken.None);
             AfterCall();
             return answer;
         }

@@ -23,6 +23,9 @@ public sealed class StubReadTests : IDisposable
 
     private SimulatedHub Hub => _region.Hub;
 
+    /// <summary>Such an upstream does not know stubs, and answers with the current values.</summary>
+    private static GetManyRequest OfOlderBuild(GetManyRequest request) => request with { Stubs = default };
+
     [Fact]
     public async Task The_second_owner_is_asked_after_20_ms_and_a_silent_one_last_for_ten_seconds()
     {
@@ -78,7 +81,7 @@ public sealed class StubReadTests : IDisposable
     {
         var edge = _region.Add("e");
         var values = _region.Fill(Layout("e", isCacheOnly: true), "k", "l");
-        Assert.Equal(ReadStatus.ValueUnavailable, (await edge.Reads.GetAsync(["k"], Reads.Eventual, hops: UpstreamValues.MaxHops)).Status);
+        Assert.Equal(ReadStatus.NoValueSource, (await edge.Reads.GetAsync(["k"], Reads.Eventual, hops: UpstreamValues.MaxHops)).Status);
         Assert.Empty(edge.Asked);
 
         edge.BeforeCall = _ => _held.Task;
@@ -90,8 +93,8 @@ public sealed class StubReadTests : IDisposable
     }
 
     [Theory]
-    [InlineData(UpstreamValues.MaxValues, 65)]
-    [InlineData(UpstreamValues.MaxBytes / Limits.MaxValueBytes, Limits.MaxValueBytes)]
+    [InlineData(SharedFetches.MaxValues, 65)]
+    [InlineData(SharedFetches.MaxBytes / Limits.MaxValueBytes, Limits.MaxValueBytes)]
     public async Task A_read_is_overloaded_while_too_much_waits_for_the_upstream(int count, int bytes)
     {
         var edge = _region.Add("e");
@@ -149,6 +152,7 @@ public sealed class StubReadTests : IDisposable
     {
         var (edge, owner) = (_region.Add("e"), _region.Add("a"));
         var last = _region.Fill(Layout("a"), "k")[0];
+        edge.OnRequest = OfOlderBuild;
         edge.BeforeCall = _ =>
         {
             last = Hub.Put("k");
@@ -190,6 +194,7 @@ public sealed class StubReadTests : IDisposable
         Hub.Write(new(Layout("a")));
         owner.Pull(Hub.Store);
         var newer = Hub.Put("k");
+        edge.OnRequest = OfOlderBuild;
         var read = edge.Reads.GetAsync("k");
         Assert.Equal((false, 1), (read.IsCompleted, edge.TimesBehind));
         _time.Advance(TimeSpan.FromSeconds(2));
@@ -220,18 +225,130 @@ public sealed class StubReadTests : IDisposable
     }
 
     [Fact]
-    public async Task A_scan_does_not_fill_the_cache_and_apply_refreshes_what_a_get_has_put_there()
+    public async Task A_small_scan_fills_the_cache_and_apply_refreshes_it()
     {
         var (edge, _) = (_region.Add("e", cacheBytes: 64 << 20), _region.Add("a"));
         var values = _region.Fill(Layout("a"), "k");
         Assert.Equal(values, (await edge.Reads.ScanAsync(10, Reads.Eventual)).Values);
-        await edge.Reads.GetAsync("k");
-        Assert.Equal(2, edge.Asked.Count);
+        Assert.Equal(values, (await edge.Reads.GetAsync("k")).Values);
 
         var newer = Hub.Put("k");
         _region.Level();
         Assert.Equal([newer], (await edge.Reads.GetAsync("k")).Values);
-        Assert.Equal((2, 1), (edge.Asked.Count, edge.Resolver.Counts.Sources.Cache));
+        Assert.Equal((1, 2), (edge.Asked.Count, edge.Resolver.Counts.Sources.Cache));
+    }
+
+    [Fact]
+    public async Task A_big_scan_or_watch_adds_an_eighth_of_the_cache_at_most_on_every_node_however_often_it_runs()
+    {
+        const int CacheBytes = 8 << 20, ValueBytes = CacheBytes / 8 / 4;
+        var (edge, owner, relay) = (_region.Add("e", CacheBytes), _region.Add("a", CacheBytes), _region.Add("r", CacheBytes));
+        (edge.Relay, owner.Relay) = (relay, relay);
+        _region.Fill(Layout("a", isCacheOnly: true));
+        var start = edge.Position;
+        var values = Enumerable.Range(0, 6).SelectMany(i => new[] { $"s{i}", $"w{i}" }).ToDictionary(key => key, key => Hub.Put(key, ValueBytes));
+        _region.Level();
+        IEnumerable<string> CachedAt(SimulatedNode node) => values.Keys.Order().Where(
+            key => node.Store.Cache.Find(HubStore.Flags, Key.From(key).Span, Stub.Of(System.Text.Encoding.ASCII.GetBytes(values[key]))) is not null);
+
+        for (var after = start; after != edge.Position;)
+        {
+            var request = new WatchRequest(Reads.Eventual, new("w"u8.ToArray()), after, ValueBytes, TimeSpan.Zero);
+            after = (await edge.Reads.Calls.WatchAsync(HubStore.Flags, request, Stop)).To;
+        }
+
+        Assert.Equal(["w0", "w1", "w2", "w3"], CachedAt(edge));
+        _region.Nodes.ForEach(node => node.TruncateLog());
+        await edge.Reads.ScanAllAsync("s", pageRows: 2);
+        await edge.Reads.ScanAllAsync("s", pageRows: 2);
+        Assert.All(_region.Nodes, node => Assert.Equal(["s0", "s1", "s2", "s3"], CachedAt(node).Where(key => key[0] == 's')));
+    }
+
+    [Fact]
+    public async Task Readers_of_one_value_share_one_call_to_its_owner_also_if_the_first_is_cancelled()
+    {
+        var (edge, _) = (_region.Add("e", cacheBytes: 64 << 20), _region.Add("a"));
+        var values = _region.Fill(Layout("a"), "k");
+        edge.BeforeCall = _ => _held.Task;
+        using var cancel = new CancellationTokenSource();
+        var first = edge.Reads.Calls.GetManyAsync(new(HubStore.Flags, 0), new(Reads.Eventual, ReadBlocks.PackKeys([Key.From("k")])), cancel.Token).AsTask();
+        var others = Enumerable.Range(0, 200).Select(i => i % 2 == 0 ? edge.Reads.GetAsync("k") : edge.Reads.ScanAsync(10, Reads.Eventual)).ToList();
+        await cancel.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
+        _held.SetResult();
+        Assert.All(await Task.WhenAll(others), answer => Assert.Equal(values, answer.Values));
+        Assert.Equal(["a"], edge.Asked);
+        Assert.Equal(new(Cache: 200, Owner: 1, 0, 0, 0), edge.Resolver.Counts.Sources);
+    }
+
+    [Fact]
+    public async Task A_reader_that_shares_a_fetch_does_not_wait_for_its_other_values()
+    {
+        var (edge, _, _) = (_region.Add("e"), _region.Add("a"), _region.Add("b"));
+        var layout = Layout("a b");
+        string[] keys = [.. Enumerable.Range(0, 8).Select(i => $"k{i}")];
+        _region.Fill(layout, keys);
+        var slow = new TaskCompletionSource();
+        edge.BeforeCall = owner => owner == "a" ? _held.Task : slow.Task;
+        var (all, one) = (edge.Reads.GetAsync(keys), edge.Reads.GetAsync(_region["a"].Keys(stubs: false)[0]));
+        _held.SetResult();
+        Assert.Equal((ReadStatus.Ok, false), ((await one.WaitAsync(Eventually.Deadline, Stop)).Status, all.IsCompleted));
+        slow.SetResult();
+        Assert.Equal((ReadStatus.Ok, 2), ((await all).Status, edge.Asked.Count));
+    }
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("e")]
+    [InlineData("r")]
+    public async Task In_a_cache_only_region_no_fetch_waits_for_itself_at_the_relay(string reader)
+    {
+        var (edge, owner, relay) = (_region.Add("e"), _region.Add("a"), _region.Add("r"));
+        (edge.Relay, owner.Relay) = (relay, relay);
+        var values = _region.Fill(Layout("a", isCacheOnly: true), "k");
+
+        // Time stands still, so no timeout can end a wait.
+        Assert.Equal(values, (await _region[reader].Reads.GetAsync("k").WaitAsync(Eventually.Deadline, Stop)).Values);
+        Assert.Equal(1, relay.Resolver.Counts.UpstreamCalls);
+    }
+
+    [Fact]
+    public async Task A_node_that_does_not_apply_gets_replaced_and_deleted_values_from_the_log_of_the_hub_through_a_relay()
+    {
+        var (edge, relay) = (_region.Add("e"), _region.Add("r", cacheBytes: 64 << 20));
+        edge.Relay = relay;
+        var values = _region.Fill(Layout("e", isCacheOnly: true), "replaced", "deleted");
+        var newer = Hub.Put("replaced");
+        Hub.Delete("deleted");
+        relay.Pull(Hub.Store);
+        await relay.Reads.GetAsync("replaced");
+        relay.TruncateLog();
+        Assert.Equal(values, (await edge.Reads.GetAsync("replaced", "deleted")).Values);
+
+        // The older value has not taken the place of the newer one in the cache of the relay.
+        _region.IsCutOff = true;
+        Assert.Equal([newer], (await relay.Reads.GetAsync("replaced")).Values);
+    }
+
+    [Fact]
+    public async Task A_value_is_refused_for_good_once_its_sources_have_been_down_for_a_second_also_behind_a_relay()
+    {
+        var (edge, owner, relay) = (_region.Add("e"), _region.Add("a"), _region.Add("r"));
+        edge.Relay = relay;
+        _region.Fill(Layout("a"), "k");
+        async Task<ReadStatus> ReadAsync(bool isUp)
+        {
+            (owner.IsUp, _region.IsCutOff) = (false, !isUp);
+            return (await edge.Reads.GetAsync("k")).Status;
+        }
+
+        Assert.Equal(ReadStatus.ValueUnavailable, await ReadAsync(isUp: false));
+        _time.Advance(Outage.DownAfter);
+        Assert.Equal(ReadStatus.NoValueSource, await ReadAsync(isUp: false));
+        Assert.Equal(ReadStatus.Ok, await ReadAsync(isUp: true));
+
+        // The hub has answered since, so this may be a failover.
+        Assert.Equal(ReadStatus.ValueUnavailable, await ReadAsync(isUp: false));
     }
 
     public void Dispose() => _region.Dispose();
