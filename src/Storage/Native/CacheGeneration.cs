@@ -8,7 +8,9 @@ namespace Quicksilver.Storage.Native;
 /// </summary>
 internal sealed unsafe class CacheGeneration : IDisposable
 {
-    private const int Memtables = 3;
+    /// <summary>Values are dropped while nearly all of these wait for a flush. They must hold a burst, such as a scan or a large value.</summary>
+    private const int Memtables = 9;
+
     private const int NoLimit = 1 << 30;
 
     private readonly IntPtr _handle;
