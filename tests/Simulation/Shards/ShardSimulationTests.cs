@@ -9,7 +9,7 @@ namespace Quicksilver.Simulation.Shards;
 public sealed class ShardSimulationTests
 {
     [Fact]
-    public void Histories_of_a_sharded_region_keep_every_promise() => Run(1, 3);
+    public void Histories_of_a_sharded_region_keep_every_promise() => Run(2, 3);
 
     [Fact(Explicit = true)]
     public void Many_histories_of_a_sharded_region_keep_every_promise() => Run(1_000, 25 * Soak.Rounds(20));
