@@ -25,16 +25,21 @@ public sealed class ReadTests : IAsyncDisposable
 
     private static Task<string> NeverAsync() => new TaskCompletionSource<string>().Task;
 
-    /// <summary>Reads; "busy" is no answer, and "down" says that no source has the value. The last of the tries stands for all that follow.</summary>
+    /// <summary>
+    /// Reads; "busy" is no answer, and "down" says that no source has the value. The last of the tries stands for all that
+    /// follow.
+    /// </summary>
     private async Task<string> ReadAsync(TimeSpan? limit, CancellationToken cancellation, params Func<Task<string>>[] tries)
     {
         var answer = await _caller.ReadAsync(
-            async _ => ToAnswer(await tries[Math.Min(_asked++, tries.Length - 1)]()), null, ReadOptions.Session, _caller.Begin(limit), cancellation);
+            async _ => ToAnswer(await tries[Math.Min(_asked++, tries.Length - 1)]()),
+            null, ReadOptions.Session, _caller.Begin(limit), cancellation);
         return answer.Problem!;
     }
 
     private static GetManyAnswer ToAnswer(string text) =>
-        new(text switch { "busy" => ReadStatus.Unavailable, "down" => ReadStatus.NoValueSource, _ => ReadStatus.Ok }, default, default, text);
+        new(text switch { "busy" => ReadStatus.Unavailable, "down" => ReadStatus.NoValueSource, _ => ReadStatus.Ok },
+            default, default, text);
 
     /// <summary>Lets time pass from pause to pause until the read, begun just now, has ended.</summary>
     private async Task<string> EndAsync(Task<string> read, TimeSpan limit)
@@ -82,7 +87,8 @@ public sealed class ReadTests : IAsyncDisposable
     {
         // Pauses of 5 to 10, 10 to 20 and 20 to 40 ms: the third may fit into what is left, and the fourth does not.
         var limit = TimeSpan.FromMilliseconds(50);
-        var e = await Assert.ThrowsAsync<QuicksilverException>(() => EndAsync(ReadAsync(limit, Stop, () => Task.FromResult("busy")), limit));
+        var e = await Assert.ThrowsAsync<QuicksilverException>(
+            () => EndAsync(ReadAsync(limit, Stop, () => Task.FromResult("busy")), limit));
         Assert.StartsWith("busy", e.Message, StringComparison.Ordinal);
         Assert.InRange(_asked, 3, 4);
     }

@@ -27,7 +27,8 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
         var options = new WatchOptions
         {
             Prefixes = Parameters.ReadPrefixes(parameters.All("prefix")), From = from, WithInitialState = isInitial && from is null,
-            WithAuthors = parameters.Flag("authors"), WithLargeValues = false, Trouble = isInitial && from is null ? RefuseUntilStarted(context) : null,
+            WithAuthors = parameters.Flag("authors"), WithLargeValues = false,
+            Trouble = isInitial && from is null ? RefuseUntilStarted(context) : null,
         };
         parameters.ThrowIfUnknown();
         node.OnWatch(context);
@@ -101,8 +102,8 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
     }
 
     /// <summary>
-    /// For a watch that loads the initial state. If the node cannot supply the first page, the caller gets that error, so that it can use another
-    /// node or its own cache. Once the response has started, the watch waits.
+    /// For a watch that loads the initial state. If the node cannot supply the first page, the caller gets that error, so that it
+    /// can use another node or its own cache. Once the response has started, the watch waits.
     /// </summary>
     public static Action<QuicksilverException> RefuseUntilStarted(HttpContext context) => trouble =>
     {

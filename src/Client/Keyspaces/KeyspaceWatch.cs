@@ -216,7 +216,8 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
             try
             {
-                changes[i] = put with { Entry = await TryAgainAsync(() => put.Entry.LoadAsync(cancellation), cancellation).ConfigureAwait(false) };
+                var entry = await TryAgainAsync(() => put.Entry.LoadAsync(cancellation), cancellation).ConfigureAwait(false);
+                changes[i] = put with { Entry = entry };
             }
             catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.TooOld or QuicksilverErrorCode.KeyspaceNotFound)
             {
@@ -314,7 +315,8 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             catch (QuicksilverException e) when (e.IsTransient)
             {
                 options.Trouble?.Invoke(e);
-                await Task.Delay(backoff.Next(e.RetryAfter, TimeSpan.MaxValue)!.Value, client.Requests.Time, cancellation).ConfigureAwait(false);
+                var pause = backoff.Next(e.RetryAfter, TimeSpan.MaxValue)!.Value;
+                await Task.Delay(pause, client.Requests.Time, cancellation).ConfigureAwait(false);
             }
         }
     }

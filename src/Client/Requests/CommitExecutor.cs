@@ -94,7 +94,8 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
     {
         if (session.FreshLogTime is not { } logTime)
         {
-            var context = (await requests.ReadAsync(PingAsync, null, ReadOptions.Eventual, deadline, cancellation).ConfigureAwait(false)).Context;
+            var answer = await requests.ReadAsync(PingAsync, null, ReadOptions.Eventual, deadline, cancellation).ConfigureAwait(false);
+            var context = answer.Context;
             session.Learn(context, default);
             logTime = context.LogTime;
         }
@@ -108,7 +109,8 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
     {
         public ReadStatus Status => Context.LogTime == LogTime.None ? ReadStatus.Unavailable : ReadStatus.Ok;
 
-        public string Problem => "The region has not reached the hub since it started, so it cannot assign an operation id. Nothing was changed";
+        public string Problem =>
+            "The region has not reached the hub since it started, so it cannot assign an operation id. Nothing was changed";
     }
 
     /// <summary>

@@ -19,8 +19,9 @@ internal static class ReadErrorMapper
         ReadStatus.KeyspaceDeleted => new(QuicksilverErrorCode.KeyspaceNotFound, $"The keyspace '{keyspace}' was deleted. Create it again, or stop using it."),
         ReadStatus.Denied => new(QuicksilverErrorCode.AccessDenied, Say(problem, "The credentials do not permit this read", "Check the rights with qs access list.")),
         ReadStatus.Damaged => new(QuicksilverErrorCode.Damaged, Say(problem, "The value is corrupted on the disk of this node", "Configure this client with the gateway of another node.")),
-        ReadStatus.ValueUnavailable or ReadStatus.NoValueSource =>
-            new(QuicksilverErrorCode.Unavailable, Say(problem, "No node has supplied the value", "Retry later; 'qs status' shows which owners are down.")),
+        ReadStatus.ValueUnavailable or ReadStatus.NoValueSource => new(
+            QuicksilverErrorCode.Unavailable,
+            Say(problem, "No node has supplied the value", "Retry later; 'qs status' shows which owners are down.")),
         _ => new(QuicksilverErrorCode.Unavailable, Say(problem, "The node cannot answer this read now", "Retry later, or use another node.")),
     };
 

@@ -31,7 +31,9 @@ internal readonly record struct ReadDecision(ReadStep Step, TimeSpan Pause = def
 /// such statuses.
 /// </summary>
 /// <param name="session">Null for a read that names its own history, and must not continue in another.</param>
-/// <param name="keyspace">Of a read that looks up its keyspace by name; it accepts only Ok. Null if the caller handles final refusals.</param>
+/// <param name="keyspace">
+/// Of a read that looks up its keyspace by name; it accepts only Ok. Null if the caller handles final refusals.
+/// </param>
 internal struct ReadRetryPolicy(Session? session, ReadOptions options, KeyspaceName? keyspace, TimeSpan minBackoff)
 {
     private Backoff? _backoff;
@@ -76,7 +78,8 @@ internal struct ReadRetryPolicy(Session? session, ReadOptions options, KeyspaceN
     public ReadDecision OnUnanswered(Exception e, in Deadline deadline) => TryPause(deadline) ?? new(
         ReadStep.Fail,
         Failure: new(
-            QuicksilverErrorCode.Unavailable, $"No answer after {deadline.Limit.TotalSeconds:0.###} s ({e.Message}). Retry, or set a longer deadline.",
+            QuicksilverErrorCode.Unavailable,
+            $"No answer after {deadline.Limit.TotalSeconds:0.###} s ({e.Message}). Retry, or set a longer deadline.",
             WriteOutcome.NotAWrite, e));
 
     /// <summary>Nodes of older builds answer from a history that the session has left.</summary>

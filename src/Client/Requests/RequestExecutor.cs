@@ -41,10 +41,12 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
     /// The loop of every read; <see cref="ReadRetryPolicy"/> decides. A cancellation is not sent to the node: a read ends there by itself,
     /// and the means to send it would cost every call.
     /// </summary>
-    /// <param name="keyspace">Is looked up for <paramref name="call"/>. If it is not null, only Ok is returned, and the session has seen it.</param>
+    /// <param name="keyspace">
+    /// Is looked up for <paramref name="call"/>. If it is not null, only Ok is returned, and the session has seen it.
+    /// </param>
     public async ValueTask<TAnswer> ReadAsync<TAnswer>(
-        Func<KeyspaceInfo, INodeCalls, ValueTask<TAnswer>> call, KeyspaceClient? keyspace, Session? session, ReadOptions read, Deadline deadline,
-        CancellationToken cancellation)
+        Func<KeyspaceInfo, INodeCalls, ValueTask<TAnswer>> call, KeyspaceClient? keyspace, Session? session, ReadOptions read,
+        Deadline deadline, CancellationToken cancellation)
         where TAnswer : class, IReadAnswer
     {
         cancellation.ThrowIfCancellationRequested();

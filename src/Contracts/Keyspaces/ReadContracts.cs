@@ -83,7 +83,9 @@ public enum ReadStatus : byte
     /// <summary>The key exists, but this node does not keep its value, and no owner or upstream has supplied it.</summary>
     ValueUnavailable = 13,
 
-    /// <summary>As <see cref="ValueUnavailable"/>, but a retry will not help soon: each source lacks the value or is known to be down.</summary>
+    /// <summary>
+    /// As <see cref="ValueUnavailable"/>, but a retry will not help soon: each source lacks the value or is known to be down.
+    /// </summary>
     NoValueSource = 14,
 }
 

@@ -6,8 +6,9 @@ using Quicksilver.Storage;
 namespace Quicksilver.Replica;
 
 /// <summary>
-/// Limits what one scan or watch adds to the <see cref="ValueCache"/> to one generation. So routes, flags and settings are cached, and an export
-/// does not evict what is read often. Its counts are hints: a lost one changes only what is cached. Safe for concurrent use.
+/// Limits what one scan or watch adds to the <see cref="ValueCache"/> to one generation. So routes, flags and settings are
+/// cached, and an export does not evict what is read often. Its counts are hints: a lost one changes only what is cached. Safe
+/// for concurrent use.
 /// </summary>
 internal sealed class CacheAdmission(NodeStore store)
 {
@@ -34,7 +35,9 @@ internal sealed class CacheAdmission(NodeStore store)
 
     /// <summary>True if the values of a page are to be cached. False also for a scan that began at another node.</summary>
     /// <param name="cursor">Of the request; empty for the first page.</param>
-    /// <param name="bytes">Of the values behind all stubs of the page, cached or not: a repeated export must not add another generation.</param>
+    /// <param name="bytes">
+    /// Of the values behind all stubs of the page, cached or not: a repeated export must not add another generation.
+    /// </param>
     /// <param name="next">The cursor of the answer.</param>
     public bool AdmitPage(ReadOnlySpan<byte> cursor, long bytes, ReadOnlySpan<byte> next)
     {

@@ -6,14 +6,16 @@ using Quicksilver.Storage;
 namespace Quicksilver.Replica;
 
 /// <summary>
-/// Supplies a downstream node with the values that its stubs name, also if their keys have changed since: that node may be paused, lag or be
-/// low on disk. What this node lacks, it fetches in turn. Rights are not checked, so it is not for reads of principals.
+/// Supplies a downstream node with the values that its stubs name, also if their keys have changed since: that node may be
+/// paused, lag or be low on disk. What this node lacks, it fetches in turn. Rights are not checked, so it is not for reads of
+/// principals.
 /// </summary>
 internal static class DownstreamValues
 {
     /// <summary>
-    /// The rows of the answer are: found, with the value or, if the row here has the same revision and other bytes, with none; absent, if no
-    /// source has the value; to be asked again, if a source may have it soon. Throws <see cref="MalformedDataException"/>.
+    /// The rows of the answer are: found, with the value or, if the row here has the same revision and other bytes, with none;
+    /// absent, if no source has the value; to be asked again, if a source may have it soon. Throws
+    /// <see cref="MalformedDataException"/>.
     /// </summary>
     /// <param name="view">Is disposed.</param>
     public static async ValueTask<GetManyAnswer> SupplyAsync(
@@ -45,7 +47,9 @@ internal static class DownstreamValues
             await resolver.FetchSharedAsync(fetch).WaitAsync(cancellation).ConfigureAwait(false);
         }
 
-        return fetch.IsOverloaded ? new(ReadStatus.Overloaded, context, default, null) : new(ReadStatus.Ok, context, Pack(fetch, differing), null);
+        return fetch.IsOverloaded
+            ? new(ReadStatus.Overloaded, context, default, null)
+            : new(ReadStatus.Ok, context, Pack(fetch, differing), null);
     }
 
     private static Payload Pack(ValueFetch fetch, List<int> differing)

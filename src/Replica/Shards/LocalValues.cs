@@ -3,7 +3,9 @@ using Quicksilver.Storage;
 
 namespace Quicksilver.Replica;
 
-/// <summary>Finds the values behind stubs in what this node has on disk. The stubs may be of another node, and of an older revision.</summary>
+/// <summary>
+/// Finds the values behind stubs in what this node has on disk. The stubs may be of another node, and of an older revision.
+/// </summary>
 internal static class LocalValues
 {
     /// <summary>Searches rows, cache, change log and, on the hub, the kept rows. Throws <see cref="StorageException"/>.</summary>

@@ -27,7 +27,8 @@ internal sealed class OwnerCalls(NodeId self, IValueSources sources, ValueCounts
     {
         var owners = layout.Owners[shard];
 
-        // In a cache-only region an owner asks the upstream for the other nodes, but not for an owner, nor for a relay that may be that upstream.
+        // In a cache-only region an owner asks the upstream for the other nodes, but not for an owner, nor for a relay that may
+        // be that upstream.
         var isLocal = fetch.IsForDownstream || (layout.IsCacheOnly && owners.Contains(self));
         var order = owners.Select((_, i) => owners[(i + _turn + shard) % owners.Count]).Where(owner => owner != self).OrderBy(IsSilent).ToList();
         var calls = new List<Task>();

@@ -3,8 +3,8 @@ using Quicksilver.Model;
 namespace Quicksilver.Replica;
 
 /// <summary>
-/// Fetches each value once, however many callers want it at the same time. A fetch takes no cancellation token, so it does not depend on the
-/// caller that started it. Safe for concurrent use.
+/// Fetches each value once, however many callers want it at the same time. A fetch takes no cancellation token, so it does not
+/// depend on the caller that started it. Safe for concurrent use.
 /// </summary>
 /// <param name="fetchAll">Asks the sources. It must not wait for a call that comes back to this instance.</param>
 internal sealed class SharedFetches(Func<ValueFetch, Task> fetchAll)

@@ -156,7 +156,8 @@ internal sealed class StubRead(ValueResolver resolver, ValueNeed need)
 
             return (
                 _isWorthRetry ? ReadStatus.ValueUnavailable : ReadStatus.NoValueSource,
-                $"The key exists, but node '{resolver.Store.Options.Node}' does not keep its value, and neither an owner of its shard nor the upstream has supplied it");
+                $"The key exists, but node '{resolver.Store.Options.Node}' does not keep its value, "
+                    + "and neither an owner of its shard nor the upstream has supplied it");
         }
     }
 

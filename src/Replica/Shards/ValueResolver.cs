@@ -101,7 +101,10 @@ internal sealed class ValueResolver
         Cache(fetch, number, source);
     }
 
-    /// <summary>A value has been found for another node. The cache has one value for each key, so an older one must not replace that of the stub here.</summary>
+    /// <summary>
+    /// A value has been found for another node. The cache has one value for each key, so an older one must not replace that of
+    /// the stub here.
+    /// </summary>
     public void OnSupplied(ValueFetch fetch, int number, ValueSource source)
     {
         if (!fetch.FillsCache || source == ValueSource.Cache)

@@ -137,7 +137,8 @@ public sealed class EdgeTests(ShardedCluster sharded) : IAsyncLifetime
     public async Task Consul_fetches_only_the_values_that_it_returns_and_each_of_them_once()
     {
         Cluster[Edge].Store.Cache.Delete();
-        using var consul = new ConsulClient(HttpOf(await AddPrincipalAsync("consul", BeforeTable)), $"https://127.0.0.1:{Cluster.ConsulPort(Edge)}");
+        using var consul = new ConsulClient(
+            HttpOf(await AddPrincipalAsync("consul", BeforeTable)), $"https://127.0.0.1:{Cluster.ConsulPort(Edge)}");
         Assert.Equal("", (await consul.GetAsync("k1")).Body);
         Assert.Contains("k19", (await consul.GetAsync("k1?keys")).Body, StringComparison.Ordinal);
         Assert.Equal(0, FromOwners);

@@ -91,8 +91,10 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
     private async Task AssertLoadIsRefusedAsync(string keyspace)
     {
         using var certificate = X509Certificate2.CreateFromPemFile(sharded.Certificate, sharded.PathOf("ca/app.key"));
-        using var http = new HttpClient(
-            new SocketsHttpHandler { SslOptions = new() { ClientCertificates = [certificate], RemoteCertificateValidationCallback = (_, _, _, _) => true } });
+        using var http = new HttpClient(new SocketsHttpHandler
+        {
+            SslOptions = new() { ClientCertificates = [certificate], RemoteCertificateValidationCallback = (_, _, _, _) => true },
+        });
         http.Timeout = TimeSpan.FromSeconds(7);
         using var response = await http.GetAsync(new Uri($"https://127.0.0.1:{Cluster.HttpPort(Edge)}/v1/{keyspace}?watch&initial"), Stop);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode);

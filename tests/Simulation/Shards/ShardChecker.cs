@@ -58,7 +58,8 @@ internal sealed class ShardChecker(SimulatedRegion region)
         if (answer.Status != ReadStatus.Ok)
         {
             Require(
-                answer.Status is ReadStatus.ValueUnavailable or ReadStatus.NoValueSource or ReadStatus.NotYet or ReadStatus.Unavailable or ReadStatus.ForeignPosition,
+                answer.Status is ReadStatus.ValueUnavailable or ReadStatus.NoValueSource or ReadStatus.NotYet
+                    or ReadStatus.Unavailable or ReadStatus.ForeignPosition,
                 Value, $"{node} has answered {answer.Status}: {answer.Problem}");
             return;
         }

@@ -222,7 +222,8 @@ internal sealed class SimulatedNode : IValueSources, IDisposable
         {
             await BeforeCall(Hub);
             var upstream = Relay?.Reads ?? (_region.IsCutOff ? null : _region.Hub.Reads);
-            var answer = upstream is null ? null : await upstream.Calls.GetManyAsync(new(keyspace, 0), OnRequest(request), CancellationToken.None);
+            var answer = upstream is null
+                ? null : await upstream.Calls.GetManyAsync(new(keyspace, 0), OnRequest(request), CancellationToken.None);
             AfterCall();
             return answer;
         }

@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -134,7 +135,7 @@ public sealed class StubReadTests : IDisposable
         Assert.Equal([(RowState.Found, values[0]), (RowState.Deferred, null), (RowState.Absent, null)], (await read.WaitAsync(Eventually.Deadline, Stop)).Rows.Select(row => (row.State, row.Value)));
 
         _held.SetResult();
-        var stub = Stub.Of(System.Text.Encoding.ASCII.GetBytes(values[1]));
+        var stub = Stub.Of(Encoding.ASCII.GetBytes(values[1]));
         await Eventually.TrueAsync(() => edge.Store.Cache.Find(HubStore.Flags, "miss"u8, stub) is not null, "the late value in the cache", Stop);
     }
 
@@ -246,10 +247,12 @@ public sealed class StubReadTests : IDisposable
         (edge.Relay, owner.Relay) = (relay, relay);
         _region.Fill(Layout("a", isCacheOnly: true));
         var start = edge.Position;
-        var values = Enumerable.Range(0, 6).SelectMany(i => new[] { $"s{i}", $"w{i}" }).ToDictionary(key => key, key => Hub.Put(key, ValueBytes));
+        var values = Enumerable.Range(0, 6).SelectMany(i => new[] { $"s{i}", $"w{i}" })
+            .ToDictionary(key => key, key => Hub.Put(key, ValueBytes));
         _region.Level();
         IEnumerable<string> CachedAt(SimulatedNode node) => values.Keys.Order().Where(
-            key => node.Store.Cache.Find(HubStore.Flags, Key.From(key).Span, Stub.Of(System.Text.Encoding.ASCII.GetBytes(values[key]))) is not null);
+            key => node.Store.Cache.Find(
+                HubStore.Flags, Key.From(key).Span, Stub.Of(Encoding.ASCII.GetBytes(values[key]))) is not null);
 
         for (var after = start; after != edge.Position;)
         {
@@ -271,8 +274,10 @@ public sealed class StubReadTests : IDisposable
         var values = _region.Fill(Layout("a"), "k");
         edge.BeforeCall = _ => _held.Task;
         using var cancel = new CancellationTokenSource();
-        var first = edge.Reads.Calls.GetManyAsync(new(HubStore.Flags, 0), new(Reads.Eventual, ReadBlocks.PackKeys([Key.From("k")])), cancel.Token).AsTask();
-        var others = Enumerable.Range(0, 200).Select(i => i % 2 == 0 ? edge.Reads.GetAsync("k") : edge.Reads.ScanAsync(10, Reads.Eventual)).ToList();
+        var first = edge.Reads.Calls.GetManyAsync(
+            new(HubStore.Flags, 0), new(Reads.Eventual, ReadBlocks.PackKeys([Key.From("k")])), cancel.Token).AsTask();
+        var others = Enumerable.Range(0, 200)
+            .Select(i => i % 2 == 0 ? edge.Reads.GetAsync("k") : edge.Reads.ScanAsync(10, Reads.Eventual)).ToList();
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
         _held.SetResult();
