@@ -33,7 +33,8 @@ public interface IKeyspaceHistory
 
     /// <summary>
     /// Returns the last revision of the cluster that was committed at or before a time, by the clock of the hub. Fails with TooOld if the change log does not
-    /// reach back that far, and with InvalidRequest if the hub's time is more than 10 s from this machine's, or has been wrong since that time.
+    /// reach back that far, and with InvalidRequest if the hub's time is more than 10 s from this machine's, or has been wrong since that time,
+    /// unless the leader has measured by how much.
     /// </summary>
     ValueTask<Revision> FindRevisionAsync(DateTimeOffset time, CancellationToken cancellation = default);
 

@@ -28,7 +28,10 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         _applier = NewApplier();
         raft = raft with { SkewedUntil = () => Clock!.SkewedUntil };
         Raft = new(raft.Self, changed => new(raft, options.RaftLog, members, store, NewMachine(), files.Committed ?? default, changed, time, loggers), time, loggers);
-        Clock = new(store, () => Raft.Leadership.IsLeader, time) { Leaderless = () => HasCaughtUp ? Raft.Leaderless : null, Lateness = () => Raft.Lateness };
+        Clock = new(store, () => Raft.Leadership.IsLeader, time)
+        {
+            Leaderless = () => HasCaughtUp ? Raft.Leaderless : null, Lateness = () => Raft.Lateness, CurrentTerm = () => Raft.Leadership.Term,
+        };
         _clocks = new(Clock, store, raft, () => Agreed.Members, () => Raft.Leadership.IsLeader, time, _logger);
         Sequencer = new(Raft, store, Clock, options, random(), time, loggers.CreateLogger<Sequencer>())
         {

@@ -27,6 +27,9 @@ public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvi
 
     // The wall clock of a majority at a timestamp; null for this member's own.
     private (LogTime Wall, long At)? _majority;
+
+    // The skew when this member began to stamp the entries of a term.
+    private (Term Term, LogTime Wall, TimeSpan Skew)? _termStart;
     private Trust _trust;
     private long _skewedUntil;
 
@@ -47,7 +50,7 @@ public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvi
             lock (_gate)
             {
                 var now = time.GetTimestamp();
-                var wall = _majority is var (heard, at) ? heard.Add(time.GetElapsedTime(at, now)) : OwnWall;
+                var wall = Wall(now);
                 var log = store.Progress.LogTime;
                 if (_anchor == LogTime.None)
                 {
@@ -76,6 +79,40 @@ public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvi
         get => new(Volatile.Read(ref _skewedUntil));
         internal set => Volatile.Write(ref _skewedUntil, value.Value);
     }
+
+    internal Func<Term> CurrentTerm { get; init; } = static () => default;
+
+    /// <summary>Known only to the leader, for its own term, and only while the skew is as it was at the start of that.</summary>
+    public TimeSpan? SkewAt(LogTime wall)
+    {
+        lock (_gate)
+        {
+            if (_termStart is not var (term, since, skew) || wall < since || !ClockSkew.IsTooLarge(skew))
+            {
+                return null;
+            }
+
+            return isLeading() && term == CurrentTerm() && (Measure().Skew - skew).Duration() <= Close ? skew : null;
+        }
+    }
+
+    /// <summary>Before this member stamps the first entry of its term.</summary>
+    internal void BeginTerm()
+    {
+        lock (_gate)
+        {
+            var (wall, skew) = Measure();
+            _termStart = (CurrentTerm(), wall, skew);
+        }
+    }
+
+    private (LogTime Wall, TimeSpan Skew) Measure()
+    {
+        var wall = Wall(time.GetTimestamp());
+        return (wall, TimeSpan.FromMilliseconds(Now.Value - wall.Value));
+    }
+
+    private LogTime Wall(long now) => _majority is var (heard, at) ? heard.Add(time.GetElapsedTime(at, now)) : OwnWall;
 
     private LogTime OwnWall => new(time.GetUtcNow().ToUnixTimeMilliseconds());
 

@@ -16,4 +16,7 @@ public interface ILogClock
 
     /// <summary>The last log time that is known to have differed from the wall clock. Earlier times name no revision. None if never.</summary>
     LogTime SkewedUntil => LogTime.None;
+
+    /// <summary>How far log time was ahead at a time of the wall clock, if it was wrong then and this node has measured by how much.</summary>
+    TimeSpan? SkewAt(LogTime wall) => null;
 }

@@ -86,12 +86,18 @@ public sealed class PastTests
             }
 
             Assert.Equal(2, (await FindAsync(new(right, right), isInRegion, now.AddMinutes(1))).Value);
+
+            // The last write has a stamp that is an hour later than the time that is asked for.
+            var (ahead, written) = (right.Add(TimeSpan.FromHours(1)), DateTimeOffset.FromUnixTimeMilliseconds(past.Hub.Store.Progress.LogTime.Value));
+            Assert.Equal(2, (await FindAsync(new(ahead, ahead, TimeSpan.FromHours(1)), isInRegion, written.AddHours(-1))).Value);
         }
     }
 
-    private sealed record SetClock(LogTime Now, LogTime SkewedUntil) : ILogClock
+    private sealed record SetClock(LogTime Now, LogTime SkewedUntil, TimeSpan? Measured = null) : ILogClock
     {
         public TimeSpan? Age => TimeSpan.Zero;
+
+        public TimeSpan? SkewAt(LogTime wall) => Measured;
     }
 
     [Fact]

@@ -116,6 +116,23 @@ public sealed class HubLogClockTests : IDisposable
         Assert.Equal(Stamp.Add(hour), clock.Now);
     }
 
+    [Fact]
+    public void A_leader_knows_the_skew_only_of_its_own_term_and_while_it_is_constant()
+    {
+        var (wall, hour, term) = (new SkewedTime(_time, Stamp.Value - 3_600_000), TimeSpan.FromHours(1), new Term(1));
+        var clock = new HubLogClock(_hub.Store, () => _leads, wall) { CurrentTerm = () => term };
+        var start = Stamp.Add(-hour);
+        Assert.Null(clock.SkewAt(start));
+        clock.BeginTerm();
+        _time.Advance(TimeSpan.FromMinutes(5));
+        Assert.Equal(hour, clock.SkewAt(start));
+        Assert.Null(clock.SkewAt(start.Add(TimeSpan.FromSeconds(-1))));
+        wall.WallAtStart += 60_000;
+        Assert.Null(clock.SkewAt(start));
+        (wall.WallAtStart, term) = (start.Value, new(2));
+        Assert.Null(clock.SkewAt(start));
+    }
+
     public void Dispose()
     {
         _hub.Dispose();

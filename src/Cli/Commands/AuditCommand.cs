@@ -55,14 +55,13 @@ internal static class AuditCommand
         try
         {
             // Throws if the hub's time cannot be compared with this one.
-            await keyspace.History.FindRevisionAsync(time, cancellation);
+            return ((await keyspace.History.FindRevisionAsync(time, cancellation)).Next, DateTimeOffset.MinValue);
         }
         catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.TooOld or QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.Unavailable)
         {
             // The watch prints what this node has and the caller may read, or fails with its own reason.
+            return (Revision.None, time);
         }
-
-        return (Revision.None, time);
     }
 
     /// <summary>All changes that are retained, up to now.</summary>

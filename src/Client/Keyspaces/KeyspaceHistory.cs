@@ -131,7 +131,7 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
             (found, node) => node.HistoryAsync(
                 found.Id, new(client.SessionState.Require(ReadOptions.Session), default, HistoryFlags.Prefix, null, Revision.None, 0) { Time = new(Math.Max(0, time.ToUnixTimeMilliseconds())) }),
             ReadOptions.Session, client.Requests.Begin(), cancellation).ConfigureAwait(false);
-        if (ClockSkew.Of(answer.Context.LogTime, client.Requests.Time.GetUtcNow()) is { } skew && ClockSkew.IsTooLarge(skew))
+        if (ClockSkew.Of(answer.Context.LogTime, client.Requests.Time.GetUtcNow() + answer.Skew) is { } skew && ClockSkew.IsTooLarge(skew))
         {
             throw new QuicksilverException(
                 QuicksilverErrorCode.InvalidRequest,

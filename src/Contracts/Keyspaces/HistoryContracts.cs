@@ -96,4 +96,7 @@ public sealed record HistoryAnswer(
     /// not known of any revision.
     /// </summary>
     [Id(9)] public Revision? CompleteFrom { get; init; }
+
+    /// <summary>What was added to <see cref="HistoryRequest.Time"/>, because the hub's time was that far ahead of its wall clock.</summary>
+    [Id(20)] public TimeSpan Skew { get; init; }
 }

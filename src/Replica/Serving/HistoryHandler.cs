@@ -93,7 +93,8 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
                 : Refuse(ReadStatus.Invalid, node.Answer(view.Progress), "Deleted keyspaces are read from the catalog.");
         }
 
-        if (request.Time < node.Clock.SkewedUntil)
+        var skew = request.Time is { } wall ? node.Clock.SkewAt(wall) : null;
+        if (skew is null && request.Time < node.Clock.SkewedUntil)
         {
             return Refuse(ReadStatus.Invalid, node.Answer(view.Progress), SkewedTime);
         }
@@ -104,13 +105,18 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             return TooOld(view);
         }
 
-        if ((request.Time is { } time ? FindLast(view, time) : request.UpTo ?? view.Position.Revision) is not { } from)
+        if ((request.Time is { } time ? FindLast(view, time.Add(skew ?? TimeSpan.Zero)) : request.UpTo ?? view.Position.Revision) is not { } from)
         {
             return node.Role == NodeRole.Hub ? Answer(view, new(view, request, default, 0) { Since = default, IsHub = true }, HistoryEnd.Log) : TooOld(view);
         }
 
         var search = new Search(view, request, from, options.MaxRecords) { Since = since, IsHub = node.Role == NodeRole.Hub, Stubs = stubs };
-        return request.Limit == 0 ? Answer(view, search, HistoryEnd.More) : search.Run(keyspace) is { } end ? Answer(view, search, end) : TooOld(view);
+        if (request.Limit == 0)
+        {
+            return Answer(view, search, HistoryEnd.More) with { Skew = skew ?? TimeSpan.Zero };
+        }
+
+        return search.Run(keyspace) is { } end ? Answer(view, search, end) : TooOld(view);
     }
 
     /// <summary>The last revision that was committed at or before a time; null where another node may know better.</summary>

@@ -45,7 +45,15 @@ internal sealed partial class ClockWatch(
     /// <summary>
     /// Before a leader stamps its first entry. If the other members do not tell their time, as older builds, its own clock counts.
     /// </summary>
-    public Task BeforeLeadingAsync() => _hasHeard && members().Count > 1 ? Task.CompletedTask : CheckAsync();
+    public async Task BeforeLeadingAsync()
+    {
+        if (!_hasHeard || members().Count == 1)
+        {
+            await CheckAsync().ConfigureAwait(false);
+        }
+
+        clock.BeginTerm();
+    }
 
     private async Task RunAsync()
     {
