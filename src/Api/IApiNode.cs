@@ -14,6 +14,9 @@ public sealed record NodeCaller(INodeCalls Node, string? Principal, GatewayHello
     /// <summary>The name of the caller's certificate for the change log; null without one.</summary>
     internal string? Writer { get; init; }
 
+    /// <summary>The <see cref="CredentialId"/> with which <see cref="Principal"/> was authenticated.</summary>
+    internal string? Credential { get; init; }
+
     /// <summary>How many writes of the request are within the caller's limit, and the outcome of those behind them; null if all are.</summary>
     internal (int Admitted, CommitOutcome Others)? Limited { get; init; }
 }

@@ -16,6 +16,9 @@ internal sealed class Session(TimeProvider time)
     /// <summary>The principal that this session is of, where it is in a node that answers for others.</summary>
     public string? OnBehalf { get; init; }
 
+    /// <summary>The <see cref="CredentialId"/> with which <see cref="OnBehalf"/> was authenticated.</summary>
+    public string? Credential { get; init; }
+
     /// <summary>Gives the <see cref="Author"/> of its writes, or null. Asked for each call: a certificate can be replaced. To be set before the first write.</summary>
     public Func<string?>? Writer { get; set; }
 
@@ -82,7 +85,7 @@ internal sealed class Session(TimeProvider time)
 
             return new(options.Consistency, _cluster, least, options.AllowStaleWhenCutOff)
             {
-                OnBehalf = OnBehalf, IsContinuation = options.IsContinuation,
+                OnBehalf = OnBehalf, Credential = Credential, IsContinuation = options.IsContinuation,
             };
         }
     }

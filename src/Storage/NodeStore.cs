@@ -72,6 +72,7 @@ public sealed class NodeStore : IDisposable
         Options = options;
         Disk = new(directory.Path, options);
         Fence = new(directory.Path, () => Progress);
+        Access = new(new(directory.Path, Fence));
         Pace = new(options.Time, options.StallLimit);
         Waiters = new(options.MaxWaiters);
         Polls = new(options.MaxPolls);
@@ -122,6 +123,9 @@ public sealed class NodeStore : IDisposable
     /// <summary>Whether the hub was restored after this store got its data.</summary>
     internal HistoryFence Fence { get; }
 
+    /// <summary>The access rights that are in force at this node.</summary>
+    internal AccessPolicies Access { get; }
+
     /// <summary>Held by whoever writes the progress row: the applier and the one who cuts the log each add their part to what the other wrote last.</summary>
     internal Lock Writing { get; } = new();
 
@@ -149,6 +153,7 @@ public sealed class NodeStore : IDisposable
                 StoreChecks.CheckTail(store._view, CheckedAtOpen);
                 database.KeepsRows = KeptRows.Since(store._view) is not null;
                 store.Fence.Load();
+                store.Access.Upstream.Load();
                 return store;
             }
             catch

@@ -35,7 +35,8 @@ public sealed class TokenReaderTests : IDisposable
         _directory.Dispose();
     }
 
-    private Task<string> FindAsync(string token, bool isTls = true) => _reader.FindPrincipalAsync(token, _hub.Store.Progress.Cluster, isTls).AsTask();
+    private async Task<string> FindAsync(string token, bool isTls = true) =>
+        (await _reader.AuthenticateAsync(token, _hub.Store.Progress.Cluster, isTls)).Principal;
 
     private void Allow(params string[] keys) => Assert.Equal(CommitKind.Committed, _hub.ApplyOne(_hub.Allow("web", new AccessRule { Keys = keys }.ToString())).Kind);
 

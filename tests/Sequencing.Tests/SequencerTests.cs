@@ -207,6 +207,29 @@ public sealed class SequencerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_write_with_a_removed_credential_is_refused_and_a_retry_of_a_committed_one_is_not()
+    {
+        _hub.JudgePrincipals();
+        _hub.ApplyOne(_hub.Allow("web", "key old\nwrite flags\n"));
+        ReadOnlyMemory<byte> Put() => Commands.As("web", _hub.Commands.Put(HubStore.Flags, "k", "v"));
+        async Task<CommitOutcome[]> SendAsync(ReadOnlyMemory<byte>[] commands, params string?[] keys) => await _sequencer.CommitAsync(
+            AuthoredCommands.Of(commands, null, Array.ConvertAll(keys, key => key is null ? null : CredentialId.Of(key))), Stop);
+        var done = Put();
+        var first = Assert.Single(await SendAsync([done], "old"));
+        Assert.Equal(CommitKind.Committed, first.Kind);
+
+        _hub.ApplyOne(_hub.Allow("web", "key new\nwrite flags\n"));
+        Assert.Equal([CommitOutcome.CredentialRefused], await SendAsync([Put()], "old"));
+        Assert.Equal(1, _log.Proposals);
+        Assert.Equal([CommitOutcome.CredentialRefused, first], await SendAsync([Put(), done], "old"));
+
+        // An older node on the route drops the credential.
+        Assert.Equal([first], await SendAsync([done], [null]));
+        var merged = await SendAsync([Put(), Put()], "old", "new");
+        Assert.Equal([CommitKind.Denied, CommitKind.Committed], merged.Select(outcome => outcome.Kind));
+    }
+
+    [Fact]
     public async Task A_new_leader_makes_no_entry_before_it_has_applied_what_was_committed()
     {
         _log.OnBarrier = () => throw new InvalidOperationException("The log failed.");

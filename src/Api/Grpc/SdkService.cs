@@ -15,6 +15,16 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
 {
     private ValueTask<NodeCaller> FindAsync(ServerCallContext context, int? writes = 0) => node.CallAsync(context.GetHttpContext(), writes);
 
+    private static ReadRequirement Require(Requirement? asked, NodeCaller caller) =>
+        asked.ToRequirement(caller.Principal, caller.Credential);
+
+    /// <summary>
+    /// Throws for a refused credential, as this node does if it knows of the removal: clients of every version understand that.
+    /// </summary>
+    private static uint StatusOf(ReadStatus status) => status == ReadStatus.CredentialRefused
+        ? throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, $"{CredentialId.Refusal}.")
+        : (uint)status;
+
     /// <summary>A refusal is an answer here, and none of the errors that the node hears of.</summary>
     private void Audit(ServerCallContext context, bool isDenied, string? why)
     {
@@ -37,18 +47,18 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
     public override async Task<ResolveResponse> Resolve(ResolveRequest request, ServerCallContext context)
     {
         var caller = await FindAsync(context).ConfigureAwait(false);
-        var answer = await caller.Node.ResolveAsync(KeyspaceName.Parse(request.Name), request.Requirement.ToRequirement(caller.Principal), context.CancellationToken).ConfigureAwait(false);
-        return new() { Status = (uint)answer.Status, Context = answer.Context.ToWire(), Keyspace = answer.Keyspace?.ToWire(), Problem = answer.Problem ?? "" };
+        var answer = await caller.Node.ResolveAsync(KeyspaceName.Parse(request.Name), Require(request.Requirement, caller), context.CancellationToken).ConfigureAwait(false);
+        return new() { Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Keyspace = answer.Keyspace?.ToWire(), Problem = answer.Problem ?? "" };
     }
 
     public override async Task<ListResponse> ListKeyspaces(ListRequest request, ServerCallContext context)
     {
         var caller = await FindAsync(context).ConfigureAwait(false);
         var answer = await caller.Node.ListKeyspacesAsync(
-            new(request.Requirement.ToRequirement(caller.Principal), request.After.Length == 0 ? null : KeyspaceName.Parse(request.After), request.Limit), context.CancellationToken).ConfigureAwait(false);
+            new(Require(request.Requirement, caller), request.After.Length == 0 ? null : KeyspaceName.Parse(request.After), request.Limit), context.CancellationToken).ConfigureAwait(false);
         return new()
         {
-            Status = (uint)answer.Status, Context = answer.Context.ToWire(), Keyspaces = { answer.Keyspaces.Select(Wire.ToWire) }, HasMore = answer.HasMore, Problem = answer.Problem ?? "",
+            Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Keyspaces = { answer.Keyspaces.Select(Wire.ToWire) }, HasMore = answer.HasMore, Problem = answer.Problem ?? "",
         };
     }
 
@@ -56,10 +66,10 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
     {
         var caller = await FindAsync(context).ConfigureAwait(false);
         var answer = await caller.Node.GetManyAsync(
-            ShardOf(request.Keyspace, request.Shard), new(request.Requirement.ToRequirement(caller.Principal), request.Keys.ToPayload()) { MayDefer = request.MayDefer },
+            ShardOf(request.Keyspace, request.Shard), new(Require(request.Requirement, caller), request.Keys.ToPayload()) { MayDefer = request.MayDefer },
             context.CancellationToken).ConfigureAwait(false);
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
-        return new() { Status = (uint)answer.Status, Context = answer.Context.ToWire(), Block = answer.Rows.ToBytes(), Problem = answer.Problem ?? "" };
+        return new() { Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Block = answer.Rows.ToBytes(), Problem = answer.Problem ?? "" };
     }
 
     private static ShardId ShardOf(uint keyspace, uint shard) =>
@@ -71,13 +81,13 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         var answer = await caller.Node.ScanAsync(
             new(request.Keyspace),
             new(
-                request.Requirement.ToRequirement(caller.Principal), request.Prefix.ToPayload(), request.Start.ToPayload(), request.End.ToPayload(), request.Limit, request.Cursor.ToPayload())
+                Require(request.Requirement, caller), request.Prefix.ToPayload(), request.Start.ToPayload(), request.End.ToPayload(), request.Limit, request.Cursor.ToPayload())
             {
                 Flags = (ScanFlags)(byte)request.Flags,
             },
             context.CancellationToken).ConfigureAwait(false);
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
-        return new() { Status = (uint)answer.Status, Context = answer.Context.ToWire(), Block = answer.Rows.ToBytes(), Cursor = answer.Cursor.ToBytes(), Problem = answer.Problem ?? "" };
+        return new() { Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Block = answer.Rows.ToBytes(), Cursor = answer.Cursor.ToBytes(), Problem = answer.Problem ?? "" };
     }
 
     public override async Task<ReadResponse> Watch(WatchRequest request, ServerCallContext context)
@@ -87,7 +97,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         var answer = await caller.Node.WatchAsync(
             new(request.Keyspace),
             new(
-                request.Requirement.ToRequirement(caller.Principal), request.Prefix.ToPayload(), request.After is null ? null : request.After.ToPosition(), request.MaxBytes,
+                Require(request.Requirement, caller), request.Prefix.ToPayload(), request.After is null ? null : request.After.ToPosition(), request.MaxBytes,
                 TimeSpan.FromMilliseconds(Math.Clamp(request.MaxWaitMs, 0, 60_000)))
             {
                 MorePrefixes = request.MorePrefixes.ToPayload(),
@@ -96,7 +106,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
         return new()
         {
-            Status = (uint)answer.Status, Context = answer.Context.ToWire(), Block = answer.Changes.ToBytes(), To = answer.To.ToWire(), Oldest = answer.Oldest.Value, Problem = answer.Problem ?? "",
+            Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Block = answer.Changes.ToBytes(), To = answer.To.ToWire(), Oldest = answer.Oldest.Value, Problem = answer.Problem ?? "",
             HasMorePrefixes = answer.HasMorePrefixes,
         };
     }
@@ -107,7 +117,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         var answer = await caller.Node.HistoryAsync(
             new(request.Keyspace),
             new(
-                request.Requirement.ToRequirement(caller.Principal), request.Key.ToPayload(), (HistoryFlags)(byte)request.Flags, request.HasUpTo ? new Revision(request.UpTo) : null,
+                Require(request.Requirement, caller), request.Key.ToPayload(), (HistoryFlags)(byte)request.Flags, request.HasUpTo ? new Revision(request.UpTo) : null,
                 new(request.After), request.Limit)
             {
                 Time = request.HasTime ? new LogTime(request.Time) : null, Start = request.Start.ToPayload(),
@@ -116,7 +126,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
         var response = new HistoryResponse
         {
-            Status = (uint)answer.Status, Context = answer.Context.ToWire(), Changes = answer.Changes.ToBytes(), Authors = answer.Authors.ToBytes(), From = answer.From.Value,
+            Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Changes = answer.Changes.ToBytes(), Authors = answer.Authors.ToBytes(), From = answer.From.Value,
             Next = answer.Next.Value, End = (uint)answer.End, Oldest = answer.Oldest.Value, Problem = answer.Problem ?? "",
         };
         if (answer.CompleteFrom is { } completeFrom)
@@ -134,6 +144,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         var commands = new CommitManyRequest(block)
         {
             Cluster = request.Cluster.ToCluster(), History = request.History.ToHistory(), OnBehalf = caller.Principal, Authors = caller.Writer is { } author ? [author] : null,
+            Credentials = caller.Credential is { } credential ? [credential] : null,
         };
         var answer = request.IsTransactions
             ? await caller.Node.CommitAsync(ShardOf(request.Keyspace, request.Shard), commands, context.CancellationToken).ConfigureAwait(false)

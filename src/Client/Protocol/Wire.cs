@@ -64,10 +64,11 @@ internal static class Wire
     };
 
     /// <param name="principal">Who reads, as the node knows it.</param>
-    public static ReadRequirement ToRequirement(this Requirement? requirement, string? principal) =>
+    /// <param name="credential">With which it was authenticated.</param>
+    public static ReadRequirement ToRequirement(this Requirement? requirement, string? principal, string? credential) =>
         new((ReadConsistency)(byte)(requirement?.Consistency ?? 0), requirement?.Cluster.ToCluster() ?? default, requirement?.AtLeast.ToPosition() ?? default, requirement?.AllowStale == true)
         {
-            OnBehalf = principal, IsContinuation = requirement?.IsContinuation == true,
+            OnBehalf = principal, Credential = credential, IsContinuation = requirement?.IsContinuation == true,
         };
 
     public static Keyspace ToWire(this KeyspaceInfo keyspace) => new()

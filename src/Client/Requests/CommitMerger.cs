@@ -148,7 +148,11 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
         {
             var commands = batch.SelectMany(waiting => waiting.Commands).ToList();
             traced.Span?.SetTag(Traces.CommandsTag, commands.Count);
-            var request = new CommitManyRequest(CommandBatch.Pack(commands)) { Authors = AuthoredCommands.AuthorsOf(batch.Select(waiting => waiting.Commands)) };
+            var lists = batch.ConvertAll(waiting => waiting.Commands);
+            var request = new CommitManyRequest(CommandBatch.Pack(commands))
+            {
+                Authors = AuthoredCommands.AuthorsOf(lists), Credentials = AuthoredCommands.CredentialsOf(lists),
+            };
             var call = send(request);
             if (Time is { } time
                 && !await EndsAsync(call, RepeatAfter + TimeSpan.FromSeconds(request.Commands.Length / SlowestLink), time).ConfigureAwait(false)

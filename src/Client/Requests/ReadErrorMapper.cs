@@ -18,6 +18,7 @@ internal static class ReadErrorMapper
         ReadStatus.TooOld => new(QuicksilverErrorCode.TooOld, Say(problem, "The changes are no longer in the change log", "Read the current values and start a new watch.")),
         ReadStatus.KeyspaceDeleted => new(QuicksilverErrorCode.KeyspaceNotFound, $"The keyspace '{keyspace}' was deleted. Create it again, or stop using it."),
         ReadStatus.Denied => new(QuicksilverErrorCode.AccessDenied, Say(problem, "The credentials do not permit this read", "Check the rights with qs access list.")),
+        ReadStatus.CredentialRefused => new(QuicksilverErrorCode.CredentialsNeeded, $"{CredentialId.Refusal}."),
         ReadStatus.Damaged => new(QuicksilverErrorCode.Damaged, Say(problem, "The value is corrupted on the disk of this node", "Configure this client with the gateway of another node.")),
         ReadStatus.ValueUnavailable or ReadStatus.NoValueSource => new(
             QuicksilverErrorCode.Unavailable,

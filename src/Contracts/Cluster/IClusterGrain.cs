@@ -189,6 +189,12 @@ public sealed record NodeStatus(
     /// <inheritdoc cref="OpenPullAnswer.Dismissed"/>
     [Id(71)]
     public HistoryId[]? DismissedRestores { get; init; }
+
+    /// <summary>
+    /// The node enforces all removals of access up to here, whether it has applied that far or not. Null from older nodes.
+    /// </summary>
+    [Id(80)]
+    public LogPosition? AccessPosition { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

@@ -30,6 +30,12 @@ public sealed record CommitManyRequest([property: Id(0)] Payload Commands)
     /// a retry the same request. Null for none, and from older builds.
     /// </summary>
     [Id(5)] public string?[]? Authors { get; init; }
+
+    /// <summary>
+    /// As <see cref="ReadRequirement.Credential"/>: one for each command, or one for all. Not part of what makes a retry the
+    /// same request. Null for none, and from older builds.
+    /// </summary>
+    [Id(6)] internal string?[]? Credentials { get; init; }
 }
 
 /// <param name="Outcomes">One per command, in the order of the request.</param>

@@ -40,6 +40,12 @@ public readonly record struct ReadRequirement(
     /// that still has that history answers from it, also if the hub was restored since.
     /// </summary>
     [Id(5)] public bool IsContinuation { get; init; }
+
+    /// <summary>
+    /// The id of the credential with which <see cref="OnBehalf"/> was authenticated; the node that answers checks that it still
+    /// exists. Null from older builds: then only the name is checked.
+    /// </summary>
+    [Id(6)] internal string? Credential { get; init; }
 }
 
 /// <summary>How a read ended. On the wire: explicit numbers, append-only.</summary>
@@ -87,6 +93,9 @@ public enum ReadStatus : byte
     /// As <see cref="ValueUnavailable"/>, but a retry will not help soon: each source lacks the value or is known to be down.
     /// </summary>
     NoValueSource = 14,
+
+    /// <summary>The key or secret with which the principal was authenticated has been removed.</summary>
+    CredentialRefused = 15,
 }
 
 /// <summary>A multi-read of one keyspace: all keys from one View.</summary>

@@ -47,7 +47,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     }
 
     /// <summary>Who sent a request, as it was found out last.</summary>
-    private sealed record Sender(string? Principal);
+    private sealed record Sender(Authenticated? Caller);
 
     /// <inheritdoc/>
     public bool IsLocal => _settings.Transport is null && IPAddress.IsLoopback(_settings.Listening);
@@ -55,51 +55,57 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask<IQuicksilverClient> OpenAsync(HttpContext request, SessionToken? session, int writes)
     {
-        var (principal, _) = await AdmitAsync(request, writes).ConfigureAwait(false);
-        var author = writes > 0 ? AuthorOf(request, principal) : null;
-        return new QuicksilverClient(_link, _options, _time, session: new(_time) { OnBehalf = principal, Writer = author is null ? null : () => author }) { Session = session };
+        var (caller, _) = await AdmitAsync(request, writes).ConfigureAwait(false);
+        var author = writes > 0 ? AuthorOf(request, caller?.Principal) : null;
+        var state = new Session(_time)
+        {
+            OnBehalf = caller?.Principal, Credential = caller?.Credential, Writer = author is null ? null : () => author,
+        };
+        return new QuicksilverClient(_link, _options, _time, session: state) { Session = session };
     }
 
     /// <inheritdoc/>
     public void OnWatch(HttpContext request) => request.Features.Get<PrincipalLimits.Admission>()?.CountAsWatch();
 
     /// <inheritdoc/>
-    public async ValueTask CheckAsync(HttpContext request) => request.Features.Set(new Sender(await ReadPrincipalAsync(request).ConfigureAwait(false)));
+    public async ValueTask CheckAsync(HttpContext request) =>
+        request.Features.Set(new Sender(await AuthenticateAsync(request).ConfigureAwait(false)));
 
     /// <inheritdoc/>
     public async ValueTask<NodeCaller> CallAsync(HttpContext request, int? writes)
     {
-        var (principal, admission) = await AdmitAsync(request, writes).ConfigureAwait(false);
+        var (caller, admission) = await AdmitAsync(request, writes).ConfigureAwait(false);
+        var principal = caller?.Principal;
         var reason = _engines.Monitor.NotPreferred;
 
         // It names files and other nodes.
         return new(_calls, principal, _self, reason is null || principal is null ? reason : $"{Health.ReadyPath} gives the reason to callers with a certificate")
         {
-            Writer = writes > 0 ? AuthorOf(request, principal) : null, Limited = admission?.Limited,
+            Writer = writes > 0 ? AuthorOf(request, principal) : null, Limited = admission?.Limited, Credential = caller?.Credential,
         };
     }
 
     private static string? AuthorOf(HttpContext request, string? principal) => principal is null && NodeSecurity.NameOf(request) is { } name ? Author.Of(name) : null;
 
     /// <summary>Who asks, as <see cref="FindPrincipalAsync"/>; counts until the request ends.</summary>
-    private async ValueTask<(string? Principal, PrincipalLimits.Admission? Admission)> AdmitAsync(HttpContext request, int? writes)
+    private async ValueTask<(Authenticated? Caller, PrincipalLimits.Admission? Admission)> AdmitAsync(HttpContext request, int? writes)
     {
-        var principal = await FindPrincipalAsync(request).ConfigureAwait(false);
-        if (principal is null || writes is not { } count)
+        var caller = await FindPrincipalAsync(request).ConfigureAwait(false);
+        if (caller is not { Principal: var principal } || writes is not { } count)
         {
-            return (principal, null);
+            return (caller, null);
         }
 
         var admission = _limits.Take(principal, _access.Current()?.FindRule(principal), count);
         request.Response.RegisterForDispose(admission);
         request.Features.Set(admission);
-        return (principal, admission);
+        return (caller, admission);
     }
 
     /// <inheritdoc/>
     public async ValueTask<(string Principal, IReadOnlyList<string> Rights)?> FindCallerAsync(HttpContext request)
     {
-        if (await FindPrincipalAsync(request).ConfigureAwait(false) is not { } principal)
+        if (await FindPrincipalAsync(request).ConfigureAwait(false) is not { Principal: var principal })
         {
             return null;
         }
@@ -114,17 +120,18 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     /// <inheritdoc/>
     async ValueTask<FlagCaller> IFlagAccess.AdmitAsync(HttpContext request, string keyspace, bool isStream, string? ticket)
     {
-        ValueTask<string?> AuthenticateAsync() =>
-            ticket is null ? ReadPrincipalAsync(request) : new(FlagTickets.FindPrincipal(ticket, keyspace, _access.Current(), request.Request.IsHttps));
+        async ValueTask<string?> ReadPrincipalAsync() => ticket is null
+            ? (await AuthenticateAsync(request).ConfigureAwait(false))?.Principal
+            : FlagTickets.FindPrincipal(ticket, keyspace, _access.Current(), request.Request.IsHttps);
 
-        var principal = await AuthenticateAsync().ConfigureAwait(false);
+        var principal = await ReadPrincipalAsync().ConfigureAwait(false);
         if (principal is not null)
         {
             request.Response.RegisterForDispose(_limits.Take(isStream ? $"{principal} (event streams)" : principal, _access.Current()?.FindRule(principal), 0));
         }
 
         var secret = StaticSecret.KeyOf(request.Request.Headers.Authorization.ToString().Split(' ')[^1]);
-        return new(new QuicksilverClient(_link, _options, _time), async () => FindFlagRights(await AuthenticateAsync().ConfigureAwait(false), keyspace))
+        return new(new QuicksilverClient(_link, _options, _time), async () => FindFlagRights(await ReadPrincipalAsync().ConfigureAwait(false), keyspace))
         {
             HasEvents = principal is null || secret is not null, Ticket = principal is null || secret is null ? null : FlagTickets.Create(principal, secret, keyspace),
         };
@@ -171,7 +178,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask<NodeStatus> StatusAsync(HttpContext request)
     {
-        if (await FindPrincipalAsync(request).ConfigureAwait(false) is { } principal)
+        if (await FindPrincipalAsync(request).ConfigureAwait(false) is { Principal: var principal })
         {
             using var view = _engines.Node.Store.AcquireView();
             if (_access.Find(view, principal)?.May(AccessRight.Operate) != true)
@@ -184,9 +191,10 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     }
 
     /// <summary>Who asks; null for whoever is trusted with everything. Known already where the request was checked.</summary>
-    private ValueTask<string?> FindPrincipalAsync(HttpContext request) => request.Features.Get<Sender>() is { } sender ? new(sender.Principal) : ReadPrincipalAsync(request);
+    private ValueTask<Authenticated?> FindPrincipalAsync(HttpContext request) =>
+        request.Features.Get<Sender>() is { } sender ? new(sender.Caller) : AuthenticateAsync(request);
 
-    private async ValueTask<string?> ReadPrincipalAsync(HttpContext request)
+    private async ValueTask<Authenticated?> AuthenticateAsync(HttpContext request)
     {
         const string Scheme = "Bearer ";
         if (request.Request.Headers.Authorization.ToString() is { Length: > 0 } header)
@@ -197,7 +205,8 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
             }
 
             return header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
-                ? await _tokens.FindPrincipalAsync(header[Scheme.Length..].Trim(), _engines.Node.Store.Progress.Cluster, request.Request.IsHttps).ConfigureAwait(false)
+                ? await _tokens.AuthenticateAsync(
+                    header[Scheme.Length..].Trim(), _engines.Node.Store.Progress.Cluster, request.Request.IsHttps).ConfigureAwait(false)
                 : throw new QuicksilverException(
                     QuicksilverErrorCode.CredentialsNeeded,
                     "The header Authorization must be 'Bearer TOKEN'. A proxy that checks passwords itself must remove the header (nginx: proxy_set_header Authorization '').");

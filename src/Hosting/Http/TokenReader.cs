@@ -9,6 +9,9 @@ using Quicksilver.Policies;
 
 namespace Quicksilver.Hosting;
 
+/// <summary>A principal, and the <see cref="CredentialId"/> of the key or secret that proved it.</summary>
+internal sealed record Authenticated(string Principal, string Credential);
+
 /// <summary>Finds out who signed a token, by the public keys in the policies of this node. Safe for concurrent use.</summary>
 /// <param name="maxKnown">Most tokens that are remembered; then all are forgotten.</param>
 internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxKnown = 10_000)
@@ -22,14 +25,14 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
     private static readonly JsonWebTokenHandler s_handler = new();
 
     // A signature costs more than the read that it is for; what else can change is looked at each time.
-    private readonly ConcurrentDictionary<string, (string Principal, string Key, DateTimeOffset Expires)> _known = new();
+    private readonly ConcurrentDictionary<string, (Authenticated Caller, DateTimeOffset Expires)> _known = new();
 
     /// <summary>Tokens that are remembered.</summary>
     public int KnownCount => _known.Count;
 
     /// <summary>The principal of a token or static secret. Throws <see cref="QuicksilverException"/> (CredentialsNeeded) for one that is not good now.</summary>
     /// <param name="isTls">Whether it came over TLS.</param>
-    public async ValueTask<string> FindPrincipalAsync(string token, ClusterUuid cluster, bool isTls)
+    public async ValueTask<Authenticated> AuthenticateAsync(string token, ClusterUuid cluster, bool isTls)
     {
         if (access.Current() is not { } policy)
         {
@@ -44,9 +47,12 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
 
         if (_known.TryGetValue(token, out var known))
         {
-            return policy.FindRule(known.Principal)?.Keys.Contains(known.Key) != true ? throw Refuse("its key or its principal was removed", "Get new credentials with qs access key")
-                : time.GetUtcNow() < known.Expires ? known.Principal
-                : throw Refuse(Expired);
+            if (!policy.HasCredential(known.Caller.Principal, known.Caller.Credential))
+            {
+                throw Refuse("its key or its principal was removed", "Get new credentials with qs access key");
+            }
+
+            return time.GetUtcNow() < known.Expires ? known.Caller : throw Refuse(Expired);
         }
 
         var claims = Parse(token);
@@ -64,8 +70,9 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
                     _known.Clear();
                 }
 
-                _known[token] = (claims.Subject, key, new(claims.ValidTo, TimeSpan.Zero));
-                return claims.Subject;
+                var caller = new Authenticated(claims.Subject, CredentialId.Of(key));
+                _known[token] = (caller, new(claims.ValidTo, TimeSpan.Zero));
+                return caller;
             }
         }
 
@@ -73,10 +80,10 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
         throw Refuse("it was not signed with a key of the principal in 'sub'", "Check that principal and key exist in this cluster, with qs access keys");
     }
 
-    private static string FindOwner(string secret, AccessPolicy policy, bool isTls) =>
+    private static Authenticated FindOwner(string secret, AccessPolicy policy, bool isTls) =>
         !isTls ? throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "A secret is accepted over TLS only. Use HTTPS, and replace this secret: it was sent in plain text.")
         : StaticSecret.KeyOf(secret) is not { } key ? throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "The secret is refused: it is too short or too long. Copy it again.")
-        : policy.FindOwner(key) is { } principal ? principal
+        : policy.FindOwner(key) is { } principal ? new(principal, CredentialId.Of(key))
         : throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "The secret is refused: it was removed, or is not of this cluster. Make a new one with qs access secret add.");
 
     /// <summary>Refuses for the form of the token alone, which its sender knows anyway.</summary>

@@ -54,6 +54,18 @@ internal sealed record AccessGrant(AccessRight Right, string Pattern, ReadOnlyMe
         return true;
     }
 
+    /// <summary>What both lists permit. Of two patterns that only overlap, nothing is left.</summary>
+    public static List<AccessGrant> Intersect(List<AccessGrant> had, List<AccessGrant> has)
+    {
+        var kept = had.FindAll(grant => has.Exists(other => other.Covers(grant)));
+        var smaller = has.Where(grant => had.Exists(other => other.Covers(grant)) && !kept.Exists(other => other.Covers(grant)));
+        return [.. kept, .. smaller.DistinctBy(grant => (grant.Right, grant.Scope))];
+    }
+
+    private bool Covers(AccessGrant narrow) =>
+        (Right == narrow.Right || (Right, narrow.Right) is (AccessRight.Read, AccessRight.Evaluate))
+        && Subscription.Matches(Pattern, narrow.Pattern) && narrow.Prefix.Span.StartsWith(Prefix.Span);
+
     private static string Escape(ReadOnlySpan<byte> bytes)
     {
         var text = new StringBuilder();
@@ -194,6 +206,13 @@ internal sealed record AccessRule
     }
 
     private static bool TryReadLimit(string text, out int limit) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out limit) && limit > 0;
+
+    /// <summary>This rule with only the keys that a later one has too, and with the earlier expiry of the two.</summary>
+    public AccessRule WithKeysAndExpiryOf(AccessRule later) => this with
+    {
+        Keys = [.. Keys.Where(later.Keys.Contains)],
+        Expires = later.Expires != LogTime.None && (Expires == LogTime.None || later.Expires < Expires) ? later.Expires : Expires,
+    };
 
     /// <summary>The row.</summary>
     public override string ToString()

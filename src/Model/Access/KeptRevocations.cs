@@ -38,19 +38,12 @@ internal static class KeptRevocations
         // Roles that it keeps are narrowed in their own rows. A right may have moved into a role, or out of one.
         var had = before.Grants.Concat(GrantsOf(before.Roles.Except(after.Roles), restored)).ToList();
         var has = after.Grants.Concat(GrantsOf(after.Roles, latest)).ToList();
-        var kept = had.FindAll(grant => has.Exists(other => Covers(other, grant)));
-        var smaller = has.Where(grant => had.Exists(other => Covers(other, grant)) && !kept.Exists(other => Covers(other, grant)));
-        return (before with
+        return (before.WithKeysAndExpiryOf(after) with
         {
-            Keys = [.. before.Keys.Where(after.Keys.Contains)], Roles = [.. before.Roles.Where(after.Roles.Contains)],
-            Grants = [.. kept, .. smaller.DistinctBy(grant => (grant.Right, grant.Scope))],
-            Expires = after.Expires != LogTime.None && (before.Expires == LogTime.None || after.Expires < before.Expires) ? after.Expires : before.Expires,
+            Roles = [.. before.Roles.Where(after.Roles.Contains)], Grants = AccessGrant.Intersect(had, has),
         }).ToString();
     }
 
     private static IEnumerable<AccessGrant> GrantsOf(IEnumerable<string> roles, IReadOnlyDictionary<string, string> rows) =>
         roles.SelectMany(role => RuleOf(rows, AccessRows.RolePrefix + role)?.Grants ?? []);
-
-    private static bool Covers(AccessGrant wide, AccessGrant narrow) =>
-        wide.Right == narrow.Right && Subscription.Matches(wide.Pattern, narrow.Pattern) && narrow.Prefix.Span.StartsWith(wide.Prefix.Span);
 }

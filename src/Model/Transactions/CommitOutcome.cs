@@ -64,6 +64,9 @@ public readonly record struct CommitOutcome
     /// <summary>Marks what a guard denies. Clients that do not know it take it for a missing right, which it is not, and say that nothing was changed, which is so.</summary>
     private const int GuardIndex = 1;
 
+    /// <summary>Marks the refusal of a credential. Clients that do not know it report a missing right.</summary>
+    private const int CredentialIndex = 2;
+
     private CommitOutcome(CommitKind kind, Revision revision = default, int index = 0, string? problem = null)
         => (Kind, Revision, Index, Problem) = (kind, revision, index, problem);
 
@@ -72,7 +75,10 @@ public readonly record struct CommitOutcome
     /// <summary>Meaning by kind; 0 where the kind has none.</summary>
     [Id(1)] public Revision Revision { get; }
 
-    /// <summary>Index of the failed condition, milliseconds to wait when overloaded, or <see cref="GuardIndex"/>.</summary>
+    /// <summary>
+    /// Index of the failed condition, milliseconds to wait when overloaded, <see cref="GuardIndex"/> or
+    /// <see cref="CredentialIndex"/>.
+    /// </summary>
     [Id(2)] public int Index { get; }
 
     /// <summary>What is wrong with an invalid command, or why the hub takes none now, where it says so; null otherwise.</summary>
@@ -86,6 +92,8 @@ public readonly record struct CommitOutcome
 
     /// <summary>True where a guard of the keyspace refuses the write: with <see cref="CommandOptions.OverrideGuard"/> it is done.</summary>
     public bool IsGuarded => Kind == CommitKind.Denied && Index == GuardIndex;
+
+    internal bool IsCredentialRefused => Kind == CommitKind.Denied && Index == CredentialIndex;
 
     /// <summary>One that came over a wire with explicit fields.</summary>
     internal static CommitOutcome Of(CommitKind kind, Revision revision, int index, string? problem) => new(kind, revision, index, problem);
@@ -106,6 +114,8 @@ public readonly record struct CommitOutcome
     public static CommitOutcome Invalid(string problem) => new(CommitKind.Invalid, problem: problem);
     public static CommitOutcome Denied(string problem) => new(CommitKind.Denied, problem: problem);
     public static CommitOutcome Guarded(string problem) => new(CommitKind.Denied, index: GuardIndex, problem: problem);
+    internal static readonly CommitOutcome CredentialRefused =
+        new(CommitKind.Denied, index: CredentialIndex, problem: CredentialId.Refusal);
     public static readonly CommitOutcome UploadAgain = new(CommitKind.UploadAgain);
     public static CommitOutcome Overloaded(TimeSpan retryAfter) => new(CommitKind.Overloaded, index: (int)retryAfter.TotalMilliseconds);
     public static readonly CommitOutcome OperationIdReused = new(CommitKind.OperationIdReused);

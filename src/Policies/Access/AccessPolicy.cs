@@ -34,6 +34,9 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     // What was put together of rows, until these change.
     private readonly ConcurrentDictionary<string, Principal> _principals = new(StringComparer.Ordinal);
 
+    // The ids of the keys of the principals that were asked for.
+    private ConcurrentDictionary<string, string[]>? _credentials;
+
     private AccessPolicy(ImmutableDictionary<string, AccessRule> rows, ImmutableDictionary<string, string> owners) => (_rows, _owners) = (rows, owners);
 
     /// <summary>Names of principals and roles with their rows, in order.</summary>
@@ -145,12 +148,49 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
         : _owners.TryGetValue(key, out var before) && before != name && next._rows.TryGetValue(before, out var rule) && rule.Keys.Contains(key) ? before
         : null;
 
+    /// <summary>
+    /// This policy without the principals, keys and rights that a later one lacks. Invariant: it permits nothing that either of
+    /// them refuses. Roles are resolved, so a right that has only moved between rows is kept.
+    /// </summary>
+    public AccessPolicy NarrowedBy(AccessPolicy later)
+    {
+        var (rows, owners) = (Empty._rows.ToBuilder(), Empty._owners.ToBuilder());
+        foreach (var (name, rule) in _rows)
+        {
+            if (!name.StartsWith(PrincipalPrefix, StringComparison.Ordinal) || !later._rows.TryGetValue(name, out var laterRule))
+            {
+                continue;
+            }
+
+            var grants = AccessGrant.Intersect([.. GrantsOf(rule).Take(MaxGrants)], [.. later.GrantsOf(laterRule).Take(MaxGrants)]);
+            rows[name] = rule.WithKeysAndExpiryOf(laterRule) with { Roles = [], Grants = grants };
+            foreach (var key in rows[name].Keys)
+            {
+                owners[key] = name;
+            }
+        }
+
+        return new(rows.ToImmutable(), owners.ToImmutable());
+    }
+
     /// <summary>The row of a principal, or null.</summary>
     public AccessRule? FindRule(string principal) => _rows.GetValueOrDefault(PrincipalPrefix + principal);
 
     /// <summary>The principal that has a key, or null.</summary>
     public string? FindOwner(string key) =>
         _owners.TryGetValue(key, out var row) && row.StartsWith(PrincipalPrefix, StringComparison.Ordinal) ? row[PrincipalPrefix.Length..] : null;
+
+    /// <summary>True if a principal has the key or secret with this <see cref="CredentialId"/>.</summary>
+    public bool HasCredential(string principal, string credential)
+    {
+        if (FindRule(principal) is not { } rule)
+        {
+            return false;
+        }
+
+        var known = LazyInitializer.EnsureInitialized(ref _credentials, static () => new(StringComparer.Ordinal));
+        return known.GetOrAdd(principal, static (_, rule) => [.. rule.Keys.Select(CredentialId.Of)], rule).Contains(credential);
+    }
 
     /// <summary>What a principal may do. One that does not exist, or is over, may do nothing.</summary>
     public Principal Of(string principal, LogTime now)

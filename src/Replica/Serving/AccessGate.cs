@@ -10,7 +10,7 @@ internal readonly record struct ReadRefusal(ReadStatus Status, string? Problem);
 
 /// <summary>
 /// Judges the reads of principals by the policies of the View that answers: whoever lost a right at one revision never reads a value of a later one, at
-/// any node, also at one that is cut off from the hub.
+/// any node, also at one that is cut off from the hub. Removals that the upstream has and the View has not count too.
 /// </summary>
 internal sealed class AccessGate(NodeContext node)
 {
@@ -18,7 +18,7 @@ internal sealed class AccessGate(NodeContext node)
     private static readonly ReadRefusal NotHeld = new(
         ReadStatus.NotYet, $"This node does not replicate '{AccessPolicy.Keyspace}', so it cannot judge access rights. Add it to Quicksilver:Keyspaces");
 
-    private readonly AccessPolicies _policies = new();
+    private readonly AccessPolicies _policies = node.Store.Access;
     private readonly AccessHistory _history = new();
 
     /// <summary>
@@ -82,7 +82,13 @@ internal sealed class AccessGate(NodeContext node)
     }
 
     /// <summary>Null where the principal may make a change, or this node cannot judge; else the outcome that refuses it.</summary>
-    public CommitOutcome? Judge(View view, string principal, ReadOnlySpan<byte> command) => _policies.Judge(view, principal, CommandView.Parse(command), Now);
+    public CommitOutcome? Judge(View view, string principal, string? credential, ReadOnlySpan<byte> command) =>
+        _policies.Judge(view, principal, credential, CommandView.Parse(command), Now);
+
+    /// <summary>True if the key or secret with which a reader was authenticated, here or at another node, has been removed.</summary>
+    public bool RefusesCredential(View view, in ReadRequirement requirement) =>
+        requirement is { OnBehalf: { } principal, Credential: { } credential }
+        && _policies.Of(view)?.HasCredential(principal, credential) == false;
 
     /// <summary>Null where a principal may know of a keyspace; one of null may. Others hear the same as of one that does not exist.</summary>
     public ReadRefusal? Judge(View view, string? principal, KeyspaceName keyspace) =>
@@ -91,7 +97,7 @@ internal sealed class AccessGate(NodeContext node)
     /// <summary>The revision at which the rights of a principal became what they are in a View: before it he may have had others.</summary>
     public Revision UnchangedSince(View view, string principal)
     {
-        if (view.FindKeyspace(AccessPolicy.Keyspace) is not { } keyspace || _policies.Of(view)?.FindRule(principal) is not { } rule)
+        if (view.FindKeyspace(AccessPolicy.Keyspace) is not { } keyspace || _policies.StoredIn(view)?.FindRule(principal) is not { } rule)
         {
             return view.Position.Revision.Next;
         }

@@ -44,7 +44,7 @@ internal sealed class CheckedCommands
             bad += problems[i] is null ? 0 : 1;
         }
 
-        var named = AuthoredCommands.Of(commands, request.Authors);
+        var named = AuthoredCommands.Of(commands, request.Authors, request.Credentials);
         return new(problems, bad == 0 ? named : AuthoredCommands.Keep(named, i => problems[i] is null));
     }
 

@@ -40,15 +40,16 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
     }
 
     /// <summary>So that apply knows who wants it, and judges.</summary>
-    private static List<ReadOnlyMemory<byte>> Wrap(string principal, IReadOnlyList<ReadOnlyMemory<byte>> commands)
+    private static IReadOnlyList<ReadOnlyMemory<byte>> Wrap(string principal, IReadOnlyList<ReadOnlyMemory<byte>> commands)
     {
         var name = Encoding.ASCII.GetBytes(principal);
-        return [.. commands.Select(command =>
+        List<ReadOnlyMemory<byte>> all = [.. commands.Select(command =>
         {
             var wrapped = new ByteWriter(command.Length + MaxWrapperBytes);
             CommandWriter.WriteOnBehalf(wrapped, name, command.Span);
             return wrapped.WrittenMemory;
         })];
+        return AuthoredCommands.Of(all, authors: null, AuthoredCommands.CredentialsOf([commands]));
     }
 
     /// <summary>Commits the good ones, each with what it asks for.</summary>
@@ -107,6 +108,7 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
         }
 
         using var view = node.Store.AcquireView();
-        return [.. outcomes.Select((outcome, i) => outcome.Kind == CommitKind.Unavailable ? _access.Judge(view, principal, commands[i].Span) ?? outcome : outcome)];
+        CommitOutcome? RefusalAt(int i) => _access.Judge(view, principal, AuthoredCommands.CredentialOf(commands, i), commands[i].Span);
+        return [.. outcomes.Select((outcome, i) => outcome.Kind == CommitKind.Unavailable ? RefusalAt(i) ?? outcome : outcome)];
     }
 }

@@ -9,7 +9,11 @@ public sealed class NodeAnswers
         Reads = new(node, hub, options, time);
         Commits = new(node, commits);
         Calls = new(node, Reads, new(node, Reads, new() { Stopping = stopping }, time), new(node, Reads, new()), Commits);
+        Access = new(node.Store, time, stopping);
     }
+
+    /// <summary>Tells downstream nodes of changed access rights.</summary>
+    internal Replica.AccessSource Access { get; }
 
     /// <summary>Chooses the View of a read.</summary>
     public ReadHandler Reads { get; }

@@ -27,6 +27,8 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
 {
     internal const string NoData = "This node has no data yet; it replicates as soon as an upstream is reachable";
 
+    private readonly AccessGate _access = new(node);
+
     /// <summary>What became of a read at the gate: a View to read (the caller disposes it), or a status, or the hub's own answer.</summary>
     private readonly record struct Admission(ReadStatus Status, View? View, bool AskHub);
 
@@ -156,7 +158,9 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
 
             try
             {
-                return read(view);
+                return _access.RefusesCredential(view, requirement)
+                    ? refuse(ReadStatus.CredentialRefused, node.Answer(view.Progress), CredentialId.Refusal)
+                    : read(view);
             }
             catch (StorageException e)
             {

@@ -7,11 +7,11 @@ namespace Quicksilver.Sequencing;
 /// <summary>
 /// Finds commands of principals that apply would refuse, so that whoever has no rights cannot fill the log with them. It judges by the newest View of
 /// this member, which is certain behind a read barrier only. Apply judges all the same.
+/// Credentials are checked only here: they are not in the log. So a write that is queued while its key is being removed may
+/// still be committed.
 /// </summary>
 internal sealed class RightsGate(NodeStore store, Func<EntryApplier> applier, ILogClock clock)
 {
-    private readonly AccessPolicies _policies = new();
-
     /// <summary>For each command the outcome that refuses it, or null; null where none is refused.</summary>
     public CommitOutcome?[]? Judge(IReadOnlyList<ReadOnlyMemory<byte>> commands)
     {
@@ -19,7 +19,8 @@ internal sealed class RightsGate(NodeStore store, Func<EntryApplier> applier, IL
         for (var i = 0; i < commands.Count; i++)
         {
             // The second byte is the kind: others are looked at no further.
-            if (commands[i].Length > 1 && (CommandKind)commands[i].Span[1] == CommandKind.OnBehalf && Judge(commands[i].Span) is { } refusal)
+            if (commands[i].Length > 1 && (CommandKind)commands[i].Span[1] == CommandKind.OnBehalf
+                && Judge(commands[i].Span, AuthoredCommands.CredentialOf(commands, i)) is { } refusal)
             {
                 (refused ??= new CommitOutcome?[commands.Count])[i] = refusal;
             }
@@ -28,12 +29,12 @@ internal sealed class RightsGate(NodeStore store, Func<EntryApplier> applier, IL
         return refused;
     }
 
-    private CommitOutcome? Judge(ReadOnlySpan<byte> command)
+    private CommitOutcome? Judge(ReadOnlySpan<byte> command, string? credential)
     {
         var wanted = CommandView.Parse(command).ReadOnBehalf(out var principal);
         var now = clock.Now;
         using var view = store.AcquireView();
-        if (_policies.Judge(view, Encoding.ASCII.GetString(principal), wanted, now) is not { } refusal)
+        if (store.Access.Judge(view, Encoding.ASCII.GetString(principal), credential, wanted, now) is not { } refusal)
         {
             return null;
         }

@@ -119,7 +119,7 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
         IReadOnlyList<ReadOnlyMemory<byte>> commands, CommitOutcome?[] doubted, CancellationToken cancellation)
     {
         var others = CommitAsync(Without(doubted, commands), cancellation).AsTask();
-        List<ReadOnlyMemory<byte>> again = [.. commands.Where((_, i) => doubted[i] is not null)];
+        var again = AuthoredCommands.Keep(commands, i => doubted[i] is not null);
         CommitOutcome[] judged;
         if (await ReadBarrierAsync(cancellation).ConfigureAwait(false) is null)
         {

@@ -1,0 +1,14 @@
+using Orleans.Concurrency;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Grains;
+
+/// <summary>The <see cref="Replica.AccessSource"/> of this node. Holds no state.</summary>
+[StatelessWorker, Reentrant, GrainType(IAccessGrain.Type)]
+internal sealed class AccessGrain(NodeAnswers answers) : Grain, IAccessGrain
+{
+    public ValueTask<AccessVersion> Wait(AccessVersion seen) => answers.Access.WaitAsync(seen);
+
+    public ValueTask<AccessPage> Read(Payload start) => new(answers.Access.Read(start));
+}

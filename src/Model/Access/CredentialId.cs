@@ -1,0 +1,15 @@
+namespace Quicksilver.Model;
+
+/// <summary>
+/// Names the credential with which a principal was authenticated, so that every node on the route of a request can check that
+/// it still exists. Opaque to nodes that only pass it on, and not secret.
+/// </summary>
+internal static class CredentialId
+{
+    /// <summary>What the caller is told if the policies no longer have its credential.</summary>
+    public const string Refusal =
+        "The credentials are refused: their key, secret or principal was removed. Get new ones with qs access key or qs access secret add";
+
+    /// <param name="key">One of <see cref="AccessRule.Keys"/>: a public key, or the hash of a static secret.</param>
+    public static string Of(string key) => KeyId.Of(key);
+}

@@ -1,0 +1,218 @@
+using System.Diagnostics;
+using Microsoft.Extensions.Logging;
+using Orleans.Runtime;
+using Quicksilver.Client;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+using Quicksilver.Storage;
+
+namespace Quicksilver.Replica;
+
+/// <summary>
+/// Gives a replica the removals of access that replication does not bring in time, whatever the reason. It waits at the
+/// upstream for a change of the access rows, and copies them if the store does not get them by itself. A healthy node has one
+/// idle call open, and copies nothing.
+/// </summary>
+/// <param name="upstream">The session, or null while the link is down.</param>
+/// <param name="clock">Tells the lag of the store.</param>
+internal sealed partial class AccessFollower(
+    NodeStore store, Func<LinkSession?> upstream, ILogClock clock, TimeProvider time, ILogger<AccessFollower> logger) : IAsyncDisposable
+{
+    /// <summary>Between two calls. Also the time that replication gets to bring a change first.</summary>
+    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Between two scans through an older upstream, and the lag below which there is none.</summary>
+    private static readonly TimeSpan ScanPeriod = TimeSpan.FromSeconds(1);
+
+    private static readonly GrainType s_grain = GrainType.Create(IAccessGrain.Type);
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly AccessCopyFile _file = store.Access.Upstream;
+    private Task _loop = Task.CompletedTask;
+
+    // What the upstream said last and was dealt with. Not the node's own version: an upstream that lags would never wait for that.
+    private AccessVersion _seen;
+
+    // Of an older upstream, before the last scan through it.
+    private LogPosition _scanned;
+    private string? _problem;
+
+    public void Start() => _loop = RunAsync(_stop.Token);
+
+    private async Task RunAsync(CancellationToken stop)
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        Activity.Current = null;
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                if (upstream() is { } session)
+                {
+                    using var bound = new CallCancellation(session.Lost, stop);
+                    await AskAsync(session, bound.Token).ConfigureAwait(false);
+                }
+            }
+            catch (Exception e) when (e is MalformedDataException or StorageException)
+            {
+                Report(e.Message);
+                await Task.Delay(ScanPeriod, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                // The call is repeated, and the heartbeat finds out whether the link is lost.
+            }
+
+            Persist();
+            await Task.Delay(Pace, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task AskAsync(LinkSession session, CancellationToken cancellation)
+    {
+        if (session.Manifests?.Current.Silos.Values.Any(node => node.Grains.ContainsKey(s_grain)) == true)
+        {
+            await FollowAsync(session.Grains.GetGrain<IAccessGrain>(0), cancellation).ConfigureAwait(false);
+        }
+        else if (!(clock.Age <= ScanPeriod))
+        {
+            await Task.Delay(ScanPeriod - Pace, time, cancellation).ConfigureAwait(false);
+            await ScanAsync(session.Node, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>As <see cref="FollowAsync"/> for an older upstream, which tells only whether it has any new revision.</summary>
+    internal async Task ScanAsync(INodeCalls source, CancellationToken cancellation)
+    {
+        var position = (await AnswerAsync(source.PingAsync(), cancellation).ConfigureAwait(false)).Position;
+        if (!store.Progress.Position.Covers(position) && !_scanned.Covers(position)
+            && await ScannedAccess.ReadAsync(source, store.Progress.Cluster, cancellation).ConfigureAwait(false) is { } copy)
+        {
+            Offer(copy);
+            _scanned = position;
+        }
+    }
+
+    /// <summary>Waits for one answer of the upstream, and puts its rows in force if they are news.</summary>
+    internal async Task FollowAsync(IAccessGrain source, CancellationToken cancellation)
+    {
+        var version = await AnswerAsync(source.Wait(_seen), cancellation).ConfigureAwait(false);
+        if (IsNews(version))
+        {
+            await Task.Delay(Pace, time, cancellation).ConfigureAwait(false);
+        }
+
+        if (IsNews(version))
+        {
+            Offer(await CopyAsync(source, cancellation).ConfigureAwait(false));
+        }
+
+        _seen = version;
+    }
+
+    private Task<T> AnswerAsync<T>(ValueTask<T> call, CancellationToken cancellation) =>
+        call.AsTask().WaitOrAbandonAsync(Timeout.InfiniteTimeSpan, time, cancellation);
+
+    /// <summary>
+    /// Later pages may be of later versions. The copy has the version of its first page, so it has every removal up to there,
+    /// and is replaced next time. To start again instead might never end.
+    /// </summary>
+    private async Task<AccessCopy?> CopyAsync(IAccessGrain source, CancellationToken cancellation)
+    {
+        var rows = new ByteWriter();
+        var page = await AnswerAsync(source.Read(default), cancellation).ConfigureAwait(false);
+        var first = page.Version;
+        while (page.Version.HasHistoryOf(first) && page.Version.Position.Revision >= first.Position.Revision)
+        {
+            ThrowIfTooMany(rows.Length + page.Rows.Length);
+            rows.WriteRaw(page.Rows.Span);
+            if (page.Next.Length == 0)
+            {
+                return AccessCopy.Of(first, rows.WrittenMemory);
+            }
+
+            page = await AnswerAsync(source.Read(page.Next), cancellation).ConfigureAwait(false);
+        }
+
+        return null;
+    }
+
+    internal static void ThrowIfTooMany(int bytes)
+    {
+        if (bytes > AccessCopy.MaxRowBytes)
+        {
+            throw new MalformedDataException($"the rows of '{AccessRows.Keyspace}' have more than {AccessCopy.MaxRowBytes >> 20} MiB");
+        }
+    }
+
+    private void Offer(AccessCopy? copy)
+    {
+        if (copy is not null && IsNews(copy.Version))
+        {
+            _file.Set(copy);
+        }
+    }
+
+    /// <summary>Invariant: within a history the node never goes back to older rows, whichever upstream it asks.</summary>
+    private bool IsNews(AccessVersion offered)
+    {
+        using var view = store.AcquireView();
+        var (cluster, own) = (view.Progress.Cluster, store.Access.NewestVersion(view));
+        if (offered.Cluster.IsNone || (!cluster.IsNone && cluster != offered.Cluster)
+            || store.Fence.Excludes(offered.Cluster, offered.Position.History))
+        {
+            return false;
+        }
+
+        if (offered.HasHistoryOf(own))
+        {
+            return offered.Chain != own.Chain && offered.Position.Revision > own.Position.Revision;
+        }
+
+        // After a restore the hub's rights count, whatever their revision. A cluster without any needs no copy.
+        return offered.Chain != ChainHash.Empty || own.Chain != ChainHash.Empty;
+    }
+
+    /// <summary>Saves a new copy, and drops one that the store has caught up with. What fails is repeated by the next call.</summary>
+    internal void Persist()
+    {
+        try
+        {
+            if (_file.Copy is { } copy && !_file.IsAhead(copy, store.Progress))
+            {
+                // Order matters: a replica does not sync what it applies, and after a power loss it could be behind the copy again.
+                store.Sync();
+                _file.Set(null);
+            }
+
+            if (!_file.IsSaved)
+            {
+                _file.Save();
+                _problem = null;
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or StorageException)
+        {
+            Report(e.Message);
+        }
+    }
+
+    private void Report(string problem)
+    {
+        if (problem != _problem)
+        {
+            _problem = problem;
+            LogNotKept(problem);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await _loop.ConfigureAwait(false);
+        _stop.Dispose();
+    }
+
+    [LoggerMessage(1, LogLevel.Warning, "This node cannot keep the removals of access that it has not replicated yet: {Why}")]
+    private partial void LogNotKept(string why);
+}
