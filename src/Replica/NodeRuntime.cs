@@ -45,9 +45,8 @@ internal sealed class NodeRuntime : IAsyncDisposable
         // Not in Start: the gateway opens before that.
         if (settings.Link.Transport is { } transport)
         {
-            _revocations = new(Store, transport, hasPorts: downstreams is not null, loggers.CreateLogger<RevocationWatch>());
+            _revocations = new(Store, transport, loggers.CreateLogger<RevocationWatch>());
             _revocations.Start();
-            (role as ReplicaRole)?.WhilePaused(_revocations.AskHubAsync);
         }
     }
 

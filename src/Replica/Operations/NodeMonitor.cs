@@ -36,6 +36,7 @@ internal sealed class NodeMonitor(
                 NotReady = NotReady, ClockSkew = ClockSkew.Of(_node.Clock.Now, time.GetUtcNow()),
                 Restore = _node.Store.Fence.Unconfirmed,
                 DismissedRestores = _node.Store.Fence.Dismissed is [_, ..] dismissed ? dismissed : null,
+                AccessPosition = _node.Store.Access.EnforcedAt(progress),
             });
         }
     }

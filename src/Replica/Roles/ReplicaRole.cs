@@ -24,8 +24,8 @@ internal sealed class ReplicaRole : INodeRole
     private readonly UpstreamLink _link;
     private readonly RegionRouter _router;
     private readonly Replicator _replicator;
+    private readonly AccessFollower _access;
     private readonly NodeShards? _shards;
-    private ITimer? _whilePaused;
 
     public ReplicaRole(RuntimeSettings settings, NodeStore store, Neighbours neighbours, TimeProvider time, ILoggerFactory loggers)
     {
@@ -45,6 +45,7 @@ internal sealed class ReplicaRole : INodeRole
             Time = time, Steering = _steering,
         };
         _router = new(node, _link);
+        _access = new(store, () => _link.Session, _clock, time, loggers.CreateLogger<AccessFollower>());
         if (neighbours.Region is { } region)
         {
             var sources = new RegionValueSources(region, _router, _link.OnBehind, settings.Patience, time);
@@ -198,25 +199,11 @@ internal sealed class ReplicaRole : INodeRole
         }
     }
 
-    /// <summary>Runs once a second during a pause, for what must not wait for its end. A run that fails is simply repeated.</summary>
-    public void WhilePaused(Func<LinkSession, CancellationToken, Task> work)
-    {
-        var (last, period) = (Task.CompletedTask, TimeSpan.FromSeconds(1));
-        _whilePaused = Node.Time.CreateTimer(_ => Run(), null, period, period);
-
-        void Run()
-        {
-            if (last.IsCompleted && _steering.Paused is not null && _link.Session is { } session)
-            {
-                last = work(session, session.Lost).ContinueWith(static ended => ended.Exception, TaskScheduler.Default);
-            }
-        }
-    }
-
     public void Start()
     {
         _replicator.Start();
         _link.Start();
+        _access.Start();
         _shards?.Start();
     }
 
@@ -230,6 +217,7 @@ internal sealed class ReplicaRole : INodeRole
     {
         try
         {
+            await _access.DisposeAsync().ConfigureAwait(false);
             if (_shards is not null)
             {
                 await _shards.DisposeAsync().ConfigureAwait(false);
@@ -240,7 +228,6 @@ internal sealed class ReplicaRole : INodeRole
         }
         finally
         {
-            _whilePaused?.Dispose();
             _steering.Dispose();
         }
     }
