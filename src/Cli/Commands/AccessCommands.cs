@@ -136,7 +136,7 @@ internal static class AccessCommands
         {
             var next = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)), Expires = Expiry(parsed.GetValue(expires)) });
             await WarnOfMissingAsync(run, next);
-            return await ChangeAsync(run, parsed.GetRequiredValue(principal), "changed", rule => next with { Keys = rule.Keys });
+            return await ChangeAsync(run, parsed.GetRequiredValue(principal), rule => next with { Keys = rule.Keys });
         });
     }
 
@@ -150,7 +150,7 @@ internal static class AccessCommands
         {
             var more = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)) });
             await WarnOfMissingAsync(run, more);
-            return await ChangeAsync(run, parsed.GetRequiredValue(principal), "changed", rule => rule with
+            return await ChangeAsync(run, parsed.GetRequiredValue(principal), rule => rule with
             {
                 Grants = [.. rule.Grants.Concat(more.Grants).DistinctBy(grant => new AccessRule { Grants = [grant] }.ToString())],
                 Roles = [.. rule.Roles.Union(more.Roles)],
@@ -171,12 +171,24 @@ internal static class AccessCommands
                 Credentials? credentials = null;
                 try
                 {
-                    var code = await ChangeAsync(run, name, null, rule =>
+                    var changed = await TryChangeAsync(run, name, rule =>
                     {
                         credentials ??= Credentials.Create(name, run.Client.Session!.Value.Cluster, AuthoritiesOf(run));
                         return rule with { Keys = [.. parsed.GetValue(only) ? [] : rule.Keys, credentials.PublicKey] };
                     });
-                    return code == ExitCodes.Ok ? Print(run, credentials!) : code;
+                    if (changed is not { } result)
+                    {
+                        return ExitCodes.Error;
+                    }
+
+                    // Order matters: the new key exists only here, and the report can take seconds.
+                    var code = Print(run, credentials!);
+                    if (parsed.GetValue(only))
+                    {
+                        await RemovalReach.ReportAsync(run, result.Revision);
+                    }
+
+                    return code;
                 }
                 finally
                 {
@@ -211,7 +223,9 @@ internal static class AccessCommands
             {
                 var name = Check(parsed.GetRequiredValue(principal));
                 var key = (parsed.GetValue(isRole) ? AccessPolicy.RolePrefix : AccessPolicy.PrincipalPrefix) + name;
-                return await Removal.RunAsync(run, AccessPolicy.Keyspace, key, $"removed {name}", $"{key} does not exist, so nothing was removed. See qs access list.");
+                return await Removal.RunAsync(
+                    run, AccessPolicy.Keyspace, key, $"removed {name}",
+                    $"{key} does not exist, so nothing was removed. See qs access list.", removesAccess: true);
             });
     }
 
@@ -316,8 +330,13 @@ internal static class AccessCommands
     private static ValueTask<CommitResult> PutAsync(Invocation run, string key, AccessRule rule, WriteOptions options) =>
         run.Client.Keyspace(AccessPolicy.Keyspace.Value).PutAsync(key, Encoding.ASCII.GetBytes(rule.ToString()), options, run.Cancellation);
 
-    /// <summary>Changes a row that exists, again where somebody else changed it meanwhile.</summary>
-    private static async Task<int> ChangeAsync(Invocation run, string name, string? done, Func<AccessRule, AccessRule> change)
+    private static async Task<int> ChangeAsync(Invocation run, string name, Func<AccessRule, AccessRule> change) =>
+        await TryChangeAsync(run, name, change) is { } result ? run.Report(result, $"changed {name}") : ExitCodes.Error;
+
+    /// <summary>
+    /// Changes a row that exists, again where somebody else changed it meanwhile. Null if there is none, which is reported.
+    /// </summary>
+    private static async Task<CommitResult?> TryChangeAsync(Invocation run, string name, Func<AccessRule, AccessRule> change)
     {
         var key = AccessPolicy.PrincipalPrefix + Check(name);
         while (true)
@@ -325,13 +344,14 @@ internal static class AccessCommands
             if (await run.Client.Keyspace(AccessPolicy.Keyspace.Value).GetAsync(key, ReadOptions.Linearizable, run.Cancellation) is not { } entry
                 || !AccessRule.TryParse(entry.Value.Span, out var rule, out _))
             {
-                return await RefuseAsync(run, $"'{name}' does not exist. Add it with qs access add.");
+                await RefuseAsync(run, $"'{name}' does not exist. Add it with qs access add.");
+                return null;
             }
 
             var result = await PutAsync(run, key, change(rule), new() { IfRevision = entry.Revision });
             if (result.Status != CommitStatus.ConditionFailed)
             {
-                return done is null ? ExitCodes.Ok : run.Report(result, $"{done} {name}");
+                return result;
             }
         }
     }

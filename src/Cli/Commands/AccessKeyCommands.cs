@@ -36,7 +36,8 @@ internal static class AccessKeyCommands
 
                     if (await found.TryReplaceAsync(run, others) is { } result)
                     {
-                        return run.Report(result, $"removed key {id} of {name} ({PrincipalKeys.KeyIds(others).Count} left)");
+                        return await Removal.ReportAccessAsync(
+                            run, result, $"removed key {id} of {name} ({PrincipalKeys.KeyIds(others).Count} left)");
                     }
                 }
 

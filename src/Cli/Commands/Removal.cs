@@ -8,7 +8,9 @@ internal static class Removal
 {
     /// <summary>Deletes a row of a system keyspace, and returns the exit code.</summary>
     /// <param name="missing">What to say if there is no such row.</param>
-    public static async Task<int> RunAsync(Invocation run, KeyspaceName keyspace, string key, string done, string missing)
+    /// <param name="removesAccess">True to name the nodes that may not enforce it yet.</param>
+    public static async Task<int> RunAsync(
+        Invocation run, KeyspaceName keyspace, string key, string done, string missing, bool removesAccess = false)
     {
         CommitResult result;
         try
@@ -22,7 +24,7 @@ internal static class Removal
 
         if (result.Status != CommitStatus.Unchanged)
         {
-            return run.Report(result, done);
+            return removesAccess ? await ReportAccessAsync(run, result, done) : run.Report(result, done);
         }
 
         if (run.Json)
@@ -31,6 +33,14 @@ internal static class Removal
         }
 
         return NotFound(run, missing);
+    }
+
+    /// <summary>Reports a committed removal of access, and the nodes that may not enforce it yet. Returns the exit code.</summary>
+    public static async Task<int> ReportAccessAsync(Invocation run, CommitResult result, string done)
+    {
+        var code = run.Report(result, done);
+        await RemovalReach.ReportAsync(run, result.Revision);
+        return code;
     }
 
     public static int NotFound(Invocation run, string missing)

@@ -26,10 +26,11 @@ internal static class RevocationCommands
                 }
 
                 CommitResult result;
+                var (access, key) = (run.Client.Keyspace(AccessPolicy.Keyspace.Value), RevocationRows.Prefix + id);
                 try
                 {
                     await run.Client.Catalog.CreateAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation);
-                    result = await run.Client.Keyspace(AccessPolicy.Keyspace.Value).PutAsync(RevocationRows.Prefix + id, name.ToString(), new() { SkipUnchanged = true }, run.Cancellation);
+                    result = await access.PutAsync(key, name.ToString(), new() { SkipUnchanged = true }, run.Cancellation);
                 }
                 catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied && e.Message.Contains(AccessPolicy.RolePrefix + "NAME", StringComparison.Ordinal))
                 {
@@ -39,7 +40,10 @@ internal static class RevocationCommands
                 }
 
                 var code = run.Report(result, $"revoked key {id} of {name}", $"key {id} of {name} is revoked already");
-                await WarnOfPartialNodesAsync(run);
+
+                // A node that does not apply knows the revision of the row, and need not know the newest one.
+                var row = result.Status == CommitStatus.Unchanged ? await access.GetAsync(key, cancellation: run.Cancellation) : null;
+                await RemovalReach.ReportAsync(run, row?.Revision ?? result.Revision, isCertificate: true);
                 return code;
             });
     }
@@ -70,24 +74,6 @@ internal static class RevocationCommands
         return own.ProblemOfOpen(chain[0], chain, now) is { } problem ? throw new InvalidDataException($"'{file}' was not revoked: {problem}.")
             : id == KeyId.Of(own.Own) ? throw new InvalidDataException($"'{file}' was not revoked: this command connects with it. Set --certificate to another one.")
             : (name, id);
-    }
-
-    private static async Task WarnOfPartialNodesAsync(Invocation run)
-    {
-        try
-        {
-            foreach (var node in (await run.Inspector.StatusAsync(run.Cancellation)).Nodes)
-            {
-                if (Subscription.TryCreate(node.Keyspaces, out var held, out _) && !held.Includes(AccessPolicy.Keyspace))
-                {
-                    await run.Errors.WriteLineAsync($"qs: {node.Node} still accepts it, because it does not replicate '{AccessPolicy.Keyspace}'. Add that to its Keyspaces.");
-                }
-            }
-        }
-        catch (QuicksilverException e)
-        {
-            await run.Errors.WriteLineAsync($"qs: Cannot check whether all nodes replicate revocations: {e.Message}");
-        }
     }
 
     public static Command List(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(

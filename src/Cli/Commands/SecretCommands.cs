@@ -70,7 +70,7 @@ internal static class SecretCommands
 
                     if (await found.TryReplaceAsync(run, others) is { } result)
                     {
-                        return run.Report(result, $"removed secret {wanted} of {name}");
+                        return await Removal.ReportAccessAsync(run, result, $"removed secret {wanted} of {name}");
                     }
                 }
 

@@ -158,9 +158,11 @@ public sealed class RevocationTests : IAsyncLifetime
         Assert.Contains("connects with it", (await QsAsync(1, "certificates", "revoke", PathOf("ca/admin.pem"))).Errors, StringComparison.Ordinal);
         foreach (var replaced in Directory.GetFiles(PathOf("ca/replaced")))
         {
-            Assert.StartsWith("qs: us still accepts it", (await QsAsync(0, "certificates", "revoke", replaced)).Errors, StringComparison.Ordinal);
+            await QsAsync("certificates", "revoke", replaced);
         }
 
+        // Also at a node that does not replicate the access keyspace.
+        await RefusedAsync(Connect("us", new() { Certificate = stolen }), "does not accept the certificate");
         await RefusedAsync(thief, "does not accept the certificate");
         await Assert.ThrowsAnyAsync<IOException>(() => watch.CopyToAsync(Stream.Null, Stop).WaitAsync(Eventually.Deadline, Stop));
         await WorksAsync(shop);

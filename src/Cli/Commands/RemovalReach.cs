@@ -1,0 +1,90 @@
+using Quicksilver.Client;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+using Quicksilver.Policies;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary>Names the nodes at which a committed removal of access is not known to be in force. It never changes the exit code.</summary>
+internal static class RemovalReach
+{
+    /// <summary>Most warnings about single nodes: a cluster can have hundreds.</summary>
+    private const int MaxNamed = 10;
+
+    /// <summary>The time in which a connected node enforces a removal.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Waits until the connected nodes enforce it, and warns of all others.</summary>
+    /// <param name="revision">Of the removal, in the history of the command's session.</param>
+    /// <param name="isCertificate">True for a revoked certificate.</param>
+    public static async Task ReportAsync(Invocation run, Revision revision, bool isCertificate = false)
+    {
+        if (run.Credentials is not null)
+        {
+            await run.Errors.WriteLineAsync(
+                "qs: A disconnected node learns of this when it reconnects. To see which are, run qs status with a certificate.");
+            return;
+        }
+
+        var (removal, start) = (run.Client.Session!.Value.Position with { Revision = revision }, TimeProvider.System.GetTimestamp());
+        try
+        {
+            await foreach (var inspection in run.Inspector.WatchStatusAsync(Period, run.Cancellation))
+            {
+                var behind = inspection.Nodes.Where(node => !Enforces(node, removal, isCertificate)).ToList();
+                if (!behind.Exists(MayCatchUp) || TimeProvider.System.GetElapsedTime(start) >= Patience)
+                {
+                    Warn(run, inspection, behind);
+                    return;
+                }
+            }
+        }
+        catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
+        {
+            run.Warn($"the change is committed, but it is not known which nodes enforce it: {e.Message.TrimEnd('.')}. See qs status.");
+        }
+    }
+
+    private static bool Enforces(NodeStatus node, LogPosition removal, bool isCertificate)
+    {
+        if (!HasRights(node))
+        {
+            // It refuses all tokens and secrets.
+            return !isCertificate || node.AccessPosition?.Covers(removal) == true;
+        }
+
+        return (node.AccessPosition ?? node.Position).Covers(removal);
+    }
+
+    private static bool HasRights(NodeStatus node) =>
+        !Subscription.TryCreate(node.Keyspaces, out var held, out _) || held.Includes(AccessPolicy.Keyspace);
+
+    private static bool MayCatchUp(NodeStatus node) =>
+        node.Condition != NodeCondition.Disconnected && (node.AccessPosition is not null || HasRights(node));
+
+    private static void Warn(Invocation run, Inspection inspection, List<NodeStatus> behind)
+    {
+        const string Learns = "It learns of the change when it is connected to the hub.";
+        List<string> warnings =
+        [
+            .. behind.Select(node => node.AccessPosition is null && !HasRights(node)
+                ? $"{node.Node} still accepts it, as it does not replicate '{AccessPolicy.Keyspace}'. Add that to its Keyspaces."
+                : $"{node.Node} may still accept what was removed. Its state: {node.State.TrimEnd('.')}."),
+            .. inspection.Unreachable.Select(
+                missing => $"{missing.Address} was not reached, and may still accept what was removed. {Learns}"),
+            .. inspection.Findings.Where(problem => problem is { Level: HealthLevel.Silent, Region: not null, Node: null })
+                .Select(problem => $"region {problem.Region} was not reached, and may still accept what was removed. {Learns}"),
+        ];
+        foreach (var warning in warnings.Take(MaxNamed))
+        {
+            run.Warn(warning);
+        }
+
+        if (warnings.Count > MaxNamed)
+        {
+            run.Warn($"{warnings.Count - MaxNamed} more nodes or regions may still accept it. See qs status.");
+        }
+    }
+}
