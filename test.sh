@@ -94,9 +94,8 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 # The compiler and the processes of tests live for seconds: profiles for a better second compilation would cost them a quarter of the time and
 # give nothing, as would compiling again what was called 30 times: 0x400 calls it is.
 export DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=400 DOTNET_EnableDiagnostics=0
-# The processors are always busy: a thread that spins takes time from one that has work. And code that is never writable and executable at once
-# costs system calls for each method that is compiled. The soak tests run without these two, as nodes do.
-[ "$explicit" = off ] && export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_EnableWriteXorExecute=0
+# Code that is never writable and executable at once costs system calls for each method that is compiled. The soak tests keep it, as nodes do.
+[ "$explicit" = off ] && export DOTNET_EnableWriteXorExecute=0
 echo "Building ..."
 start=$SECONDS
 # Copies of the libraries would be more than a gigabyte, which the disk writes while the first tests wait for their flushes.
