@@ -33,11 +33,11 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
     public static TheoryData<string> Builds => [.. ReleasedBuild.Names];
 
     /// <summary>
-    /// A cluster for each build would be too slow for the fast tests. There, <see cref="ReleasedFeatureTests"/> opens the hub's data of
-    /// later builds.
+    /// A cluster for each build would be too slow for the fast tests. They open the first and the last, and <see cref="ReleasedFeatureTests"/>
+    /// the hub's data of the others.
     /// </summary>
     public static IEnumerable<TheoryDataRow<string>> Data =>
-        ReleasedBuild.Names.Select((name, i) => new TheoryDataRow<string>(name) { Explicit = i > 0 });
+        ReleasedBuild.Names.Select((name, i) => new TheoryDataRow<string>(name) { Explicit = i > 0 && name != ReleasedBuild.Names[^1] });
 
     public static TheoryData<string> BuildsWithoutCertificates => [.. ReleasedBuild.Names.Where(name => !ReleasedBuild.HasFeatures(name))];
 
@@ -54,6 +54,7 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
 
         // The regions have what they had, and not a copy of the hub's.
         Assert.All(opened.Nodes, node => Assert.Equal(0, node.FullCopies));
+        Assert.Equal(ReleasedBuild.HasShards(build), opened.Nodes.Single(node => node.Node.Value == "us-0").Shards is { ShardCount: > 0 });
         Assert.Equal(opened.Build.Verified.Revision.Value + 1, opened.First.Revision.Value);
     }
 

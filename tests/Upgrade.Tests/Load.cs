@@ -78,6 +78,16 @@ internal sealed class Load : IAsyncDisposable
         Assert.Equal(_acknowledged.OrderBy(pair => pair.Key, StringComparer.Ordinal), rows.OrderBy(pair => pair.Key, StringComparer.Ordinal));
     }
 
+    /// <summary>While the load runs: a node serves every value that was acknowledged before, by its own reads.</summary>
+    public async Task HasAllAsync(QuicksilverClient client, CancellationToken stop)
+    {
+        var before = _acknowledged.ToArray();
+        await client.Keyspace(Keyspace).GetAsync("none", ReadOptions.Linearizable, stop);
+        var rows = await client.Keyspace(Keyspace).ScanAsync(cancellation: stop)
+            .ToDictionaryAsync(row => row.Key.ToString(), row => row.Entry.Text, cancellationToken: stop);
+        Assert.All(before, written => Assert.Equal(written.Value, rows.GetValueOrDefault(written.Key)));
+    }
+
     private async Task RunAsync(QuicksilverClient client, int session)
     {
         using var timer = new PeriodicTimer(Pause);
@@ -85,7 +95,9 @@ internal sealed class Load : IAsyncDisposable
         for (var i = 0; !_enough.IsCancellationRequested; i++)
         {
             var key = $"{session}/{i:000000}";
-            var value = i.ToString(CultureInfo.InvariantCulture);
+
+            // Long enough to be a stub in a sharded region.
+            var value = i.ToString("D100", CultureInfo.InvariantCulture);
             await TimeAsync($"put {key}", async () => await keyspace.PutAsync(key, value));
             _acknowledged[key] = value;
             var read = await TimeAsync($"get {key}", () => ReadAsync(keyspace, key));

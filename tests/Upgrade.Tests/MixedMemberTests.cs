@@ -3,7 +3,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// Goal: members of the last release and of today repair each other, and today's build continues a join or a catch-up that the release has begun. A node can go
+/// Goal: members of the last release and of today repair each other, and today's build continues a join or a catch-up that version 0.1 has begun. A node can go
 /// back to the release. Method: processes of both builds; the released one is killed when its data directory shows the stage.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
@@ -48,7 +48,7 @@ public sealed class MixedMemberTests
     [Fact(Explicit = true)]
     public async Task A_join_that_the_release_has_begun_is_continued()
     {
-        using var old = new ReleasedBuild(ReleasedBuild.Names[^1]);
+        using var old = new ReleasedBuild(ReleasedBuild.Version01);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop);
         await using var load = await mixed.LoadAsync(Stop);
         await FillAsync(mixed, mebibytes: 40);
@@ -88,7 +88,7 @@ public sealed class MixedMemberTests
     [InlineData(true)]
     public async Task A_catch_up_that_the_release_has_begun_is_continued(bool isCopying)
     {
-        using var old = new ReleasedBuild(ReleasedBuild.Names[^1]);
+        using var old = new ReleasedBuild(ReleasedBuild.Version01);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop);
         await using var load = await mixed.LoadAsync(Stop);
         var leader = await mixed.Cluster.LeaderAsync(Stop);

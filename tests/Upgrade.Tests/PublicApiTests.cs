@@ -6,12 +6,20 @@ namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
 /// Goal: a program that was written against the packages of a release compiles and runs with today's. Method: Microsoft's ApiCompat
-/// compares the released assemblies with those of today's node, which has every library.
+/// compares the released assemblies with today's.
 /// </summary>
 public sealed class PublicApiTests
 {
     private static readonly string s_today =
         Repository.PathOf("artifacts", "bin", "Quicksilver.Silo", new DirectoryInfo(AppContext.BaseDirectory).Name);
+
+    /// <summary>The folders of the libraries that a node does not have.</summary>
+    private static readonly string[] s_others =
+    [
+        .. from project in (string[])["Quicksilver.FeatureManagement", "Quicksilver.TestServer", "Quicksilver.Aspire"]
+           let framework = project == "Quicksilver.FeatureManagement" ? $"_net{Environment.Version.Major}.0" : ""
+           select Repository.PathOf("artifacts", "bin", project, Path.GetFileName(s_today) + framework),
+    ];
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -43,6 +51,9 @@ public sealed class PublicApiTests
             output, StringComparison.Ordinal);
     }
 
+    private static string Find(string folder, string library) =>
+        (folder == s_today ? s_others : []).Prepend(folder).Select(place => Path.Combine(place, library)).First(File.Exists);
+
     private static async Task<(int Code, string Output)> CompareAsync(
         IReadOnlyList<string> libraries, string baseline, string current, string? suppressions)
     {
@@ -58,7 +69,7 @@ public sealed class PublicApiTests
             Path.Combine(runtime.Parent!.Parent!.FullName, "Microsoft.AspNetCore.App"), $"{Environment.Version.Major}.*")[0];
         string[] Side(string side, string folder) =>
         [
-            $"--{side}-assembly", string.Join(',', libraries.Select(library => Path.Combine(folder, library))),
+            $"--{side}-assembly", string.Join(',', libraries.Select(library => Find(folder, library))),
             $"--{side}-assembly-references", string.Join(',', folder, s_today, runtime.FullName, web),
 
             // Suppressions name an assembly by its file name, which is the same on every machine.

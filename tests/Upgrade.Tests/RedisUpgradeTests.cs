@@ -25,13 +25,14 @@ public sealed class RedisUpgradeTests
 
     /// <summary>The order of the manual, and one in which released replicas have upgraded upstreams.</summary>
     [Theory(Explicit = true)]
-    [InlineData("eu-0 eu-1 hub-0 hub-1 hub-2")]
-    [InlineData("hub-2 hub-1 hub-0 eu-1 eu-0")]
-    public async Task Every_node_serves_at_each_stage_of_an_upgrade_and_no_acknowledged_write_is_lost(string order)
+    [InlineData("eu-0 eu-1 hub-0 hub-1 hub-2", ReleasedBuild.Version01)]
+    [InlineData("hub-2 hub-1 hub-0 eu-1 eu-0", ReleasedBuild.Version01)]
+    [InlineData("hub-2 hub-1 hub-0 eu-1 eu-0", null)]
+    public async Task Every_node_serves_at_each_stage_of_an_upgrade_and_no_acknowledged_write_is_lost(string order, string? build)
     {
         Assert.SkipWhen(MembershipServer.Missing("Redis") is not null,
             $"No server was started: this needs {MembershipServer.Missing("Redis")}.");
-        using var old = new ReleasedBuild(ReleasedBuild.Names[^1]);
+        using var old = new ReleasedBuild(build ?? ReleasedBuild.Names[^1]);
         await using var redis = await MembershipServer.StartAsync("Redis", Stop);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 2, Stop, redis);
         await using var load = await mixed.LoadAsync(Stop);

@@ -31,10 +31,12 @@ public sealed class ReleasedBuild : IDisposable
             WriteStarter(program);
         }
 
-        var verified = JsonNode.Parse(File.ReadAllText(Path.Combine(s_folder, name, "verified.json")))!;
-        Verified = new(
-            new(verified["revision"]!.GetValue<long>()), verified["chain"]!.GetValue<string>(), verified["state"]!.GetValue<string>(), verified["rows"]!.GetValue<long>());
+        Verified = ReadVerified("verified.json");
+        VerifiedAlone = HasShards(name) ? ReadVerified("verified-hub.json") : Verified;
     }
+
+    /// <summary>The last build whose nodes form Orleans clusters, and whose hub members end to catch up.</summary>
+    public const string Version01 = "02-56bad22";
 
     /// <summary>All there are, the oldest first.</summary>
     public static IReadOnlyList<string> Names { get; } = [.. Directory.GetDirectories(s_folder).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
@@ -43,6 +45,9 @@ public sealed class ReleasedBuild : IDisposable
 
     /// <summary>What its <c>qs verify</c> said of its data.</summary>
     public VerifiedState Verified { get; }
+
+    /// <summary>As <see cref="Verified"/>, of the hub without its regions. Beside a sharded region the hash is of stubs.</summary>
+    public VerifiedState VerifiedAlone { get; }
 
     /// <summary>What its <c>qs export</c> wrote, a file for each keyspace.</summary>
     public IReadOnlyList<string> Exports => Directory.GetFiles(Sub("data", "exports"));
@@ -57,6 +62,9 @@ public sealed class ReleasedBuild : IDisposable
     /// Whether a build has certificates, rights, guards, large values, history reads and backups: all have but the first.
     /// </summary>
     public static bool HasFeatures(string name) => name != "01-d7b6c5d";
+
+    /// <summary>Whether its data also has a sharded region, replaced values, and the static secret <c>checkout.secret</c>.</summary>
+    public static bool HasShards(string name) => string.CompareOrdinal(name, Version01) > 0;
 
     /// <summary>
     /// A file that belongs to its data if it <see cref="HasFeatures"/>: <c>checkout.key</c>, <c>large.bin</c> or <c>backup</c>.
@@ -87,6 +95,12 @@ public sealed class ReleasedBuild : IDisposable
         Assert.Equal(lines[^1], HashOf(lines[..^1]));
         lines[^2] = $"hub-0=127.0.0.1:{Ports.Free()}";
         File.WriteAllText(path, string.Join('\n', [.. lines[..^1], HashOf(lines[..^1])]) + "\n");
+    }
+
+    private VerifiedState ReadVerified(string file)
+    {
+        var verified = JsonNode.Parse(File.ReadAllText(Path.Combine(s_folder, Name, file)))!;
+        return new(new((long)verified["revision"]!), (string)verified["chain"]!, (string)verified["state"]!, (long)verified["rows"]!);
     }
 
     private static string HashOf(string[] lines) => $"hash {ChainHash.DigestOf(System.Text.Encoding.ASCII.GetBytes(string.Join('\n', lines) + "\n"))}";

@@ -1,3 +1,5 @@
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Cluster.Tests;
@@ -21,6 +23,9 @@ public sealed class ReleasedFeatureTests
 
     public static TheoryData<string> Builds => [.. ReleasedBuild.Names.Where(ReleasedBuild.HasFeatures)];
 
+    public static IEnumerable<TheoryDataRow<string>> Backups => ReleasedBuild.Names.Where(ReleasedBuild.HasFeatures)
+        .Select(name => new TheoryDataRow<string>(name) { Explicit = name != ReleasedBuild.Names[^1] });
+
     [Theory]
     [MemberData(nameof(Builds))]
     public async Task Data_of_a_released_build_keeps_its_rights_guards_and_large_values(string name)
@@ -33,6 +38,10 @@ public sealed class ReleasedFeatureTests
         });
 
         await AssertCompleteAsync(build, cluster.Nodes);
+        if (ReleasedBuild.HasShards(name))
+        {
+            await AssertSecretReadsReplacedValuesAsync(build, cluster.Nodes);
+        }
 
         // The released qs gets through today's TLS, and understands the rejection by a guard.
         await using var qs = build.Start(
@@ -42,7 +51,7 @@ public sealed class ReleasedFeatureTests
     }
 
     [Theory]
-    [MemberData(nameof(Builds))]
+    [MemberData(nameof(Backups))]
     public async Task Backup_of_a_released_build_restores_with_its_rights_guards_and_large_values(string name)
     {
         using var build = new ReleasedBuild(name);
@@ -62,6 +71,16 @@ public sealed class ReleasedFeatureTests
             return fill(nodes);
         });
 
+    private static async Task AssertSecretReadsReplacedValuesAsync(ReleasedBuild build, LocalCluster nodes)
+    {
+        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        policy.CustomTrustStore.ImportFromPemFile(Path.Combine(nodes.Certificates, "ca.pem"));
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false, SslOptions = { CertificateChainPolicy = policy } });
+        http.DefaultRequestHeaders.Authorization = new("Bearer", (await File.ReadAllTextAsync(build.Feature("checkout.secret"), Stop)).Trim());
+        var history = JsonNode.Parse(await http.GetStringAsync($"https://{nodes[Hub].Http}/v1/shop/price?history", Stop))!;
+        Assert.Equal(["2", "1"], history["versions"]!.AsArray().Select(version => ((string)version!["value"]!).TrimStart('0')));
+    }
+
     private static async Task AssertCompleteAsync(ReleasedBuild build, LocalCluster nodes)
     {
         var inspector = new ClusterInspector([nodes[Hub].Gateway], TimeProvider.System, NullLoggerFactory.Instance)
@@ -71,7 +90,7 @@ public sealed class ReleasedFeatureTests
         var verification = await Eventually.AnswerAsync(
             () => inspector.VerifyAsync(Stop), "the state hash of the hub", Stop, seen => seen.Nodes is [{ Problem: null }]);
         var hub = verification.Nodes[0];
-        Assert.Equal(build.Verified, new(hub.Position.Revision, hub.Chain.ToString(), hub.State.ToString(), hub.Rows));
+        Assert.Equal(build.VerifiedAlone, new(hub.Position.Revision, hub.Chain.ToString(), hub.State.ToString(), hub.Rows));
 
         // The cluster had no certificates when it issued these credentials, so they lack its authority.
         var credentials = build.Feature("checkout.key");

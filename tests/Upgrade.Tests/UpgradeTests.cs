@@ -51,6 +51,46 @@ public sealed class UpgradeTests
         await mixed.EndAsync(load, Stop);
     }
 
+    /// <summary>The load reads at the edge eu-0 first, which fetches from owners of either build.</summary>
+    [Theory(Explicit = true)]
+    [InlineData("eu-1 eu-0 eu-2 hub-0 hub-1 hub-2")]
+    [InlineData("hub-2 hub-1 hub-0 eu-0 eu-2 eu-1")]
+    public async Task A_sharded_region_is_upgraded_one_node_at_a_time_and_no_call_fails(string order)
+    {
+        using var old = new ReleasedBuild(ReleasedBuild.Names[^1]);
+        await using var mixed = await MixedCluster.StartAsync(old, replicas: 3, Stop);
+        await using var load = await mixed.LoadAsync(Stop);
+        await ShardAsync(mixed, old, "set", "eu", "--owners", "eu-1,eu-2", "--copies", "1");
+        foreach (var node in order.Split(' '))
+        {
+            await mixed.ReplaceAsync(node, null, load, Stop);
+            await using var edge = mixed.Cluster.Connect(ChildProcess.Limit, "eu-0");
+            await load.HasAllAsync(edge, Stop);
+        }
+
+        await mixed.FinishAsync(load, Stop);
+        Assert.True(await mixed.Cluster.StatusAsync("eu-0", Stop) is { Shards: { ShardCount: > 0, Owned.Length: 0 }, FullCopies: 0 });
+
+        // Today's build continues from the table that the release wrote.
+        await ShardAsync(mixed, null, "join", "eu", "eu-0");
+        await mixed.EndAsync(load, Stop);
+    }
+
+    /// <summary>Nodes that are ready may not have found each other yet.</summary>
+    private static Task ShardAsync(MixedCluster mixed, ReleasedBuild? build, params string[] args)
+    {
+        var errors = "";
+        return Eventually.TrueAsync(
+            async () =>
+            {
+                await using var qs = mixed.StartQs(build, "hub-0", ["region", "shard", .. args, "--timeout", "60"]);
+                var code = await qs.WaitAsync(Stop);
+                errors = qs.Errors;
+                return code == 0;
+            },
+            $"qs region shard {args[0]}", Stop, found: () => errors);
+    }
+
     /// <summary>Upgrades that somebody thinks better of, in any order, from every released build.</summary>
     [Fact(Explicit = true)]
     public async Task Nodes_are_upgraded_and_taken_back_in_any_order_and_no_call_fails()

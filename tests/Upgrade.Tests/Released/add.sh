@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 here=$PWD
-commit=$(git rev-parse --short=7 "${1:?usage: add.sh COMMIT [PORT]}^{commit}")
+commit=$(git rev-parse --short=8 "${1:?usage: add.sh COMMIT [PORT]}^{commit}")
 port=${2:-23000}
 previous=$(ls -d [0-9]*/ | tail -n 1)
 name=$(printf '%02d-%s' $((10#${previous%%-*} + 1)) "$commit")
@@ -32,8 +32,8 @@ cat >application/application.csproj <<'END'
   <ItemGroup><ProjectReference Include="../src/Client/Quicksilver.Client.csproj" /></ItemGroup>
 </Project>
 END
-for project in src/Silo src/Cli application; do
-    dotnet build "$project" -c Release --nologo -v quiet -clp:ErrorsOnly
+for project in src/Silo src/Cli src/FeatureManagement src/TestServer src/Aspire application; do
+    dotnet build "$project" -c Release --nologo -v quiet -clp:ErrorsOnly -p:RunAnalyzers=false
 done
 
 mkdir "$work/build"
@@ -42,6 +42,9 @@ for program in Quicksilver.Silo/release/Quicksilver.Orleans.Silo Quicksilver.Cli
     cp "$bin/$program".{dll,deps.json,runtimeconfig.json} "$work/build/"
 done
 cp "$bin"/Quicksilver.Silo/release/Quicksilver.Orleans.*.dll "$work/build/"
+for library in Configuration=release_net10.0 FeatureManagement=release_net10.0 TestServer=release Aspire=release; do
+    cp -n "$bin/Quicksilver.${library/=//}"/Quicksilver.Orleans.*.dll "$work/build/"
+done
 
 echo "Writing data ..."
 mkdir "$work/data"
@@ -81,9 +84,15 @@ done >"$features/large.bin"
 qs keyspace create shop
 qs put shop large/first --file "$features/large.bin"
 qs access add checkout --read shop --write shop/cart/ >"$features/checkout.key"
+qs access secret add checkout >"$features/checkout.secret"
+qs put shop price "$(printf '%0100d' 1)"
+qs put shop price "$(printf '%0100d' 2)"
 qs backup "$features/backup"
 qs guard set shop --not-empty --yes
 qs put shop large/second --file "$features/large.bin"
+
+# The region has one node, which has stubs only if it is cache-only.
+qs region shard set us --owners us-0 --copies 1 --cache-only
 qs backup "$features/backup"
 
 # All three have everything when they are equal; the hub is first.
@@ -95,11 +104,26 @@ kill -TERM "$node"
 wait "$node"
 node=
 
+# Beside a sharded region all nodes hash stubs in place of values, so the hub alone has another hash.
+cp -r "$work/data/hub-0" "$work/alone"
+"$bin/Quicksilver.Silo/release/Quicksilver.Orleans.Silo" --Quicksilver:{Role=hub,NodeId=hub-0,DataDirectory="$work/alone"} \
+    --Quicksilver:Ports:{Gateway="$port",Silo=$((port + 10)),Http=$((port + 20))} --Quicksilver:Hub:Members=hub-0=127.0.0.1:$((port + 30)) >"$work/log" 2>&1 &
+node=$!
+for _ in $(seq 60); do
+    grep -q 'is ready' "$work/log" && break
+    sleep 1
+done
+qs verify --json >"$work/verified-hub" || [ -s "$work/verified-hub" ]
+kill -TERM "$node"
+wait "$node"
+node=
+
 mkdir "$here/$name"
 cd "$here/$name"
 tar --sort=name --owner=0 --group=0 --numeric-owner -czf build.tar.gz -C "$work/build" $(ls "$work/build")
 tar --sort=name --owner=0 --group=0 --numeric-owner -czf data.tar.gz -C "$work/data" $(ls "$work/data")
 head -n 1 "$work/verified" >verified.json
+head -n 1 "$work/verified-hub" >verified-hub.json
 cat "$work"/build/*.deps.json | grep -B 1 '"type": "package"' | grep -oE '[A-Za-z][^"/ ]*/[0-9][^"]*' | sort -u >packages.txt
 (cd "$work/build" && ls Quicksilver.Orleans.*.dll) | grep -vxF Quicksilver.Orleans.Silo.dll >libraries.txt
 echo "Added $name: $(du -sh . | cut -f 1), $(wc -l <packages.txt) packages."
