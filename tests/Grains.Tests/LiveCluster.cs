@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
 using Microsoft.Extensions.Logging;
@@ -22,7 +23,7 @@ public sealed class LiveCluster : IAsyncDisposable
     private readonly TempDirectory _directory = new();
     private readonly Dictionary<string, NodeSettings> _settings = [];
     private readonly Dictionary<string, NodeSettings> _first;
-    private readonly Dictionary<string, NodeHost> _running = [];
+    private readonly ConcurrentDictionary<string, NodeHost> _running = [];
 
     private readonly Dictionary<string, TcpProxy> _proxies = [];
 
@@ -96,6 +97,9 @@ public sealed class LiveCluster : IAsyncDisposable
         return leader!;
     }
 
+    /// <summary>With no node running yet.</summary>
+    public static LiveCluster Create(int hubs, bool proxied, Func<NodeSettings, NodeSettings> change) => new(hubs, proxied, change, log: null);
+
     /// <param name="change">What is other than by default in the settings of each node; null for nothing.</param>
     /// <param name="log">Gets the warnings of all nodes; null where nobody reads them.</param>
     public static async Task<LiveCluster> StartAsync(
@@ -131,6 +135,8 @@ public sealed class LiveCluster : IAsyncDisposable
 
     public NodeHost this[string node] => _running[node];
 
+    public NodeSettings SettingsOf(string node) => _settings[node];
+
     public bool IsRunning(string node) => _running.ContainsKey(node);
 
     public string Gateway(string node) => _settings[node].GatewayText;
@@ -145,11 +151,7 @@ public sealed class LiveCluster : IAsyncDisposable
 
     public async Task StartAsync(string node, CancellationToken stop)
     {
-        var host = await NodeHost.StartAsync(_settings[node], TimeProvider.System, Log, stop);
-        lock (_running)
-        {
-            _running[node] = host;
-        }
+        _running[node] = await NodeHost.StartAsync(_settings[node], TimeProvider.System, Log, stop);
     }
 
     private void Log(ILoggingBuilder logging)
@@ -164,7 +166,7 @@ public sealed class LiveCluster : IAsyncDisposable
     public async Task StopAsync(string node)
     {
         await _running[node].DisposeAsync();
-        _running.Remove(node);
+        _running.TryRemove(node, out _);
     }
 
     /// <summary>Sees to it that all nodes run, with the settings that they had at first.</summary>
