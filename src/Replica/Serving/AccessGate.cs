@@ -19,7 +19,7 @@ internal sealed class AccessGate(NodeContext node)
         ReadStatus.NotYet, $"This node does not replicate '{AccessPolicy.Keyspace}', so it cannot judge access rights. Add it to Quicksilver:Keyspaces");
 
     private readonly AccessPolicies _policies = node.Store.Access;
-    private readonly AccessHistory _history = new();
+    private readonly AccessHistory _history = new(node.Store.Access);
 
     /// <summary>
     /// When rights end. A region that has heard nothing from the hub since it started does not know log time, and goes by its own clock, as for tokens.

@@ -7,7 +7,7 @@ namespace Quicksilver.Storage;
 /// What the policies were before, as far as the change log tells. Rights only add up, so what it does not tell can only hide what somebody could read.
 /// Read again only where the policies have changed. Safe for concurrent use.
 /// </summary>
-internal sealed class AccessHistory
+internal sealed class AccessHistory(AccessPolicies policies)
 {
     /// <summary>Changes of the policies that are looked back at.</summary>
     private const int MaxChanges = 1_000;
@@ -55,7 +55,7 @@ internal sealed class AccessHistory
         }
     }
 
-    private static List<Period> Read(View view, KeyspaceState state)
+    private List<Period> Read(View view, KeyspaceState state)
     {
         var first = FirstChange(view, state);
         var (from, policy) = (Revision.None, AccessPolicy.Empty);
@@ -76,6 +76,13 @@ internal sealed class AccessHistory
         using var changes = view.OpenChanges(state.Id);
         for (var more = changes.Seek(first); more; more = changes.Next())
         {
+            // The log lacks a row that was written before it begins. Without it, a new key would end all watches of its principal.
+            var before = new KeyspaceSequence(changes.Record.Header.Sequence.Value - 1);
+            if (periods.Count == 0 && policies.Recall(view.Position.History, state.Id, before) is { } exact)
+            {
+                (from, policy) = exact;
+            }
+
             periods.Add(new(from, changes.Record.Header.LogTime, policy));
             from = changes.Record.Header.Revision;
             policy = IRowPolicy<AccessPolicy>.WithMutations(policy, changes.Record.MutationBytes);

@@ -6,11 +6,16 @@ namespace Quicksilver.Storage;
 /// <summary>The policies of a View. Read again only where they have changed: a read that is judged costs two look-ups more. Safe for concurrent use.</summary>
 internal sealed class AccessPolicies(AccessCopyFile upstream)
 {
-    private sealed record Known(KeyspaceId Id, ChainHash Chain, AccessPolicy Policy);
+    /// <summary>Earlier policies that are kept for <see cref="Recall"/>.</summary>
+    private const int MaxEarlier = 4;
+
+    private sealed record Known(
+        KeyspaceId Id, ChainHash Chain, HistoryId History, KeyspaceSequence Sequence, Revision Since, AccessPolicy Policy);
 
     private sealed record Narrowed(AccessPolicy Stored, AccessCopy Copy, AccessPolicy Policy);
 
     private volatile Known? _known;
+    private volatile Known[] _earlier = [];
     private volatile Narrowed? _narrowed;
 
     /// <summary>The newer rows that this node has from its upstream, if any.</summary>
@@ -101,10 +106,17 @@ internal sealed class AccessPolicies(AccessCopyFile upstream)
             return known.Policy;
         }
 
-        var policy = PolicyRows.Read<AccessPolicy>(view, state.Id);
-        _known = new(state.Id, state.Chain, policy);
+        var policy = PolicyRows.Read<AccessPolicy>(view, state.Id, out var since);
+        var read = _known = new(state.Id, state.Chain, view.Position.History, state.Sequence, since, policy);
+        _earlier = [.. _earlier.Where(other => other.Chain != read.Chain).TakeLast(MaxEarlier), read];
         return policy;
     }
+
+    /// <summary>The policies after a change of their keyspace, with the revision of their newest row, if this node has judged by them.</summary>
+    public (Revision Since, AccessPolicy Policy)? Recall(HistoryId history, KeyspaceId keyspace, KeyspaceSequence sequence) =>
+        Array.Find(_earlier, known => (known.History, known.Id, known.Sequence) == (history, keyspace, sequence)) is { } found
+            ? (found.Since, found.Policy)
+            : null;
 
     /// <summary>
     /// Null where a principal may make a change by the policies of a View, or where this store does not hold them; else the outcome that refuses it.
