@@ -55,6 +55,9 @@ internal sealed class NodeEngines : IAsyncDisposable
     /// <summary>What answers the SDK on this node.</summary>
     public NodeAnswers Answers => _runtime.Answers;
 
+    /// <summary>True if the node has no data, and no upstream that could answer in its place.</summary>
+    public bool CannotRead => Node.IsEmpty && _runtime.Role.Upstream is null;
+
     private string? Notice() => _registration?.AwayFor is { } away
         ? $"its membership store has not answered for {away.TotalSeconds:0} s. It serves and replicates without it"
         : null;

@@ -56,6 +56,11 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     public async ValueTask<IQuicksilverClient> OpenAsync(HttpContext request, SessionToken? session, int writes)
     {
         var (caller, _) = await AdmitAsync(request, writes).ConfigureAwait(false);
+        if (writes == 0)
+        {
+            ThrowIfCannotRead();
+        }
+
         var author = writes > 0 ? AuthorOf(request, caller?.Principal) : null;
         var state = new Session(_time)
         {
@@ -83,6 +88,15 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
         {
             Writer = writes > 0 ? AuthorOf(request, principal) : null, Limited = admission?.Limited, Credential = caller?.Credential,
         };
+    }
+
+    /// <summary>The client in this process would retry until its deadline, while the caller could use another node.</summary>
+    private void ThrowIfCannotRead()
+    {
+        if (_engines.CannotRead)
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"{ReadHandler.NoData}. Use another node, or retry later.");
+        }
     }
 
     private static string? AuthorOf(HttpContext request, string? principal) => principal is null && NodeSecurity.NameOf(request) is { } name ? Author.Of(name) : null;
@@ -130,6 +144,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
             request.Response.RegisterForDispose(_limits.Take(isStream ? $"{principal} (event streams)" : principal, _access.Current()?.FindRule(principal), 0));
         }
 
+        ThrowIfCannotRead();
         var secret = StaticSecret.KeyOf(request.Request.Headers.Authorization.ToString().Split(' ')[^1]);
         return new(new QuicksilverClient(_link, _options, _time), async () => FindFlagRights(await ReadPrincipalAsync().ConfigureAwait(false), keyspace))
         {

@@ -242,7 +242,7 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
 
         if (requirement.Consistency != ReadConsistency.Linearizable)
         {
-            if (node.Steering?.Paused is not null)
+            if (node.Steering is { } steering && (steering.Paused is not null || node.Store.Disk.Room != DiskRoom.Enough))
             {
                 // The revision will not come, so the read does not wait for it.
                 return new(new Admission(ReadStatus.NotYet, null, AskHub: true));

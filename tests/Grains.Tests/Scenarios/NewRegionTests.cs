@@ -37,6 +37,15 @@ public sealed class NewRegionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_read_over_HTTP_is_refused_without_waiting_for_its_deadline()
+    {
+        using var http = new HttpClient { Timeout = Eventually.Deadline / 2 };
+        using var response = await http.GetAsync($"http://127.0.0.1:{_node!.Settings.Ports.Http}/v1/flags/k?timeout=60", Stop);
+        Assert.Equal(System.Net.HttpStatusCode.ServiceUnavailable, response.StatusCode);
+        Assert.Contains("no data yet", await response.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_write_is_not_named_by_a_time_that_was_not_heard_and_so_certainly_not_made()
     {
         var options = new QuicksilverClientOptions { Deadline = TimeSpan.FromSeconds(1) };
