@@ -10,7 +10,8 @@ namespace Quicksilver.Grains.Tests;
 public sealed class LongestFirst : ITestCollectionOrderer
 {
     /// <summary>Classes that are a collection of their own, and take longest.</summary>
-    private static readonly Type[] s_long = [typeof(AccessTests), typeof(EmbeddedReplicaTests), typeof(RegionPeersTests)];
+    private static readonly Type[] s_long =
+        [typeof(Table.NodeTableTests), typeof(AccessTests), typeof(EmbeddedReplicaTests), typeof(RegionPeersTests)];
 
     /// <summary>Collections with a definition, then the long classes, then all others; each group in a random order.</summary>
     public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)

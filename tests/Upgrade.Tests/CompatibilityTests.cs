@@ -30,7 +30,7 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    public static TheoryData<string> Builds => [.. ReleasedBuild.Names];
+    public static IEnumerable<TheoryDataRow<string>> Builds => ReleasedBuild.Rows(ReleasedBuild.Names);
 
     /// <summary>
     /// A cluster for each build would be too slow for the fast tests. They open the first and the last, and <see cref="ReleasedFeatureTests"/>

@@ -23,7 +23,7 @@ public sealed class PublicApiTests
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    public static TheoryData<string> Builds => [.. ReleasedBuild.Names];
+    public static IEnumerable<TheoryDataRow<string>> Builds => ReleasedBuild.Rows(ReleasedBuild.Names);
 
     [Theory]
     [MemberData(nameof(Builds))]

@@ -41,6 +41,10 @@ public sealed class ReleasedBuild : IDisposable
     /// <summary>All there are, the oldest first.</summary>
     public static IReadOnlyList<string> Names { get; } = [.. Directory.GetDirectories(s_folder).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
 
+    /// <summary>For a theory: the newest build in the fast tests, and the older ones in the soak.</summary>
+    public static IEnumerable<TheoryDataRow<string>> Rows(IEnumerable<string> names) =>
+        names.Select(name => new TheoryDataRow<string>(name) { Explicit = name != Names[^1] });
+
     public string Name { get; }
 
     /// <summary>What its <c>qs verify</c> said of its data.</summary>

@@ -23,8 +23,7 @@ public sealed class ReleasedFeatureTests
 
     public static TheoryData<string> Builds => [.. ReleasedBuild.Names.Where(ReleasedBuild.HasFeatures)];
 
-    public static IEnumerable<TheoryDataRow<string>> Backups => ReleasedBuild.Names.Where(ReleasedBuild.HasFeatures)
-        .Select(name => new TheoryDataRow<string>(name) { Explicit = name != ReleasedBuild.Names[^1] });
+    public static IEnumerable<TheoryDataRow<string>> Backups => ReleasedBuild.Rows(ReleasedBuild.Names.Where(ReleasedBuild.HasFeatures));
 
     [Theory]
     [MemberData(nameof(Builds))]
