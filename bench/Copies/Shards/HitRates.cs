@@ -117,7 +117,7 @@ internal sealed class HitRates : IValueSources
         var read = new StubRead(_resolver, new(_keyspace));
         while (!TryRead(read, key))
         {
-            if (!await read.FetchAsync(stop))
+            if (!await read.FetchAsync(isPaused: false, stop))
             {
                 throw new InvalidOperationException(read.Refusal.Problem);
             }
