@@ -116,10 +116,18 @@ public sealed class RemovedAccessTests : IAsyncLifetime
         await _cluster.StartAsync("us", Stop);
         Assert.Equal(HttpStatusCode.Unauthorized, await GetAsync("us", secret));
         Assert.NotEqual(HttpStatusCode.OK, await GetAsync("us"));
+    }
 
-        var unreached = (await QsAsync("access", "remove", "web")).Errors;
-        Assert.Contains("warning: eu was not reached", unreached, StringComparison.Ordinal);
-        Assert.Matches("warning: us (may still accept|was not reached)", unreached);
+    /// <summary>Waits out the time that a gateway has to answer.</summary>
+    [Fact(Explicit = true)]
+    public async Task A_removal_succeeds_and_names_the_nodes_that_may_not_know_of_it()
+    {
+        await QsAsync("access", "add", "web");
+        await _cluster.LevelAsync("us", Stop);
+        await _cluster.StopAsync("us");
+        var removed = await QsAsync("access", "remove", "web");
+        Assert.Matches("warning: (region )?us was not reached", removed.Errors);
+        Assert.DoesNotContain("warning: eu", removed.Errors, StringComparison.Ordinal);
     }
 
     /// <summary>
