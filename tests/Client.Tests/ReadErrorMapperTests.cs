@@ -16,7 +16,7 @@ public sealed class ReadErrorMapperTests
         {
             var e = ReadErrorMapper.ToException(status, default, problem, "flags");
             Assert.Equal((WriteOutcome.NotAWrite, (OperationId?)null), (e.Outcome, e.OperationId));
-            Assert.Matches(@"\. (Retry|Create|Check|Correct|Configure|Read) [^.].*\.$", e.Message);
+            Assert.Matches(@"\. (Retry|Create|Check|Correct|Configure|Read|Get) [^.].*\.$", e.Message);
             Assert.DoesNotContain("..", e.Message, StringComparison.Ordinal);
         }
     }

@@ -338,12 +338,15 @@ public sealed class WatchHandlerTests : IDisposable
         _hub.Now = _hub.Now.Add(TimeSpan.FromSeconds(1));
         Assert.Equal(ReadStatus.TooOld, (await AskAfter(_hub.Allow("web", "read flags\n"), "a")).Status);
 
-        // Where the log does not tell what the rights were, the last change of them counts.
+        // If the log does not tell what the rights were, those that the node judged by count, and else their last change.
         var cut = Here;
         _hub.ApplyOne(_hub.Commands.Put(HubStore.Flags, "a", "3"));
         _hub.Store.CutLog(Here.Revision, Stop);
         Assert.Single(Changes(await Ask(HubStore.Flags, cut, "a", principal: "web")));
-        Assert.Equal(ReadStatus.TooOld, (await AskAfter(_hub.Allow("web", "read flags\ncalls 5\n"), "a")).Status);
+        Assert.Equal(2, Changes(await AskAfter(_hub.Allow("web", "read flags\ncalls 5\n"), "a")).Count);
+        _hub.ApplyOne(_hub.Allow("web", "read flags\ncalls 6\n"));
+        _hub.Store.CutLog(Here.Revision.Next, Stop);
+        Assert.Equal(ReadStatus.TooOld, (await AskAfter(_hub.Allow("web", "read flags\ncalls 7\n"), "a")).Status);
     }
 
     [Fact]

@@ -80,11 +80,22 @@ public sealed class SerializerTests : IDisposable
         Pin, Steering, Status with { Steering = Steering }, new SteeringAnswer(Status, "refusal"),
         Copy, Scrub, Status with { Condition = NodeCondition.Pulling, ReadsPerSecond = 1.5, Copy = Copy, Scrub = Scrub },
         Disk, Status with { Disk = Disk },
+        new AccessVersion(Cluster, Position, Chain), new AccessPage(new(Cluster, Position, Chain), Bytes, Bytes),
+        Requirement with { Credential = "id" }, new CommitManyRequest(Bytes) { Credentials = ["id", null] },
+        Restore, Status with { Restore = Restore, DismissedRestores = [Position.History], AccessPosition = Position },
+        Context with { Dismissed = Position.History },
+        new SourceDescription(Node, Cluster, Position, new(4), null, []) { Dismissed = [Position.History] },
+        new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [], Chain)
+        {
+            Dismissed = [Position.History], IsRestoreUnconfirmed = true,
+        },
         Shards, Shards.Values, Status with { Shards = Shards }, new GetManyRequest(Requirement, Bytes) { MayDefer = true, Hops = 3, Stubs = Bytes, IsBulk = true },
         new FetchRequest(Position, Bytes) { IsLocal = true, IsBulk = true }, new FetchAnswer(Position, Bytes, CopyState.Leaving),
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
         new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, new([Bytes], Bytes), [Below]),
     ];
+
+    private static HeardRestore Restore => new(Position.History, "node eu-0", "eu:5022");
 
     private static PullOverride Pin => new("ada", DateTimeOffset.UnixEpoch.AddYears(60), "a:1");
 

@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -74,7 +75,16 @@ public sealed class ReleasedFeatureTests
     {
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
         policy.CustomTrustStore.ImportFromPemFile(Path.Combine(nodes.Certificates, "ca.pem"));
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false, SslOptions = { CertificateChainPolicy = policy } });
+        using var http = new HttpClient(new SocketsHttpHandler
+        {
+            UseProxy = false,
+            SslOptions =
+            {
+                // The certificates of a local cluster name no host.
+                CertificateChainPolicy = policy,
+                RemoteCertificateValidationCallback = (_, _, _, errors) => errors == SslPolicyErrors.RemoteCertificateNameMismatch,
+            },
+        });
         http.DefaultRequestHeaders.Authorization = new("Bearer", (await File.ReadAllTextAsync(build.Feature("checkout.secret"), Stop)).Trim());
         var history = JsonNode.Parse(await http.GetStringAsync($"https://{nodes[Hub].Http}/v1/shop/price?history", Stop))!;
         Assert.Equal(["2", "1"], history["versions"]!.AsArray().Select(version => ((string)version!["value"]!).TrimStart('0')));

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli;
 using Quicksilver.Client;
+using Quicksilver.Contracts;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -44,7 +45,7 @@ public sealed class HubPeersTests : IDisposable
     }
 
     [Fact]
-    public async Task Members_from_before_a_restore_stop_serve_nothing_after_a_restart_and_join_the_restored_hub()
+    public async Task Members_from_before_a_restore_stop_are_fenced_after_a_restart_and_join_the_restored_hub()
     {
         await using var cluster = await StartWithBackupAsync(hubs: 3);
         await cluster.StopAsync("hub-0");
@@ -56,12 +57,16 @@ public sealed class HubPeersTests : IDisposable
 
         // It remembers that, also while the restored hub is down.
         await cluster.StopAsync("hub-0");
-        var waiting = cluster.StartAsync("hub-1", Stop);
-        await StartingStepAsync(cluster.Gateway("hub-1"), "its data is from before the hub was restored");
+        await cluster.StartAsync("hub-1", Stop);
+        Assert.Equal(NodeCondition.Fenced, cluster["hub-1"].Status.Condition);
         await cluster.StartAsync("hub-0", Stop);
 
-        // This one has not heard of it, and asks before it takes part.
-        await Task.WhenAll(waiting, cluster.StartAsync("hub-2", Stop));
+        // It cannot archive data that it serves.
+        Assert.Equal(ExitCode.MemberRemoved, ExitCode.For(await cluster["hub-1"].Fault.WaitAsync(Eventually.Deadline, Stop)));
+        await cluster.StopAsync("hub-1");
+
+        // hub-2 has not heard of the restore, and asks before it takes part.
+        await Task.WhenAll(cluster.StartAsync("hub-1", Stop), cluster.StartAsync("hub-2", Stop));
         foreach (var member in cluster.Hubs)
         {
             await using var client = cluster.Connect(member);
@@ -72,7 +77,7 @@ public sealed class HubPeersTests : IDisposable
     }
 
     [Fact]
-    public async Task A_hub_that_was_restored_on_another_machine_stops_the_old_one_that_shares_its_store()
+    public async Task A_hub_that_was_restored_on_another_machine_fences_the_old_one_that_shares_its_store()
     {
         await using var cluster = await StartWithBackupAsync(
             hubs: 1, settings => settings.HubMembers.Count > 0 ? settings with { Membership = MembershipStore.Directory(_directory.Sub("membership")) } : settings);
@@ -83,8 +88,9 @@ public sealed class HubPeersTests : IDisposable
             HubMembers = [new(old.Settings.NodeId, new(System.Net.IPAddress.Loopback, Ports.Free()))],
         };
         await using var restored = await NodeHost.StartAsync(settings, TimeProvider.System, static _ => { }, Stop);
-        Assert.Equal(ExitCode.MemberRemoved, ExitCode.For(await old.Fault.WaitAsync(Eventually.Deadline, Stop)));
-        Assert.Contains("restored", old.NotReady, StringComparison.Ordinal);
+        await Eventually.TrueAsync(() => old.Status.Condition == NodeCondition.Fenced, "a fenced hub", Stop);
+        Assert.Contains("of the membership table", old.Status.State, StringComparison.Ordinal);
+        Assert.Equal((null, false), (old.NotReady, old.Fault.IsCompleted));
         Assert.False(restored.Fault.IsCompleted);
     }
 
