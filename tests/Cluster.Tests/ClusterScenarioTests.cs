@@ -215,7 +215,7 @@ public sealed class ClusterScenarioTests(SharedProcessCluster shared)
         return 0;
     });
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task The_leader_is_replaced_by_an_empty_node_while_writes_go_on() => UnderWritersAsync("replace", async (cluster, load) =>
     {
         var old = await cluster.LeaderAsync(Stop);

@@ -11,7 +11,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     /// <summary>Classes that are a collection of their own, and take longest.</summary>
     private static readonly Type[] s_long =
-        [typeof(Table.NodeTableTests), typeof(AccessTests), typeof(EmbeddedReplicaTests), typeof(RegionPeersTests)];
+        [typeof(Table.NodeTableTests), typeof(AccessTests), typeof(EmbeddedReplicaTests)];
 
     /// <summary>Collections with a definition, then the long classes, then all others; each group in a random order.</summary>
     public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)

@@ -39,6 +39,8 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
     public static IEnumerable<TheoryDataRow<string>> Data =>
         ReleasedBuild.Names.Select((name, i) => new TheoryDataRow<string>(name) { Explicit = i > 0 && name != ReleasedBuild.Names[^1] });
 
+    public static TheoryData<string> AllBuilds => [.. ReleasedBuild.Names];
+
     public static TheoryData<string> BuildsWithoutCertificates => [.. ReleasedBuild.Names.Where(name => !ReleasedBuild.HasFeatures(name))];
 
     [Theory]
@@ -105,14 +107,10 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
         Assert.Equal(Seen, (await run(opened.Cluster.Gateway("eu"), $"compiled-for-{build}", Stop)).TrimEnd());
     }
 
-    [Fact]
-    public Task A_released_qs_works_with_todays_nodes() => TourWithReleasedQsAsync(ReleasedBuild.Names[^1]);
-
+    /// <summary>The fast tests run one command of the newest <c>qs</c>, in <see cref="ReleasedFeatureTests"/>.</summary>
     [Theory(Explicit = true)]
-    [MemberData(nameof(UpgradeTests.OlderBuilds), MemberType = typeof(UpgradeTests))]
-    public Task The_qs_of_an_older_release_works_with_todays_nodes(string build) => TourWithReleasedQsAsync(build);
-
-    private async Task TourWithReleasedQsAsync(string build)
+    [MemberData(nameof(AllBuilds))]
+    public async Task A_released_qs_works_with_todays_nodes(string build)
     {
         using var released = new ReleasedBuild(build);
         var opened = await data.OfAsync(ReleasedBuild.Names[0], Stop);

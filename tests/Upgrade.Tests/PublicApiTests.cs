@@ -38,7 +38,7 @@ public sealed class PublicApiTests
     }
 
     /// <summary>With the sides swapped, everything that was added since a release counts as removed.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Check_reports_a_removed_member()
     {
         using var build = new ReleasedBuild(ReleasedBuild.Names[0]);

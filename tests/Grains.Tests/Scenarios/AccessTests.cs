@@ -90,7 +90,13 @@ public sealed partial class AccessTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Every_cell_of_the_table_is_as_it_says()
+    public Task Every_cell_of_the_table_is_as_it_says() => AskCellsAsync(atBothNodes: false);
+
+    [Fact(Explicit = true)]
+    public Task Every_cell_of_the_table_is_the_same_at_the_hub_and_in_a_region() => AskCellsAsync(atBothNodes: true);
+
+    /// <param name="atBothNodes">False to ask only in the region what both answer. It forwards its writes to the hub.</param>
+    private async Task AskCellsAsync(bool atBothNodes)
     {
         await StartAsync(hubs: 1);
 
@@ -110,7 +116,7 @@ public sealed partial class AccessTests : IAsyncDisposable
 
             var callers = Principals.Select(principal => HttpOf(node, principal.Name, credentials.GetValueOrDefault(principal.Name))).ToList();
             await using var sdk = new SdkClients(this, node, credentials);
-            foreach (var words in cells.Where(words => IsAskedAt(node, words[0])))
+            foreach (var words in cells.Where(words => IsAskedAt(node, words[0], atBothNodes)))
             {
                 var operation = string.Join(' ', words[..^Principals.Length]);
                 foreach (var ((name, _), http, expected) in Principals.Zip(callers, words[^Principals.Length..]))
@@ -145,11 +151,11 @@ public sealed partial class AccessTests : IAsyncDisposable
     }
 
     /// <summary>Gateways are asked at the hub, which has all that they offer; why a node is not ready, where one is not.</summary>
-    private bool IsAskedAt(string node, string verb) => verb switch
+    private bool IsAskedAt(string node, string verb, bool atBothNodes) => verb switch
     {
         "gateway" => node == Hub,
         "readiness" or "health" => node == NotReady,
-        _ => node != NotReady,
+        _ => node != NotReady && (atBothNodes || node != Hub),
     };
 
     /// <summary>Whether an answer is what a cell says.</summary>

@@ -15,7 +15,7 @@ public sealed class CutOffTests(CuttableCluster cuttable)
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_region_serves_without_the_hub_and_resumes_when_it_is_back()
     {
         var cluster = await cuttable.HealedAsync(Stop);

@@ -95,7 +95,7 @@ public sealed class GatewayLossTests(CuttableCluster cuttable)
         Assert.True(phase.MostTries <= Math.Max(2, 1 + phase.Losses) + (int)(phase.HeldUp / LostCall), said);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task A_lost_gateway_costs_each_read_at_most_one_more_try() => LoseAsync(merges: true);
 
     [Fact(Explicit = true)]

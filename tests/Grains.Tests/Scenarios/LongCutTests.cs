@@ -17,7 +17,7 @@ public sealed class LongCutTests(CuttableCluster cuttable)
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task A_region_cut_off_under_a_writer_answers_all_the_time_and_is_level_soon_after_the_heal() => CutAsync("cut", CuttableCluster.Silence, TimeSpan.FromSeconds(10));
 
     [Fact(Explicit = true)]

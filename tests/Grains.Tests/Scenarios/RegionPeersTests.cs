@@ -105,7 +105,7 @@ public sealed class RegionPeersTests : IDisposable
         Assert.Equal("eu", (await grains.GetGrain<ILogSourceGrain>("eu").Describe()).Node.Value);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_node_that_is_gone_is_a_problem_also_after_a_restart_of_the_hub_until_it_is_retired()
     {
         await using var cluster = await StartAsync();

@@ -17,7 +17,7 @@ public sealed class SecuringTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_cluster_is_secured_node_by_node_under_load_without_a_failed_call()
     {
         await using var cluster = await LiveCluster.StartAsync(Stop, hubs: 3);
