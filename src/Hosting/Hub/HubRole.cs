@@ -102,7 +102,8 @@ internal sealed class HubRole : INodeRole
         return status with
         {
             RaftRole = RoleOf(leadership), Term = leadership.Term, QueuedCommands = _hub.Sequencer.QueuedCommands,
-            Members = [.. _hub.Agreed.Members.Select(member => member.Node.Value)], SupportedFeatureLevel = EntryApplier.SupportedFeatureLevel,
+            Members = [.. _hub.Agreed.Members.Select(member => member.Node.Value)],
+            SupportedFeatureLevel = EntryApplier.SupportedFeatureLevel,
         };
     }
 
@@ -119,11 +120,13 @@ internal sealed class HubRole : INodeRole
         meter.CreateObservableGauge(
             "quicksilver.sequencer.queue", () => _hub.Sequencer.QueuedCommands, description: "Commands that wait for a Raft entry.");
         meter.CreateObservableCounter(
-            "quicksilver.sequencer.refused", () => _hub.Sequencer.RefusedCommands, description: "Commands rejected because the queue was full.");
+            "quicksilver.sequencer.refused", () => _hub.Sequencer.RefusedCommands,
+            description: "Commands rejected because the queue was full.");
         meter.CreateObservableGauge("quicksilver.raft.entries", () => _hub.Raft.LogEntries, description: "Entries in the Raft log.");
         meter.CreateObservableGauge("quicksilver.raft.members", () => _hub.Agreed.Members.Count, description: "Voting members.");
         meter.CreateObservableGauge(
-            "quicksilver.operations.remembered", () => _hub.Applier.RememberedOperations, description: "Operation ids kept to deduplicate retries.");
+            "quicksilver.operations.remembered", () => _hub.Applier.RememberedOperations,
+            description: "Operation ids kept to deduplicate retries.");
         meter.CreateObservableGauge(
             "quicksilver.raft.leader", () => _hub.Sequencer.Leadership.IsLeader ? 1 : 0, description: "1 if this node is the hub leader.");
         meter.CreateObservableGauge("quicksilver.raft.term", () => _hub.Sequencer.Leadership.Term.Value, description: "Raft term.");

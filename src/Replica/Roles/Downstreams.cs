@@ -27,7 +27,8 @@ internal sealed class Downstreams : IDisposable
 
     public SnapshotSource Snapshots { get; }
 
-    public ChildStatus[] Status => [.. Log.Children.Select(child => new ChildStatus(child.Node, child.Region, child.Gateway, child.Applied))];
+    public ChildStatus[] Status =>
+        [.. Log.Children.Select(child => new ChildStatus(child.Node, child.Region, child.Gateway, child.Applied))];
 
     /// <summary>What they still need of the change log. A node that pulls already has its snapshot.</summary>
     public List<RetentionHold> FindHolds()
@@ -45,7 +46,8 @@ internal sealed class Downstreams : IDisposable
             "quicksilver.backup.age", () => NodeInstruments.Measure(Log.LastBackup?.AgeIn(_store.Progress.Position.History)?.TotalSeconds),
             unit: "s", description: "Age of the last backup that was completed from this node.");
         meter.CreateObservableCounter(
-            "quicksilver.pages.records", () => Log.Bytes.Raw, unit: "By", description: "Records sent to downstream nodes, before compression.");
+            "quicksilver.pages.records", () => Log.Bytes.Raw, unit: "By",
+            description: "Records sent to downstream nodes, before compression.");
         meter.CreateObservableCounter(
             "quicksilver.pages.sent", () => Log.Bytes.Sent, unit: "By", description: "Records sent to downstream nodes, as sent.");
     }

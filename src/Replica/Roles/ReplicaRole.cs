@@ -12,7 +12,9 @@ using Quicksilver.Storage;
 
 namespace Quicksilver.Replica;
 
-/// <summary>A node of a region, or an embedded replica: owns the link to the upstream, the steering, the replicator and the shards.</summary>
+/// <summary>
+/// A node of a region, or an embedded replica: owns the link to the upstream, the steering, the replicator and the shards.
+/// </summary>
 internal sealed class ReplicaRole : INodeRole
 {
     /// <summary>An upstream without news answers every few seconds.</summary>
@@ -168,9 +170,11 @@ internal sealed class ReplicaRole : INodeRole
     {
         NodeInstruments.AddLag(meter, this, () => [new("source", _replicator.Path is [var source, ..] ? source.Value : "none")]);
         meter.CreateObservableGauge(
-            "quicksilver.replication.paused", () => _steering.Paused is null ? 0 : 1, description: "1 while an operator has paused replication.");
+            "quicksilver.replication.paused", () => _steering.Paused is null ? 0 : 1,
+            description: "1 while an operator has paused replication.");
         meter.CreateObservableGauge(
-            "quicksilver.replication.pinned", () => _steering.Pinned is null ? 0 : 1, description: "1 while an operator has pinned the upstream.");
+            "quicksilver.replication.pinned", () => _steering.Pinned is null ? 0 : 1,
+            description: "1 while an operator has pinned the upstream.");
         meter.CreateObservableGauge(
             "quicksilver.upstream.connected", () => _link.Session is null ? 0 : 1, description: "1 if connected to an upstream.");
         meter.CreateObservableGauge(
@@ -181,13 +185,15 @@ internal sealed class ReplicaRole : INodeRole
         meter.CreateObservableCounter(
             "quicksilver.replication.pages", () => _replicator.Status.AppliedPages, description: "Replication pages applied.");
         meter.CreateObservableCounter(
-            "quicksilver.replication.bytes", () => _replicator.Status.ReceivedBytes, unit: "By", description: "Records applied, as received.");
+            "quicksilver.replication.bytes", () => _replicator.Status.ReceivedBytes, unit: "By",
+            description: "Records applied, as received.");
         meter.CreateObservableCounter(
             "quicksilver.replication.records", () => _replicator.Status.AppliedRecords, description: "Records applied.");
         meter.CreateObservableCounter(
             "quicksilver.replication.bootstraps", () => _replicator.Status.Bootstraps, description: "Snapshots installed.");
         meter.CreateObservableCounter(
-            "quicksilver.replication.refused", () => _replicator.Status.RefusedPages, description: "Replication pages rejected by a check.");
+            "quicksilver.replication.refused", () => _replicator.Status.RefusedPages,
+            description: "Replication pages rejected by a check.");
         _shards?.AddTo(meter);
     }
 

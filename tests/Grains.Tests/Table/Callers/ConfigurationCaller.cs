@@ -15,7 +15,8 @@ internal sealed class ConfigurationCaller(NodeAddress at, Identity identity) : I
         string keyspace, string prefix, [EnumeratorCancellation] CancellationToken stop)
     {
         // A start blocks its thread.
-        using var settings = await Task.Factory.StartNew(() => Load(keyspace, prefix), stop, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        using var settings =
+            await Task.Factory.StartNew(() => Load(keyspace, prefix), stop, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         while (true)
         {
             var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
