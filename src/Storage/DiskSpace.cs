@@ -10,7 +10,7 @@ public enum DiskRoom
     /// <summary>Nothing that adds data. Deletes, compactions and a recovery need what is left.</summary>
     DeletesOnly = 1,
 
-    /// <summary>No client's write at all.</summary>
+    /// <summary>No client's write, except a change of access rights.</summary>
     None = 2,
 }
 
@@ -44,14 +44,22 @@ public sealed class DiskSpace
         _directory = directory;
         _measure = options.FreeBytes;
         _time = options.Time;
-        MinFreeBytes = options.MinFreeDiskBytes ?? DefaultOf(directory);
+        var total = TotalOf(directory);
+        TotalBytes = total ?? long.MaxValue;
+        MinFreeBytes = options.MinFreeDiskBytes ?? Math.Min((total ?? 0) / DefaultShare, MaxDefaultBytes);
     }
+
+    /// <summary>Size of the disk when the node started; unlimited if the disk does not tell.</summary>
+    internal long TotalBytes { get; }
 
     /// <summary>With less free space than this the node takes no new data.</summary>
     public long MinFreeBytes { get; }
 
     /// <summary>Bytes that the disk has left for this node, now. Throws <see cref="IOException"/> where it does not tell.</summary>
     public long FreeBytes => _measure?.Invoke() ?? LocalDisk.FreeBytes(_directory);
+
+    /// <summary>As <see cref="FreeBytes"/>, from the last check. Never throws.</summary>
+    internal long LastFreeBytes => Look();
 
     public DiskRoom Room
     {
@@ -70,15 +78,16 @@ public sealed class DiskSpace
     /// <summary>Counts bytes that the node has written.</summary>
     internal void OnWritten(int bytes) => Interlocked.Add(ref _writtenSince, bytes);
 
-    private static long DefaultOf(string directory)
+    /// <summary>Null if the disk does not tell.</summary>
+    internal static long? TotalOf(string directory)
     {
         try
         {
-            return Math.Min(LocalDisk.TotalBytes(directory) / DefaultShare, MaxDefaultBytes);
+            return LocalDisk.TotalBytes(directory);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            return 0;
+            return null;
         }
     }
 

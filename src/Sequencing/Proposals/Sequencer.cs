@@ -143,25 +143,7 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
             return early;
         }
 
-        if (!_log.Leadership.IsLeader || _store.Disk is not { Room: var room, Problem: { } problem } || commands.All(command => Fits(command.Span, room)))
-        {
-            return null;
-        }
-
-        return [.. commands.Select(command => Fits(command.Span, room) ? (CommitOutcome?)null : CommitOutcome.UnavailableBecause(problem))];
-    }
-
-    private static bool Fits(ReadOnlySpan<byte> command, DiskRoom room)
-    {
-        try
-        {
-            return CommandView.Parse(command) is var view && (room == DiskRoom.None ? view.IsOfHub : !view.AddsData);
-        }
-        catch (MalformedDataException)
-        {
-            // It has no effect, and its outcome says why.
-            return true;
-        }
+        return _log.Leadership.IsLeader ? DiskGate.Judge(commands, _store) : null;
     }
 
     /// <inheritdoc/>

@@ -19,7 +19,7 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
     private const int MaxCalls = 24;
 
     /// <summary>For an answer that a busy machine delays, and for a revocation to reach a node.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     /// <summary>Their values are in no change log of a sharded node, which would serve them from there.</summary>
     private static readonly Operation[] s_aged =
@@ -42,7 +42,7 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
         await PrepareAsync();
 
         // A node that stays connected must learn of it in its state. The other states have no hub that takes the write, or would drop it.
-        var revokesLater = state is State.Healthy or State.Paused or State.LowOnDisk or State.Moving;
+        var revokesLater = state is State.Healthy or State.Paused or State.LowOnDisk or State.HubLowOnDisk or State.Moving;
         if (!revokesLater)
         {
             await RevokeAsync();

@@ -30,7 +30,7 @@ internal static class Rules
             "a write or a `Linearizable` read, and the hub is fenced", QuicksilverErrorCode.Unavailable,
             cell => cell is { Operation: Operation.Write or Operation.GetLinearizable, State: State.Fenced }),
         new(
-            "a write that adds data, and the hub is low on disk", QuicksilverErrorCode.Unavailable,
+            "a write that adds data, except to access rights, and the hub is low on disk", QuicksilverErrorCode.Unavailable,
             cell => cell is { Operation: Operation.Write, State: State.HubLowOnDisk }),
         new(
             "the node does not replicate the keyspace", QuicksilverErrorCode.KeyspaceNotHeld,

@@ -58,7 +58,7 @@ internal static class StatusCheck
     private static string? ProblemOf(QsRun status, Node node, State state)
     {
         var name = TableCluster.NameOf(node);
-        var isDegraded = state is State.Empty or State.Fenced || Rules.IsCutOff(state);
+        var isDegraded = state is State.Empty or State.HubLowOnDisk or State.Fenced || Rules.IsCutOff(state);
         if (isDegraded ? status.ExitCode != 6 : state is State.Healthy or State.Restored && status.ExitCode != 0)
         {
             return $"exit code {status.ExitCode}: {status.Errors}";

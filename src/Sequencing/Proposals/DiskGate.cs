@@ -1,0 +1,58 @@
+using Quicksilver.Model;
+using Quicksilver.Policies;
+using Quicksilver.Storage;
+
+namespace Quicksilver.Sequencing;
+
+/// <summary>Keeps out of the log what the leader's disk has no space for.</summary>
+internal static class DiskGate
+{
+    /// <summary>A leaked credential must be revocable on a low disk too, so small changes of rights may use the reserve down to this.</summary>
+    internal const long MinFreeBytesForAccess = 16L << 20;
+
+    private const int MaxAccessCommandBytes = 4 * AccessRule.MaxBytes;
+
+    /// <summary>For each command the outcome that refuses it, or null; null if none is refused.</summary>
+    public static CommitOutcome?[]? Judge(IReadOnlyList<ReadOnlyMemory<byte>> commands, NodeStore store)
+    {
+        if (store.Disk is not { Room: var room, Problem: { } problem })
+        {
+            return null;
+        }
+
+        CommitOutcome?[] refused =
+            [.. commands.Select(command => Fits(command.Span, room, store) ? (CommitOutcome?)null : CommitOutcome.UnavailableBecause(problem))];
+        return Array.TrueForAll(refused, outcome => outcome is null) ? null : refused;
+    }
+
+    private static bool Fits(ReadOnlySpan<byte> bytes, DiskRoom room, NodeStore store)
+    {
+        try
+        {
+            var command = CommandView.Parse(bytes);
+            if (room == DiskRoom.None ? command.IsOfHub : !command.AddsData)
+            {
+                return true;
+            }
+
+            return bytes.Length <= MaxAccessCommandBytes && ChangesAccess(command, store) && store.Disk.LastFreeBytes >= MinFreeBytesForAccess;
+        }
+        catch (MalformedDataException)
+        {
+            // It has no effect, and its outcome says why.
+            return true;
+        }
+    }
+
+    private static bool ChangesAccess(CommandView command, NodeStore store)
+    {
+        command = command.Kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command;
+        if (command.Kind != CommandKind.Transaction)
+        {
+            return command.Kind == CommandKind.CreateKeyspace && WriteRights.NamedBy(command) == AccessPolicy.Keyspace;
+        }
+
+        using var view = store.AcquireView();
+        return view.FindKeyspace(AccessPolicy.Keyspace)?.Id == command.Keyspace;
+    }
+}
