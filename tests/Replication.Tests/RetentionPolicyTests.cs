@@ -38,6 +38,14 @@ public sealed class RetentionPolicyTests
         RetentionPolicy.Decide(options, log, holds)?.Oldest.Value;
 
     [Fact]
+    public void In_a_sharded_region_the_default_size_fits_the_disk()
+    {
+        Assert.Equal(RetentionOptions.EdgeMaxBytes, new RetentionOptions().InShardedRegion(keepsValues: false, diskBytes: 1L << 40).MaxBytes);
+        Assert.Equal(64L << 20, new RetentionOptions().InShardedRegion(keepsValues: true, diskBytes: 1L << 30).MaxBytes);
+        Assert.Equal(Options.MaxBytes, Options.InShardedRegion(keepsValues: true, diskBytes: 16).MaxBytes);
+    }
+
+    [Fact]
     public void The_log_is_cut_where_it_is_too_large() => Assert.Equal(501, Oldest(Options, new(1, 1_000)));
 
     [Fact]

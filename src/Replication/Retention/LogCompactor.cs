@@ -120,7 +120,8 @@ public sealed partial class LogCompactor(
         KeptCut.Release(store, new(first.Value - 1), cancellation);
     }
 
-    private RetentionOptions OptionsFor(ShardMap map) => map.KeepsAll ? options : options.InShardedRegion(map.KeepsSome);
+    private RetentionOptions OptionsFor(ShardMap map) =>
+        map.KeepsAll ? options : options.InShardedRegion(map.KeepsSome, store.Disk.TotalBytes);
 
     private RetentionCut? Decide(View view)
     {

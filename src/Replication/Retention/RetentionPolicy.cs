@@ -41,10 +41,13 @@ public sealed record RetentionOptions
     public TimeSpan Period { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Records have whole values on every node, so in a sharded region a long log would undo what stubs save.</summary>
-    internal RetentionOptions InShardedRegion(bool keepsValues) => this with
+    /// <param name="diskBytes">Size of the disk, of which the default takes a sixteenth at most.</param>
+    internal RetentionOptions InShardedRegion(bool keepsValues, long diskBytes) => this with
     {
         MinRecords = Math.Min(MinRecords, 1),
-        MaxBytes = IsMaxBytesSet || MaxBytes != DefaultMaxBytes ? MaxBytes : keepsValues ? OwnerMaxBytes : EdgeMaxBytes,
+        MaxBytes = IsMaxBytesSet || MaxBytes != DefaultMaxBytes
+            ? MaxBytes
+            : Math.Min(keepsValues ? OwnerMaxBytes : EdgeMaxBytes, diskBytes / 16),
     };
 }
 

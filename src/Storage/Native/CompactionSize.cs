@@ -16,17 +16,10 @@ internal static class CompactionSize
     private const long MinBytes = 32L << 20;
 
     /// <summary>About the most that one compaction of a database at this path should read.</summary>
-    public static long Of(string database, NodeStoreOptions node)
-    {
-        try
-        {
-            return node.Region is null ? DefaultBytes : Math.Clamp(LocalDisk.TotalBytes(Path.GetDirectoryName(database)!) / 16, MinBytes, DefaultBytes);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            return DefaultBytes;
-        }
-    }
+    public static long Of(string database, NodeStoreOptions node) =>
+        node.Region is not null && DiskSpace.TotalOf(Path.GetDirectoryName(database)!) is { } disk
+            ? Math.Clamp(disk / 16, MinBytes, DefaultBytes)
+            : DefaultBytes;
 
     public static void Limit(IntPtr options, long bytes)
     {

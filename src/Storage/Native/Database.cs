@@ -142,6 +142,7 @@ internal sealed class Database
         }
 
         CompactionSize.Limit(familyOptions[(int)ColumnFamily.Data], CompactionSize.Of(path, node));
+        MemtableSize.Limit(options, familyOptions, path, node);
         var handles = new IntPtr[Names.Length];
         using var name = new NativePaths(path);
         var db = api.rocksdb_open_column_families(options, name.Pointers[0], Names.Length, Names, familyOptions, handles, out var error);
