@@ -148,6 +148,26 @@ public sealed class ValueCacheTests : IDisposable
     }
 
     [Fact]
+    public void The_newest_values_survive_a_crash()
+    {
+        using var crashed = new TempDirectory();
+        Put(0);
+        foreach (var file in Directory.GetFiles(CachePath, "*", SearchOption.AllDirectories).Where(file => Path.GetFileName(file) != "LOCK"))
+        {
+            var copy = crashed.Sub(Path.GetRelativePath(CachePath, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+
+        Restart(whileStopped: () =>
+        {
+            Directory.Delete(CachePath, recursive: true);
+            FileTree.Copy(crashed.Path, CachePath);
+        });
+        Assert.True(Has(0));
+    }
+
+    [Fact]
     public async Task Reads_and_writes_go_on_while_the_cache_is_closed_deleted_and_disposed()
     {
         var (uses, isOver) = (0, false);

@@ -3,7 +3,7 @@ using RocksDbSharp;
 namespace Quicksilver.Storage.Native;
 
 /// <summary>
-/// One generation of the <see cref="ValueCache"/>: a small RocksDB database without a write-ahead log. Any thread may read and write, but none while it is
+/// One generation of the <see cref="ValueCache"/>: a small RocksDB database whose write-ahead log is not synced. Any thread may read and write, but none while it is
 /// disposed. Its members throw <see cref="StorageException"/>.
 /// </summary>
 internal sealed unsafe class CacheGeneration : IDisposable
@@ -21,7 +21,6 @@ internal sealed unsafe class CacheGeneration : IDisposable
     private CacheGeneration(string path, IntPtr handle, IntPtr family)
     {
         (Path, _handle, _family) = (path, handle, family);
-        NativeCall.Api.rocksdb_writeoptions_disable_WAL(_writing, 1);
         NativeCall.Api.rocksdb_writeoptions_set_no_slowdown(_writing, 1);
     }
 
@@ -82,10 +81,12 @@ internal sealed unsafe class CacheGeneration : IDisposable
     }
 
     /// <summary>Begins to write the memtable to a file, which frees its memory. Does nothing while earlier flushes are behind.</summary>
-    public void BeginFlush()
+    public void BeginFlush() => Flush(waits: false);
+
+    private void Flush(bool waits)
     {
         var options = NativeCall.Api.rocksdb_flushoptions_create();
-        NativeCall.Api.rocksdb_flushoptions_set_wait(options, 0);
+        NativeCall.Api.rocksdb_flushoptions_set_wait(options, waits ? (byte)1 : (byte)0);
         NativeCall.Api.rocksdb_flush_cf(_handle, options, _family, out var error);
         NativeCall.Api.rocksdb_flushoptions_destroy(options);
         if (!NativeCall.IsBusy(error))
@@ -101,9 +102,18 @@ internal sealed unsafe class CacheGeneration : IDisposable
         return (long)value;
     }
 
-    /// <summary>RocksDB flushes the memtable first, so the values survive a restart.</summary>
+    /// <summary>Flushes the memtable first, so that the values also survive a reboot.</summary>
     public void Dispose()
     {
+        try
+        {
+            Flush(waits: true);
+        }
+        catch (StorageException)
+        {
+            // The values are fetched again.
+        }
+
         var api = NativeCall.Api;
         api.rocksdb_column_family_handle_destroy(_family);
         api.rocksdb_close(_handle);
