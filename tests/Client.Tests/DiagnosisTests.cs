@@ -94,7 +94,7 @@ public sealed class DiagnosisTests
         Assert.True(inspection.IsDegraded);
         Assert.Equal(["hub-1", "hub-2"], inspection.Findings.Select(problem => problem.Node?.Value));
         Assert.All(inspection.Findings, problem => Assert.Equal(HealthLevel.Failed, problem.Level));
-        Assert.All(inspection.Problems, problem => Assert.Contains("from before the hub was restored", problem, StringComparison.Ordinal));
+        Assert.All(inspection.Problems, problem => Assert.Matches("from before the hub was restored.*dismiss-restore.*move its data", problem));
     }
 
     [Fact]

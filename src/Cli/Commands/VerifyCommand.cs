@@ -36,9 +36,10 @@ internal static class VerifyCommand
             if (!run.Json)
             {
                 var leftOut = result.Unreachable.Count == 0 ? "" : $"; left out: {string.Join(", ", result.Unreachable.Select(silent => silent.Address))}";
+                var verdict = result.Different.Count > 0 ? "NOT EQUAL" : "NOT VERIFIED";
                 run.WriteLine(result.IsEqual
                     ? $"equal: {result.Nodes.Count} nodes at revision {result.At}{leftOut}"
-                    : $"NOT EQUAL at revision {result.At}: {string.Join(", ", result.Different)}{Problems(result)}");
+                    : $"{verdict} at revision {result.At}: {string.Join(", ", result.Different)}{Problems(result)}");
             }
 
             return !result.IsEqual ? ExitCodes.Error : result.Unreachable.Count > 0 ? ExitCodes.Unavailable : ExitCodes.Ok;

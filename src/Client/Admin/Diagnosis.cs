@@ -84,7 +84,7 @@ internal static class Diagnosis
                 "quicksilvernoleader");
         }
 
-        if (leaders.Count > 1)
+        if (leaders.Count > 1 && leaders.DistinctBy(node => node.Cluster).Count() == 1)
         {
             yield return Say(
                 HealthLevel.Attention,
@@ -135,10 +135,7 @@ internal static class Diagnosis
     public static IReadOnlyList<Problem> OfNodes(IReadOnlyList<NodeStatus> nodes) =>
     [
         .. RestoreDiagnosis.Of(nodes),
-        .. Replaced(nodes).Select(node => new Problem(
-            HealthLevel.Failed,
-            $"{node.Node} at {node.Gateway} has the data from before the hub was restored. Writes that it takes are lost. Stop it, and empty its data directory.",
-            null, node.Region, node.Node, "maintenance.md#restore")),
+        .. Replaced(nodes).Select(node => RestoreDiagnosis.OfReplaced(node, nodes)),
         .. Duplicates.Of(nodes),
         .. nodes.SelectMany(node => Of(node, nodes)).OrderBy(problem => problem.Rank).Select(problem => problem.Problem),
         .. ClockDiagnosis.Of(nodes),

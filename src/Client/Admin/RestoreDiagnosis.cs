@@ -24,6 +24,20 @@ internal static class RestoreDiagnosis
         }
     }
 
+    /// <summary>For a hub member beside the nodes of a restore. Only the operator knows which of the two is meant to continue.</summary>
+    public static Problem OfReplaced(NodeStatus member, IReadOnlyList<NodeStatus> nodes)
+    {
+        var restored = nodes.Where(node => node.Cluster == member.Cluster && node.Position.History.Replaces(member.Position.History))
+            .OrderBy(node => node.Role != NodeRole.Hub).First();
+        return new(
+            HealthLevel.Failed,
+            $"{member.Node} at {member.Gateway} has the data from before the hub was restored; {restored.Node} at {restored.Gateway} has "
+            + "that of the restore. Only one of them can continue. If the restore was a test or a mistake, stop the restored hub and run "
+            + $"'qs hub dismiss-restore {restored.Position.History}'. If it replaces this hub, stop {member.Node} at {member.Gateway} "
+            + "and move its data directory away: its later writes are not in the restore.",
+            null, member.Region, member.Node, "maintenance.md#dismiss-a-restore");
+    }
+
     /// <summary>True if a node has heard of a restore whose hub is not among the nodes.</summary>
     public static bool IsWaiting(NodeStatus node, IReadOnlyList<NodeStatus> nodes) =>
         node.Restore is { } heard && !nodes.Any(other => other.Role == NodeRole.Hub && other.Position.History == heard.History);

@@ -58,7 +58,8 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
     }
 
     private InvalidDataException OtherCluster() => new(
-        $"'{place.Name}' has the backup of another cluster, or of another history of this one. Use another directory, or after a restore 'qs backup --follow-restore'.");
+        $"'{place.Name}' has the backup of another cluster, or of another history of this one. Use another directory. "
+        + "Only if this hub was restored without --copy, 'qs backup --follow-restore' continues in the same one.");
 
     private async Task<T> AskAsync<T>(ValueTask<T> call, CancellationToken cancellation)
     {
