@@ -15,6 +15,9 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     /// <summary>Calls in one process cost nothing that merging them could save.</summary>
     private readonly QuicksilverClientOptions _options;
 
+    /// <summary>A fence lasts until an operator acts, so a write at a fenced node is not retried for long.</summary>
+    private readonly QuicksilverClientOptions _fencedWrites = OptionsWith(TimeSpan.FromSeconds(1));
+
     private readonly NodeSettings _settings;
     private readonly NodeEngines _engines;
     private readonly NodeCalls _calls;
@@ -29,11 +32,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     public ApiNode(NodeSettings settings, NodeEngines engines, NodeCalls calls, TimeProvider time, ILoggerFactory loggers)
     {
         _settings = settings;
-        _options = new()
-        {
-            Deadline = settings.Patience ?? QuicksilverClientOptions.DefaultDeadline, MergeCommits = false, MergeReads = false, FollowLeader = false,
-            MaxReadBytes = Limits.MaxReadBytes,
-        };
+        _options = OptionsWith(settings.Patience ?? QuicksilverClientOptions.DefaultDeadline);
         _engines = engines;
         _time = time;
         _calls = calls;
@@ -45,6 +44,11 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
         _tokens = new(_access, time);
         _limits = new(time);
     }
+
+    private static QuicksilverClientOptions OptionsWith(TimeSpan deadline) => new()
+    {
+        Deadline = deadline, MergeCommits = false, MergeReads = false, FollowLeader = false, MaxReadBytes = Limits.MaxReadBytes,
+    };
 
     /// <summary>Who sent a request, as it was found out last.</summary>
     private sealed record Sender(Authenticated? Caller);
@@ -66,7 +70,8 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
         {
             OnBehalf = caller?.Principal, Credential = caller?.Credential, Writer = author is null ? null : () => author,
         };
-        return new QuicksilverClient(_link, _options, _time, session: state) { Session = session };
+        var options = writes > 0 && _engines.Node.Store.Fence.Unconfirmed is not null ? _fencedWrites : _options;
+        return new QuicksilverClient(_link, options, _time, session: state) { Session = session };
     }
 
     /// <inheritdoc/>

@@ -129,7 +129,8 @@ public sealed class StrayReplicaTests : IDisposable
     {
         await Task.WhenAll(nodes.Select(async node =>
         {
-            var write = await SendAsync(node, HttpMethod.Put, "?timeout=0.3");
+            // Without a timeout of its own: the node must not hold it until its deadline.
+            var write = await SendAsync(node, HttpMethod.Put).WaitAsync(Eventually.Deadline / 2, Stop);
             Assert.Equal(HttpStatusCode.ServiceUnavailable, write.Status);
             Assert.Contains($"qs hub dismiss-restore {history}", write.Body, StringComparison.Ordinal);
             Assert.Equal((HttpStatusCode.OK, "real"), await SendAsync(node, HttpMethod.Get));
