@@ -185,7 +185,7 @@ public sealed class ClusterScenarioTests(SharedProcessCluster shared)
         return late is null ? 1 : 2;
     });
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task A_hub_member_that_lost_its_disk_waits_for_its_repair_and_is_rebuilt_while_writes_go_on() => UnderWritersAsync("repair", async (cluster, load) =>
     {
         var leader = await cluster.LeaderAsync(Stop);

@@ -10,7 +10,11 @@ internal static class StatusCheck
 
     /// <summary>Whether it fails and names all these nodes as problems.</summary>
     public static bool Blames(this QsResult status, params IEnumerable<Host> nodes) =>
-        status.Code != 0 && nodes.All(node => status.Errors.Contains(node.Name, StringComparison.Ordinal));
+        status.Code != 0 && status.Names(nodes);
+
+    /// <summary>Whether it names all these nodes as problems. A pause and a replica's low disk do not change the exit code.</summary>
+    public static bool Names(this QsResult status, params IEnumerable<Host> nodes) =>
+        nodes.All(node => status.Errors.Contains(node.Name, StringComparison.Ordinal));
 
     public static Task HealthyAsync(HostRun run) => UntilAsync(run, "exit with 0", status => status.Code == 0);
 

@@ -21,7 +21,7 @@ internal sealed class LowDisk(string host) : IFault
             async () => (last = await run.Cluster.ReadinessAsync(node)) is { IsOk: false } answer
                 && answer.Body.Contains("MinFreeDiskBytes", StringComparison.Ordinal),
             $"{node} to report its low disk", Limits.Start, () => last, run.Stop);
-        await StatusCheck.UntilAsync(run, $"name {node}", status => status.Blames(node));
+        await StatusCheck.UntilAsync(run, $"name {node}", status => status.Names(node));
     }
 
     public async Task HealAsync(HostRun run)

@@ -8,7 +8,7 @@ internal sealed class PausedReplication(string hosts) : IFault
     public async Task InjectAsync(HostRun run)
     {
         await SteerAsync(run, "pause", "--for", "1h");
-        await StatusCheck.UntilAsync(run, $"name the pause of [{hosts}]", status => status.Blames(run.Find(hosts)));
+        await StatusCheck.UntilAsync(run, $"name the pause of [{hosts}]", status => status.Names(run.Find(hosts)));
     }
 
     public Task HealAsync(HostRun run) => SteerAsync(run, "resume");
