@@ -153,6 +153,8 @@ public sealed class EdgeTests(ShardedCluster sharded) : IAsyncLifetime
     [Fact]
     public async Task An_edge_that_does_not_apply_gets_a_replaced_value_from_the_kept_rows_of_the_hub()
     {
+        // An owner that pulled from the edge would be held with it.
+        await Task.WhenAll(Owners.Select(owner => sharded.PinAsync(owner, Cluster.Network("eu").Address)));
         await sharded.CreateAgedAsync("s-held");
         using (new HeldStore(Cluster[Edge].Store))
         {
