@@ -34,6 +34,9 @@ public sealed class EdgeTests(ShardedCluster sharded) : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         await sharded.HealAsync();
+
+        // Other tests share this cluster, and what they read stays in the edge's cache.
+        Cluster[Edge].Store.Cache.Delete();
         (_before, _upstreamCalls) = (sharded.CountsOf(Edge).Sources, UpstreamCalls);
     }
 
@@ -136,7 +139,6 @@ public sealed class EdgeTests(ShardedCluster sharded) : IAsyncLifetime
     [Fact]
     public async Task Consul_fetches_only_the_values_that_it_returns_and_each_of_them_once()
     {
-        Cluster[Edge].Store.Cache.Delete();
         using var consul = new ConsulClient(
             HttpOf(await AddPrincipalAsync("consul", BeforeTable)), $"https://127.0.0.1:{Cluster.ConsulPort(Edge)}");
         Assert.Equal("", (await consul.GetAsync("k1")).Body);

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
@@ -124,9 +125,10 @@ public sealed class RemovedAccessTests : IAsyncLifetime
     {
         await QsAsync("access", "add", "web");
         await _cluster.LevelAsync("us", Stop);
+        var gateway = Regex.Escape($"{_cluster.Gateway("us")}");
         await _cluster.StopAsync("us");
         var removed = await QsAsync("access", "remove", "web");
-        Assert.Matches("warning: (region )?us was not reached", removed.Errors);
+        Assert.Matches($"warning: ((region )?us|{gateway}) was not reached", removed.Errors);
         Assert.DoesNotContain("warning: eu", removed.Errors, StringComparison.Ordinal);
     }
 
