@@ -47,18 +47,30 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
     public override async Task<ResolveResponse> Resolve(ResolveRequest request, ServerCallContext context)
     {
         var caller = await FindAsync(context).ConfigureAwait(false);
-        var answer = await caller.Node.ResolveAsync(KeyspaceName.Parse(request.Name), Require(request.Requirement, caller), context.CancellationToken).ConfigureAwait(false);
-        return new() { Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Keyspace = answer.Keyspace?.ToWire(), Problem = answer.Problem ?? "" };
+        var answer = await caller.Node.ResolveAsync(
+            KeyspaceName.Parse(request.Name), Require(request.Requirement, caller), context.CancellationToken).ConfigureAwait(false);
+        return new()
+        {
+            Status = StatusOf(answer.Status),
+            Context = answer.Context.ToWire(),
+            Keyspace = answer.Keyspace?.ToWire(),
+            Problem = answer.Problem ?? "",
+        };
     }
 
     public override async Task<ListResponse> ListKeyspaces(ListRequest request, ServerCallContext context)
     {
         var caller = await FindAsync(context).ConfigureAwait(false);
         var answer = await caller.Node.ListKeyspacesAsync(
-            new(Require(request.Requirement, caller), request.After.Length == 0 ? null : KeyspaceName.Parse(request.After), request.Limit), context.CancellationToken).ConfigureAwait(false);
+            new(Require(request.Requirement, caller), request.After.Length == 0 ? null : KeyspaceName.Parse(request.After), request.Limit),
+            context.CancellationToken).ConfigureAwait(false);
         return new()
         {
-            Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Keyspaces = { answer.Keyspaces.Select(Wire.ToWire) }, HasMore = answer.HasMore, Problem = answer.Problem ?? "",
+            Status = StatusOf(answer.Status),
+            Context = answer.Context.ToWire(),
+            Keyspaces = { answer.Keyspaces.Select(Wire.ToWire) },
+            HasMore = answer.HasMore,
+            Problem = answer.Problem ?? "",
         };
     }
 
@@ -66,10 +78,17 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
     {
         var caller = await FindAsync(context).ConfigureAwait(false);
         var answer = await caller.Node.GetManyAsync(
-            ShardOf(request.Keyspace, request.Shard), new(Require(request.Requirement, caller), request.Keys.ToPayload()) { MayDefer = request.MayDefer },
+            ShardOf(request.Keyspace, request.Shard),
+            new(Require(request.Requirement, caller), request.Keys.ToPayload()) { MayDefer = request.MayDefer },
             context.CancellationToken).ConfigureAwait(false);
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
-        return new() { Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Block = answer.Rows.ToBytes(), Problem = answer.Problem ?? "" };
+        return new()
+        {
+            Status = StatusOf(answer.Status),
+            Context = answer.Context.ToWire(),
+            Block = answer.Rows.ToBytes(),
+            Problem = answer.Problem ?? "",
+        };
     }
 
     private static ShardId ShardOf(uint keyspace, uint shard) =>
@@ -81,13 +100,21 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         var answer = await caller.Node.ScanAsync(
             new(request.Keyspace),
             new(
-                Require(request.Requirement, caller), request.Prefix.ToPayload(), request.Start.ToPayload(), request.End.ToPayload(), request.Limit, request.Cursor.ToPayload())
+                Require(request.Requirement, caller), request.Prefix.ToPayload(), request.Start.ToPayload(), request.End.ToPayload(),
+                request.Limit, request.Cursor.ToPayload())
             {
                 Flags = (ScanFlags)(byte)request.Flags,
             },
             context.CancellationToken).ConfigureAwait(false);
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
-        return new() { Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Block = answer.Rows.ToBytes(), Cursor = answer.Cursor.ToBytes(), Problem = answer.Problem ?? "" };
+        return new()
+        {
+            Status = StatusOf(answer.Status),
+            Context = answer.Context.ToWire(),
+            Block = answer.Rows.ToBytes(),
+            Cursor = answer.Cursor.ToBytes(),
+            Problem = answer.Problem ?? "",
+        };
     }
 
     public override async Task<ReadResponse> Watch(WatchRequest request, ServerCallContext context)
@@ -106,7 +133,12 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
         return new()
         {
-            Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Block = answer.Changes.ToBytes(), To = answer.To.ToWire(), Oldest = answer.Oldest.Value, Problem = answer.Problem ?? "",
+            Status = StatusOf(answer.Status),
+            Context = answer.Context.ToWire(),
+            Block = answer.Changes.ToBytes(),
+            To = answer.To.ToWire(),
+            Oldest = answer.Oldest.Value,
+            Problem = answer.Problem ?? "",
             HasMorePrefixes = answer.HasMorePrefixes,
         };
     }
@@ -126,7 +158,11 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
         var response = new HistoryResponse
         {
-            Status = StatusOf(answer.Status), Context = answer.Context.ToWire(), Changes = answer.Changes.ToBytes(), Authors = answer.Authors.ToBytes(), From = answer.From.Value,
+            Status = StatusOf(answer.Status),
+            Context = answer.Context.ToWire(),
+            Changes = answer.Changes.ToBytes(),
+            Authors = answer.Authors.ToBytes(),
+            From = answer.From.Value,
             Next = answer.Next.Value, End = (uint)answer.End, Oldest = answer.Oldest.Value, Problem = answer.Problem ?? "",
         };
         if (answer.CompleteFrom is { } completeFrom)

@@ -80,7 +80,8 @@ internal static class Diagnosis
         else if (leaders.Count == 0 && !hubs.Exists(node => node.Restore is not null))
         {
             yield return Say(
-                HealthLevel.Failed, "The hub has no leader: writes fail. Nodes with data still serve reads. A majority of the members must run and reach each other.",
+                HealthLevel.Failed,
+                "The hub has no leader: writes fail. Nodes with data still serve reads. A majority of the members must run and reach each other.",
                 "quicksilvernoleader");
         }
 
@@ -120,7 +121,8 @@ internal static class Diagnosis
         foreach (var node in hubs.Where(node => members.Length > 0 && !members.Contains(node.Node.Value)))
         {
             yield return Say(
-                HealthLevel.Attention, $"{node.Node} is a hub node but not a member. Run 'qs hub add {node.Node} --endpoint HOST:PORT', or stop it.",
+                HealthLevel.Attention,
+                $"{node.Node} is a hub node but not a member. Run 'qs hub add {node.Node} --endpoint HOST:PORT', or stop it.",
                 "quicksilverhubdegraded", node.Node, "qs hub list");
         }
 
@@ -200,7 +202,8 @@ internal static class Diagnosis
             && (steering.Source is null || (steering.Pause is null && (condition is NodeCondition.Disconnected or NodeCondition.Retrying || node.Lag > MaxLag))))
         {
             yield return Say(
-                1, $"{node.Node} is pinned to {pin.Source} {SteeringText.ByAndUntil(pin)} and gets no current data from there. It does not fail over, and writes through it can fail. "
+                1,
+                $"{node.Node} is pinned to {pin.Source} {SteeringText.ByAndUntil(pin)} and gets no current data from there. It does not fail over, and writes through it can fail. "
                 + $"To end the pin, run 'qs replication source --auto --node {node.Node}'.",
                 "replication-is-paused-or-pinned", $"qs replication source --auto --node {node.Node}");
         }
