@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Unicode;
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Client;
+using Quicksilver.Flags;
 using Quicksilver.Model;
 using Quicksilver.Policies;
 
@@ -243,11 +244,10 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
         return rows;
     }
 
-    private async ValueTask<FlagResult> EvaluateAsync(string keyspace, Row row, FlagContext who, CancellationToken cancellation)
+    private ValueTask<FlagResult> EvaluateAsync(string keyspace, Row row, FlagContext who, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        var flag = await cache.GetAsync(keyspace, row.Key.ToString(), row.Entry).ConfigureAwait(false);
-        return await flag.EvaluateAsync(who.User, who.Groups, cancellation).ConfigureAwait(false);
+        return cache.EvaluateAsync(keyspace, new(row.Key, row.Key.ToString(), row.Entry), who.User, who.Groups);
     }
 
     private static void WriteEventStreams(Utf8JsonWriter json, FlagCaller caller, string keyspace)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
-using Quicksilver.Client;
+using Quicksilver.Flags;
+using Quicksilver.Model;
 
 namespace Quicksilver.Api;
 
@@ -15,22 +16,26 @@ internal sealed class FlagCache(TimeProvider time)
     private const int BytesPerFlag = 4_096;
     private const int BytesPerStoredByte = 8;
 
-    private readonly ConcurrentDictionary<(string Keyspace, string Name), (byte[] Stored, FeatureFlag Flag)> _flags = new();
+    private readonly ConcurrentDictionary<(string Keyspace, Key Key, string Name), (byte[] Stored, Flag Flag)> _flags = new();
     private long _addedBytes;
 
-    public async ValueTask<FeatureFlag> GetAsync(string keyspace, string name, Entry entry)
+    public ValueTask<FlagResult> EvaluateAsync(string keyspace, StoredFlag stored, string? user, IReadOnlyList<string> groups) =>
+        Get(keyspace, stored).EvaluateAsync(user, groups, time);
+
+    public Flag Get(string keyspace, StoredFlag stored)
     {
+        var (key, name, entry) = stored;
         if (entry.IsLeftOut)
         {
-            return await FeatureFlag.ParseAsync(name, entry, time).ConfigureAwait(false);
+            return stored.Read();
         }
 
-        if (_flags.TryGetValue((keyspace, name), out var known) && entry.Value.Span.SequenceEqual(known.Stored))
+        if (_flags.TryGetValue((keyspace, key, name), out var known) && entry.Value.Span.SequenceEqual(known.Stored))
         {
             return known.Flag;
         }
 
-        var flag = await FeatureFlag.ParseAsync(name, entry, time).ConfigureAwait(false);
+        var flag = stored.Read();
         var bytes = BytesPerFlag + ((long)BytesPerStoredByte * entry.Length);
         if (Interlocked.Add(ref _addedBytes, bytes) > MaxBytes)
         {
@@ -38,7 +43,7 @@ internal sealed class FlagCache(TimeProvider time)
             _flags.Clear();
         }
 
-        _flags[(keyspace, name)] = (entry.Value.ToArray(), flag);
+        _flags[(keyspace, key, name)] = (entry.Value.ToArray(), flag);
         return flag;
     }
 }

@@ -3,28 +3,25 @@ using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Client;
+using Quicksilver.Flags;
 using Quicksilver.Model;
 using Register = System.Func<System.CommandLine.Command, System.Func<System.CommandLine.ParseResult, Quicksilver.Cli.Invocation, System.Threading.Tasks.Task<int>>, System.CommandLine.Command>;
 
 namespace Quicksilver.Cli.Commands;
 
-/// <summary><c>qs flag list|show|on|off|percent|target|variant|eval</c></summary>
+/// <summary><c>qs flag list|show|on|off|percent|target|schedule|variant|eval</c></summary>
 internal static class FlagCommands
 {
-    /// <summary>Each attempt that fails is the success of another writer.</summary>
-    private const int MaxAttempts = 100;
-
-    private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true, NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private static readonly JsonSerializerOptions Compact = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private static readonly ReadOptions Read = new() { WithLargeValues = false };
 
     public static Command Build(Register add) => new("flag", "Shows, changes and evaluates feature flags")
     {
-        List(add), Show(add), Switch(add, isOn: true), Switch(add, isOn: false), Percent(add), Target(add), Variant(add), Evaluate(add),
+        List(add), Show(add), Switch(add, isOn: true), Switch(add, isOn: false), Percent(add), Target(add), Schedule(add),
+        Variant(add), Evaluate(add),
     };
 
     /// <summary>The arguments that name a flag.</summary>
@@ -34,7 +31,7 @@ internal static class FlagCommands
 
         public Argument<string> Flag { get; } = new("flag") { Description = "Name of the flag, which is its key" };
 
-        public (IKeyspace Keyspace, string Name) Of(ParseResult parsed, Invocation run) => (run.Client.Keyspace(parsed.GetRequiredValue(Keyspace)), parsed.GetRequiredValue(Flag));
+        public NamedFlag Of(ParseResult parsed, Invocation run) => new(run, parsed.GetRequiredValue(Keyspace), parsed.GetRequiredValue(Flag));
     }
 
     private static Option<string[]> Repeated(string name, string what) => new(name) { Description = $"{what}; repeat it for more", HelpName = "NAME" };
@@ -46,22 +43,28 @@ internal static class FlagCommands
         return add(new Verb("list", "Lists the flags of a keyspace", "qs flag list flags") { keyspace, prefix }, async (parsed, run) =>
         {
             run.EndWithReader();
-            var table = new TextTable(("flag", 0), ("state", 0), ("filters", 1), ("variants", 2));
+
+            // Scripts get the columns that they know.
+            (string, int)[] forPeople = run.Around.Width is null ? [] : [("now", 3)];
+            var table = new TextTable([("flag", 0), ("state", 0), ("filters", 1), ("variants", 2), .. forPeople]);
             var scan = new ScanOptions { Prefix = Encoding.UTF8.GetBytes(parsed.GetValue(prefix) ?? ""), Read = Read };
             await foreach (var row in run.Client.Keyspace(parsed.GetRequiredValue(keyspace)).ScanAsync(scan, run.Cancellation))
             {
-                var name = row.Key.ToString();
-                var flag = await TryReadAsync(run, name, row.Entry);
-                var state = flag is null ? "invalid" : IsOn(flag) ? "on" : "off";
-                string[] filters = flag is null ? [] : [.. FlagEdits.Filters(flag).Select(filter => FlagEdits.Text(filter, "name") ?? "")];
-                string[] variants = [.. (flag?["variants"] as JsonArray ?? []).Select(variant => FlagEdits.Text(variant, "name") ?? "")];
+                var flag = new StoredFlag(row).Read();
+                NamedFlag.Warn(run, flag);
+                var words = NamedFlag.Describe(flag);
+                var (name, state, valid) = (flag.Name, words.State, flag.Problem is null ? flag.Document : null);
+                string[] filters = [.. valid?.Filters.Select(filter => filter.Text("name")!) ?? []];
+                string[] variants = [.. valid?.Variants.Select(variant => variant.Text("name")!) ?? []];
                 if (run.Json)
                 {
-                    run.WriteLine(JsonSerializer.Serialize(new { flag = name, state, filters, variants, revision = row.Entry.Revision.Value }, Compact));
+                    var line = new { flag = name, state, filters, variants, revision = row.Entry.Revision.Value, description = words.Text };
+                    run.WriteLine(JsonSerializer.Serialize(line, Compact));
                 }
                 else
                 {
-                    table.Add(name, state, string.Join(", ", filters), string.Join(", ", variants));
+                    string[] cells = [name, state, string.Join(", ", filters), string.Join(", ", variants), state == "on" ? words.Now : ""];
+                    table.Add([.. cells.Take(4 + forPeople.Length).Select(NamedFlag.Shown)]);
                 }
             }
 
@@ -79,19 +82,22 @@ internal static class FlagCommands
         var place = new Place();
         return add(new Verb("show", "Prints the definition of a flag", "qs flag show flags checkout") { place.Keyspace, place.Flag }, async (parsed, run) =>
         {
-            var (keyspace, name) = place.Of(parsed, run);
-            if (await keyspace.GetAsync(name, Read, run.Cancellation) is not { } entry)
+            var named = place.Of(parsed, run);
+            if (await named.FindAsync([]) is not { } stored)
             {
-                return NotFound(run, name);
+                return await named.NotFoundAsync();
             }
 
-            if (await TryReadAsync(run, name, entry) is not { } flag)
+            var flag = stored.Read();
+            NamedFlag.Warn(run, flag);
+            if (flag.Document is not { } document)
             {
                 return ExitCodes.Error;
             }
 
-            run.WriteLine(flag.ToJsonString(run.Json ? Compact : Indented));
-            return ExitCodes.Ok;
+            run.WriteLine(FlagDocument.TextOf(document.Json, isIndented: !run.Json));
+            named.Tell(flag);
+            return flag.Fault is null ? ExitCodes.Ok : ExitCodes.Error;
         });
     }
 
@@ -101,7 +107,7 @@ internal static class FlagCommands
         var what = isOn ? "Turns a flag on, for those whom its filters select" : "Turns a flag off for all, and keeps its filters and variants";
         return add(
             new Verb(word, what, $"qs flag {word} flags checkout") { place.Keyspace, place.Flag },
-            (parsed, run) => EditAsync(run, place.Of(parsed, run), flag => flag["enabled"] = isOn, isOn));
+            (parsed, run) => place.Of(parsed, run).EditAsync(new FlagEdit.Switch(isOn)));
     }
 
     private static Command Percent(Register add)
@@ -111,7 +117,7 @@ internal static class FlagCommands
         return add(new Verb("percent", "Rolls a flag out to a share of the users, always the same ones", "qs flag percent flags checkout 25") { place.Keyspace, place.Flag, percent }, (parsed, run) =>
         {
             var share = PercentOf(parsed.GetRequiredValue(percent));
-            return EditAsync(run, place.Of(parsed, run), flag => FlagEdits.SetPercent(flag, share));
+            return place.Of(parsed, run).EditAsync(new FlagEdit.Percent(share));
         });
     }
 
@@ -134,7 +140,27 @@ internal static class FlagCommands
                 : share is not null && (grouped.Length == 0 || excludes || removes) ? "--percent is the share of a --group that is targeted. For all users, use qs flag percent."
                 : null;
             var ofGroup = problem is null ? PercentOf(share ?? "100") : throw new ArgumentException(problem);
-            return EditAsync(run, place.Of(parsed, run), flag => FlagEdits.Target(flag, named, grouped, removes ? null : !excludes, ofGroup), mustExist: removes);
+            var how = removes ? FlagEdit.Targeting.Remove : excludes ? FlagEdit.Targeting.Exclude : FlagEdit.Targeting.Include;
+            return place.Of(parsed, run).EditAsync(new FlagEdit.Target(how, named, grouped, ofGroup), mustExist: removes || excludes);
+        });
+    }
+
+    private static Command Schedule(Register add)
+    {
+        var place = new Place();
+        var from = new Option<string?>("--from") { Description = "The start, such as 2027-01-04T09:00+01:00", HelpName = "TIME" };
+        var until = new Option<string?>("--until") { Description = "The end", HelpName = "TIME" };
+        var remove = new Option<bool>("--remove") { Description = "The flag has no time limit any more" };
+        var verb = new Verb("schedule", "Limits a flag to a time window", "qs flag schedule flags sale --from 2027-01-04T09:00+01:00")
+        {
+            place.Keyspace, place.Flag, from, until, remove,
+        };
+        return add(verb, (parsed, run) =>
+        {
+            var edit = new FlagEdit.Schedule(TimeOf(parsed, from), TimeOf(parsed, until));
+            return parsed.GetValue(remove) == (edit.Start is null && edit.End is null)
+                ? place.Of(parsed, run).EditAsync(edit, mustExist: edit.Start is null)
+                : throw new ArgumentException("Give --from, --until or both, or else --remove.");
         });
     }
 
@@ -157,14 +183,12 @@ internal static class FlagCommands
             {
                 return new Option[] { value, range, users, groups, isDefault }.Any(option => parsed.GetResult(option) is { Implicit: false })
                     ? throw new ArgumentException("--remove removes the whole variant, and takes no other option.")
-                    : EditAsync(run, place.Of(parsed, run), flag => FlagEdits.RemoveVariant(flag, variant), mustExist: true);
+                    : place.Of(parsed, run).EditAsync(new FlagEdit.RemoveVariant(variant), mustExist: true);
             }
 
-            var content = parsed.GetValue(value) is { } text ? FlagEdits.ValueOf(text) : null;
-            var share = RangeOf(parsed.GetValue(range));
-            return EditAsync(
-                run, place.Of(parsed, run),
-                flag => FlagEdits.SetVariant(flag, variant, content?.DeepClone(), share, parsed.GetValue(users) ?? [], parsed.GetValue(groups) ?? [], parsed.GetValue(isDefault)));
+            return place.Of(parsed, run).EditAsync(new FlagEdit.Variant(
+                variant, parsed.GetValue(value), RangeOf(parsed.GetValue(range)), parsed.GetValue(users), parsed.GetValue(groups),
+                parsed.GetValue(isDefault)));
         });
     }
 
@@ -172,17 +196,34 @@ internal static class FlagCommands
     {
         var (place, groups) = (new Place(), Repeated("--group", "A group of the user"));
         var user = new Option<string?>("--user") { Description = "The user, which is targetingKey in OpenFeature", HelpName = "NAME" };
-        var verb = new Verb("eval", "Prints what a flag is for a user", "qs flag eval flags checkout --user ada --group staff") { place.Keyspace, place.Flag, user, groups };
+        var prefixes = new Option<string[]>("--prefix")
+        {
+            Description = "A prefix that the application reads with; repeat it for more, in the same order", HelpName = "PREFIX",
+        };
+        var verb = new Verb("eval", "Prints what a flag is for a user", "qs flag eval flags checkout --user ada --group staff")
+        {
+            place.Keyspace, place.Flag, user, groups, prefixes,
+        };
         return add(verb, async (parsed, run) =>
         {
-            var (keyspace, name) = place.Of(parsed, run);
-            if (await keyspace.GetAsync(name, Read, run.Cancellation) is not { } entry)
+            var named = place.Of(parsed, run);
+            if (await named.FindAsync(parsed.GetValue(prefixes) ?? []) is not { } stored)
             {
-                return NotFound(run, name);
+                return await named.NotFoundAsync();
             }
 
-            var flag = await FeatureFlag.ParseAsync(name, entry, TimeProvider.System);
-            var result = await flag.EvaluateAsync(parsed.GetValue(user), parsed.GetValue(groups) ?? [], run.Cancellation);
+            var (name, flag) = (stored.Key, stored.Read());
+            var result = await flag.EvaluateAsync(parsed.GetValue(user), parsed.GetValue(groups) ?? [], TimeProvider.System);
+            if (result.NeedsUser)
+            {
+                run.Warn($"'{name}' depends on the user. This is the result without one; name one with --user.");
+            }
+            else if (result.Problem is null && flag.IsSelectedByName && flag.Name.LastIndexOf('/') is > 0 and var slash)
+            {
+                var (prefix, rest) = (flag.Name[..(slash + 1)], flag.Name[(slash + 1)..]);
+                NamedFlag.Note(run, $"An application that reads this as '{rest}' selects other users. For its result, ask for '{rest}' with --prefix {prefix}");
+            }
+
             if (run.Json)
             {
                 run.WriteJson(json => result.Write(json, mayRead: true));
@@ -200,123 +241,20 @@ internal static class FlagCommands
         ? percent
         : throw new ArgumentException($"'{text}' is not a percentage: write a number from 0 to 100, such as 12.5.");
 
-    private static (double From, double To)? RangeOf(string? text) => text is null ? null
-        : text.Split('-') is [var from, var to] && PercentOf(from) <= PercentOf(to) ? (PercentOf(from), PercentOf(to))
+    private static PercentRange? RangeOf(string? text) => text is null ? null
+        : text.Split('-') is [var from, var to] && PercentOf(from) <= PercentOf(to) ? new(PercentOf(from), PercentOf(to))
         : throw new ArgumentException($"--range is '{text}'; write FROM-TO with the lower number first, such as 0-50.");
 
-    /// <summary>Changes a flag under the condition that it is as it was read, again if another writer was first. A new flag is on.</summary>
-    /// <param name="isOn">The state, for an edit that changes nothing else.</param>
-    private static async Task<int> EditAsync(Invocation run, (IKeyspace Keyspace, string Name) place, Action<JsonObject> edit, bool? isOn = null, bool mustExist = false)
+    private static DateTimeOffset? TimeOf(ParseResult parsed, Option<string?> option)
     {
-        var (keyspace, name) = place;
-        for (var attempt = 1; ; attempt++)
+        if (parsed.GetValue(option) is not { } text)
         {
-            var entry = await keyspace.GetAsync(name, ReadOptions.Linearizable with { WithLargeValues = false }, run.Cancellation);
-            if (entry is null && mustExist)
-            {
-                return NotFound(run, name);
-            }
-
-            JsonObject flag;
-            string text;
-            IReadOnlyList<string> problems;
-            try
-            {
-                flag = entry is null ? new(FlagJson.Names) { ["enabled"] = true } : Parse(entry);
-                edit(flag);
-                if (!flag.ContainsKey("id"))
-                {
-                    flag.Insert(0, "id", name);
-                }
-
-                // A word stays one: applications may compare with it.
-                text = isOn is { } state && entry is not null && FlagJson.StateOf(entry.Value.Span) is not null
-                    ? entry.Text.Contains('e', StringComparison.OrdinalIgnoreCase) ? (state ? "true" : "false") : (state ? "on" : "off")
-                    : flag.ToJsonString(Compact);
-                problems = await FindProblemsAsync(name, flag, mustBeValid: isOn != false);
-            }
-            catch (FormatException e)
-            {
-                throw new InvalidDataException($"The flag '{name}' is invalid: {e.Message}. Nothing was changed; correct it with qs put.");
-            }
-
-            var options = new WriteOptions
-            {
-                IfRevision = entry?.Revision ?? Revision.None, IfHistory = entry?.History ?? default, Metadata = entry?.Metadata ?? default, SkipUnchanged = true,
-                TimeToLive = entry?.ExpiresAt is { } end ? TimeSpan.FromMilliseconds(Math.Max(1, (long)(end - TimeProvider.System.GetUtcNow()).TotalMilliseconds)) : null,
-            };
-            var result = await keyspace.PutAsync(name, text, options, run.Cancellation);
-            if (result.Status == CommitStatus.ConditionFailed && attempt < MaxAttempts)
-            {
-                continue;
-            }
-
-            Warn(run, name, flag, problems);
-            if (isOn is null && !IsOn(flag))
-            {
-                run.Warn($"'{name}' is off. This takes effect after qs flag on.");
-            }
-
-            return run.Report(result, $"{(entry is null ? "created" : "changed")} {name}");
-        }
-    }
-
-    /// <param name="mustBeValid">False to turn a flag off, which must work whatever its filters are.</param>
-    private static async Task<IReadOnlyList<string>> FindProblemsAsync(string name, JsonObject flag, bool mustBeValid)
-    {
-        try
-        {
-            return await FeatureFlag.FindProblemsAsync(name, flag);
-        }
-        catch (FormatException e) when (!mustBeValid)
-        {
-            return [e.Message];
-        }
-    }
-
-    private static JsonObject Parse(Entry entry) => entry.IsLeftOut ? throw new FormatException($"it has more than {Limits.MaxValueBytes} bytes") : FlagJson.Parse(entry.Value.Span);
-
-    private static bool IsOn(JsonObject flag) => bool.TryParse(flag["enabled"]?.ToString(), out var isOn) && isOn;
-
-    /// <summary>Null for an invalid flag. Warns of that, and of all else that is wrong.</summary>
-    private static async Task<JsonObject?> TryReadAsync(Invocation run, string name, Entry entry)
-    {
-        try
-        {
-            var flag = Parse(entry);
-            Warn(run, name, flag, await FeatureFlag.FindProblemsAsync(name, flag));
-            return flag;
-        }
-        catch (FormatException e)
-        {
-            run.Warn($"the flag '{name}' is invalid: {e.Message}.");
             return null;
         }
+
+        return FlagTimes.Parse(text) is { } time && !FlagTimes.LacksOffset(text)
+            ? time
+            : throw new ArgumentException(
+                $"{option.Name} is '{text}'; write a time with its offset from UTC, such as 2027-01-04T09:00+01:00 or 2027-01-04T08:00Z.");
     }
-
-    private static void Warn(Invocation run, string name, JsonObject flag, IReadOnlyList<string> problems)
-    {
-        foreach (var problem in problems)
-        {
-            run.Warn($"'{name}': {problem}. Nodes fail to evaluate this.");
-        }
-
-        var filters = FlagEdits.Filters(flag).ToList();
-        if (filters.Exists(filter => FeatureFlag.IsFilter(FlagEdits.Text(filter, "name"), "Percentage")))
-        {
-            run.Warn($"'{name}': Microsoft.Percentage is random at every call. For a stable share of the users, remove it and use qs flag percent.");
-        }
-
-        if (filters.Count > 1 && FlagEdits.FindTargeting(flag) is not null && FlagEdits.Text(flag["conditions"], "requirement_type") is null)
-        {
-            run.Warn($"'{name}' is on if any one of its filters matches. Set conditions.requirement_type to All, or to Any if that is intended.");
-        }
-
-        if (FlagEdits.FindOverlap(flag) is var (first, second))
-        {
-            run.Warn($"'{name}': the ranges of the variants '{first}' and '{second}' overlap. Users in both get '{first}'.");
-        }
-    }
-
-    private static int NotFound(Invocation run, string name) => Removal.NotFound(run, $"The flag '{name}' does not exist. See qs flag list.");
 }

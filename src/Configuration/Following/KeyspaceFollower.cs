@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
@@ -271,7 +272,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         foreach (var row in rows.LeftOut)
         {
             silence.CancelAfter(SilenceLimit);
-            rows.Put(new(row.Key, RowSet.TextOf(await node.GetAsync(row.Key, revision, stop).ConfigureAwait(false)), row.Revision));
+            rows.Put(new(row.Key, TextFile.TextOf(await node.GetAsync(row.Key, revision, stop).ConfigureAwait(false)), row.Revision));
         }
 
         (_rows, _cursor, _revision) = (rows, told.GetProperty("cursor").GetString(), revision);

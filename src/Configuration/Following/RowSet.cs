@@ -7,8 +7,6 @@ namespace Quicksilver.Configuration;
 /// <summary>Keys, to which the changes of a watch are applied. Not safe for concurrent use.</summary>
 internal sealed class RowSet
 {
-    private static readonly UTF8Encoding s_strict = new(false, true);
-
     private readonly SortedDictionary<string, Row> _rows = new(ByteOrder.Instance);
     private readonly HashSet<Row> _leftOut = [];
 
@@ -39,7 +37,7 @@ internal sealed class RowSet
             if (change.TryGetProperty("put", out var key))
             {
                 var text = change.TryGetProperty("value", out var value) ? TextOf(value.GetString()!)
-                    : change.TryGetProperty("valueBase64", out value) ? TextOf(value.GetBytesFromBase64())
+                    : change.TryGetProperty("valueBase64", out value) ? TextFile.TextOf(value.GetBytesFromBase64())
                     : null;
                 var row = new Row(key.GetString()!, text, change.GetProperty("revision").GetInt64());
                 Put(row);
@@ -69,18 +67,5 @@ internal sealed class RowSet
     private void RemoveAll(Func<string, bool> isDeleted) => _rows.Keys.Where(isDeleted).ToList().ForEach(Remove);
 
     /// <summary>UTF-16 without a byte-order mark can be valid UTF-8.</summary>
-    private static string? TextOf(string value) => value.Contains('\0') ? TextOf(Encoding.UTF8.GetBytes(value)) : value.TrimStart('\uFEFF');
-
-    /// <summary>A value can be a file as an editor saved it. Null if it is not text.</summary>
-    public static string? TextOf(byte[] value)
-    {
-        try
-        {
-            return TextFile.EncodingOf(value) is var (encoding, markBytes) ? (encoding ?? s_strict).GetString(value.AsSpan(markBytes)) : null;
-        }
-        catch (DecoderFallbackException)
-        {
-            return null;
-        }
-    }
+    private static string? TextOf(string value) => value.Contains('\0') ? TextFile.TextOf(Encoding.UTF8.GetBytes(value)) : value.TrimStart('\uFEFF');
 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
@@ -45,17 +46,5 @@ internal sealed record SourcePlan(
     }
 
     /// <summary>The offset of the longest prefix of a key, or -1.</summary>
-    public int LayerOf(string key)
-    {
-        var layer = -1;
-        for (var i = 0; i < Prefixes.Length; i++)
-        {
-            if (key.StartsWith(Prefixes[i], StringComparison.Ordinal) && (layer < 0 || Prefixes[i].Length >= Prefixes[layer].Length))
-            {
-                layer = i;
-            }
-        }
-
-        return layer;
-    }
+    public int LayerOf(string key) => KeyLayers.LayerOf(Prefixes, key);
 }

@@ -14,6 +14,8 @@ internal static class TextFile
 
     public const int MaxBytes = 16 << 20;
 
+    private static readonly UTF8Encoding StrictUtf8 = new(false, true);
+
     /// <summary>JSON as .NET's configuration and editors take it.</summary>
     public static JsonDocumentOptions JsonOptions => new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
@@ -28,7 +30,7 @@ internal static class TextFile
     public static string Decode(byte[] bytes, bool isStrict)
     {
         var (encoding, markBytes) = EncodingOf(bytes) ?? (isStrict ? throw new FormatException("it is binary, not text.") : (null, 0));
-        encoding ??= new UTF8Encoding(false, true);
+        encoding ??= StrictUtf8;
         try
         {
             return Tidy(encoding.GetString(bytes.AsSpan(markBytes)));
@@ -52,6 +54,19 @@ internal static class TextFile
         catch (Exception e) when (e is FormatException or JsonException)
         {
             throw new FormatException($"Cannot use '{path}': {(e is JsonException json ? Describe(json) : e.Message)}", e);
+        }
+    }
+
+    /// <summary>A stored value as text, with its line ends as they are: it can be a file as an editor saved it. Null if it is not text.</summary>
+    public static string? TextOf(ReadOnlySpan<byte> value)
+    {
+        try
+        {
+            return EncodingOf(value) is var (encoding, markBytes) ? (encoding ?? StrictUtf8).GetString(value[markBytes..]) : null;
+        }
+        catch (DecoderFallbackException)
+        {
+            return null;
         }
     }
 

@@ -52,11 +52,11 @@ public sealed class FlagTests(AgedCluster aged) : IAsyncDisposable
             ("h", """{"enabled":false,"allocation":{"default_when_disabled":"a"},""" + Variants, """ "reason":"DISABLED","value":5,"variant":"a","metadata":{"enabled":false}}"""),
             ("x1", "maybe", "it must be on, off"),
             ("x2", """{"enabled":""", "not valid JSON"),
-            ("x3", """{"enabled":"perhaps"}""", "'perhaps' for feature 'x3'"),
+            ("x3", """{"enabled":"perhaps"}""", "must be true or false, not 'perhaps'"),
             ("x4", Filter("Microsoft.Targetting", "{}"), "Microsoft.Targetting"),
-            ("x5", Filter("Targeting", """{"Audience":{"DefaultRolloutPercentage":101}}"""), "out of the accepted range"),
-            ("x6", """{"enabled":true,"Enabled":false}""", "a name twice"),
-            ("x7", $$"""{"x":[{{string.Join(',', Enumerable.Repeat("{}", 500))}}]}""", "more than 500"),
+            ("x5", Filter("Targeting", """{"Audience":{"DefaultRolloutPercentage":101}}"""), "not between 0 and 100"),
+            ("x6", """{"enabled":true,"x":"\ud800"}""", "an escape that is not a character"),
+            ("x7", $$"""{"enabled":true,"x":[{{string.Join(',', Enumerable.Repeat("{}", 500))}}]}""", "more than 500"),
         ];
         await _client.Catalog.CreateAsync("flag-cases", cancellation: Stop);
         await _client.Keyspace("flag-cases").PutAsync("x8", AgedCluster.Large, cancellation: Stop);

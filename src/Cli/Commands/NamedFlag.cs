@@ -1,0 +1,188 @@
+using System.Text;
+using Quicksilver.Api;
+using Quicksilver.Client;
+using Quicksilver.Flags;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary>The flag that a command of <c>qs flag</c> names: finds it, changes it, and says what it means.</summary>
+internal sealed class NamedFlag(Invocation run, string keyspace, string name)
+{
+    /// <summary>Each attempt that fails is the success of another writer.</summary>
+    private const int MaxAttempts = 100;
+
+    /// <summary>How many keys are searched for near names.</summary>
+    private const int MaxComparedNames = 50_000;
+
+    private readonly IKeyspace _keyspace = run.Client.Keyspace(keyspace);
+
+    public static FlagDescription Describe(Flag flag) => FlagDescription.Of(flag, TimeProvider.System.GetUtcNow(), TimeZoneInfo.Local);
+
+    public static void Warn(Invocation run, Flag flag)
+    {
+        if (flag.Problem is { } problem)
+        {
+            run.Warn(Shown($"the flag '{flag.Name}' is invalid: {problem}."));
+        }
+
+        foreach (var warning in flag.Warnings)
+        {
+            run.Warn(Shown($"'{flag.Name}': {warning}"));
+        }
+    }
+
+    /// <summary>For a person, beside the output that scripts read.</summary>
+    public static void Note(Invocation run, string text)
+    {
+        if (!run.Json)
+        {
+            run.Errors.WriteLine(Shown(text));
+        }
+    }
+
+    public void Tell(Flag flag)
+    {
+        if (flag.Problem is null)
+        {
+            Note(run, Describe(flag).Text);
+        }
+    }
+
+    public ValueTask<StoredFlag?> FindAsync(string[] prefixes) =>
+        new FlagFinder(_keyspace, prefixes, ReadOptions.Session).FindAsync(name, run.Cancellation);
+
+    public async Task<int> NotFoundAsync() =>
+        Removal.NotFound(run, Shown($"The flag '{name}' does not exist. {await SuggestAsync() ?? "See qs flag list."}"));
+
+    /// <summary>Changes the flag under the condition that it is as it was read, again if another writer was first. A new flag is on.</summary>
+    public async Task<int> EditAsync(FlagEdit edit, bool mustExist = false)
+    {
+        var finder = new FlagFinder(_keyspace, [], ReadOptions.Linearizable);
+        for (var attempt = 1; ; attempt++)
+        {
+            var stored = await finder.FindAsync(name, run.Cancellation);
+            if (stored is null && mustExist)
+            {
+                return await NotFoundAsync();
+            }
+
+            var (text, flag) = Apply(stored, edit);
+            var result = await _keyspace.PutAsync(flag.Name, text, OptionsFor(stored?.Entry), run.Cancellation);
+            if (result.Status != CommitStatus.ConditionFailed)
+            {
+                await ExplainAsync(flag, edit, isNew: stored is null);
+            }
+            else if (attempt < MaxAttempts)
+            {
+                continue;
+            }
+
+            return run.Report(result, $"{(stored is null ? "created" : "changed")} {flag.Name}");
+        }
+    }
+
+    /// <summary>Names and definitions are the text of other users, and must not control the terminal.</summary>
+    public static string Shown(string text) => string.Concat(text.Select(c => char.IsControl(c) ? $"\\u{(int)c:x4}" : $"{c}"));
+
+    private static WriteOptions OptionsFor(Entry? entry) => new()
+    {
+        IfRevision = entry?.Revision ?? Revision.None,
+        IfHistory = entry?.History ?? default,
+        Metadata = entry?.Metadata ?? default,
+        SkipUnchanged = true,
+        TimeToLive = entry?.ExpiresAt is { } end
+            ? TimeSpan.FromMilliseconds(Math.Max(1, (long)(end - TimeProvider.System.GetUtcNow()).TotalMilliseconds))
+            : null,
+    };
+
+    private EditedFlag Apply(StoredFlag? stored, FlagEdit edit)
+    {
+        try
+        {
+            return stored?.Edit(edit) ?? FlagEditor.Apply(name, FlagEditor.New(isOn: true), edit);
+        }
+        catch (InvalidFlagException e)
+        {
+            var key = stored?.Name ?? name;
+            var advice = edit is FlagEdit.Switch { IsOn: false } ? $"to replace it, run qs put {keyspace} {key} off" : "correct it with qs put";
+            throw new InvalidDataException(Shown($"The flag '{key}' is invalid: {e.Message}. Nothing was changed; {advice}."));
+        }
+    }
+
+    private async Task ExplainAsync(Flag flag, FlagEdit edit, bool isNew)
+    {
+        Warn(run, flag);
+        var isSwitchedOff = edit is FlagEdit.Switch { IsOn: false };
+        if (edit is not FlagEdit.Switch && !flag.IsEnabled)
+        {
+            run.Warn($"'{flag.Name}' is off. This takes effect after qs flag on.");
+        }
+
+        if (isNew && isSwitchedOff)
+        {
+            run.Warn(Shown($"THERE WAS NO FLAG '{name}', so no flag of keyspace '{keyspace}' was switched off. It was created, off. " +
+                (await SuggestAsync() ?? "That turns off only an application's own flag of this name.")));
+        }
+        else if (isNew && await SuggestAsync() is { } suggestion)
+        {
+            run.Warn(Shown($"'{name}' is a new flag. {suggestion}"));
+        }
+        else if (!isNew)
+        {
+            await WarnOfSpellingsAsync(flag.Name);
+        }
+
+        if (!isSwitchedOff)
+        {
+            Tell(flag);
+        }
+    }
+
+    private async Task WarnOfSpellingsAsync(string key)
+    {
+        var keys = await AfterWriteAsync(() => new FlagFinder(_keyspace, [], ReadOptions.Session).FindSpellingsAsync("", key, run.Cancellation));
+        foreach (var other in keys.Where(other => other != key))
+        {
+            run.Warn(Shown($"'{other}' differs from '{key}' only in case, and was not changed. Applications that ask for it get it. Delete one."));
+        }
+    }
+
+    /// <summary>Null if no name is near.</summary>
+    private async Task<string?> SuggestAsync()
+    {
+        var names = await AfterWriteAsync(ListNamesAsync);
+        var near = FlagNames.Near(name, names);
+        return near.Count == 0 ? null : $"Did you mean {string.Join(" or ", near.Select(other => $"'{other}'"))}?";
+    }
+
+    /// <summary>Of the whole keyspace, or of the flag's folder if the caller may read no more.</summary>
+    private async Task<List<string>> ListNamesAsync()
+    {
+        for (var length = 0; ; length = name.IndexOf('/', length) + 1)
+        {
+            try
+            {
+                var rows = _keyspace.ScanKeysAsync(new() { Prefix = Encoding.UTF8.GetBytes(name[..length]), PageSize = Limits.MaxScanRows });
+                return await rows.Take(MaxComparedNames).Select(row => row.Key.ToString()).ToListAsync(run.Cancellation);
+            }
+            catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied && name.IndexOf('/', length) >= 0)
+            {
+                continue;
+            }
+        }
+    }
+
+    /// <summary>A read that only gives advice must not make a write that succeeded look like a failure.</summary>
+    private static async Task<List<T>> AfterWriteAsync<T>(Func<Task<List<T>>> read)
+    {
+        try
+        {
+            return await read();
+        }
+        catch (QuicksilverException)
+        {
+            return [];
+        }
+    }
+}

@@ -1,0 +1,98 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+
+namespace Quicksilver.Flags;
+
+/// <summary>
+/// A change of a flag, which leaves all other fields as they are. <see cref="FlagEditor"/> applies it. As JSON it is an object such as
+/// <c>{"edit":"percent","share":25}</c>.
+/// </summary>
+[JsonPolymorphic(TypeDiscriminatorPropertyName = "edit")]
+[JsonDerivedType(typeof(Switch), "switch")]
+[JsonDerivedType(typeof(Percent), "percent")]
+[JsonDerivedType(typeof(Target), "target")]
+[JsonDerivedType(typeof(Schedule), "schedule")]
+[JsonDerivedType(typeof(RequireAll), "requireAll")]
+[JsonDerivedType(typeof(Variant), "variant")]
+[JsonDerivedType(typeof(RemoveVariant), "removeVariant")]
+[JsonDerivedType(typeof(Form), "form")]
+internal abstract record FlagEdit
+{
+    /// <summary>For edits and forms.</summary>
+    public static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
+    {
+        AllowOutOfOrderMetadataProperties = true,
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+        Converters = { new JsonStringEnumConverter<Targeting>(JsonNamingPolicy.CamelCase, allowIntegerValues: false) },
+    };
+
+    public enum Targeting
+    {
+        Include,
+        Exclude,
+
+        /// <summary>Neither included nor excluded any more.</summary>
+        Remove,
+    }
+
+    /// <summary>Throws <see cref="ArgumentException"/> with a sentence for the user, or <see cref="InvalidFlagException"/>.</summary>
+    public abstract void Apply(FlagDocument flag);
+
+    public sealed record Switch(bool IsOn) : FlagEdit
+    {
+        public override void Apply(FlagDocument flag) => flag.Json["enabled"] = IsOn;
+    }
+
+    /// <summary>The share of all users, beside those whom the flag names.</summary>
+    public sealed record Percent(double Share) : FlagEdit
+    {
+        public override void Apply(FlagDocument flag) => FilterEdits.SetPercent(flag, Share);
+    }
+
+    /// <param name="Share">Of the members of each included group.</param>
+    public sealed record Target(Targeting How, string[] Users, string[] Groups, double Share = 100) : FlagEdit
+    {
+        public override void Apply(FlagDocument flag) => FilterEdits.Target(flag, this);
+    }
+
+    /// <summary>Limits the flag to <c>[Start, End)</c>. Without both, it removes the time window.</summary>
+    public sealed record Schedule(DateTimeOffset? Start = null, DateTimeOffset? End = null) : FlagEdit
+    {
+        public override void Apply(FlagDocument flag) => FilterEdits.SetWindow(flag, Start, End);
+    }
+
+    /// <summary>Whether all filters must match, or one is enough.</summary>
+    public sealed record RequireAll(bool All = true) : FlagEdit
+    {
+        public override void Apply(FlagDocument flag) => flag.Json.Child("conditions")["requirement_type"] = All ? "All" : "Any";
+    }
+
+    /// <summary>Adds a variant if it is new. What is null stays as it is; users and groups are added.</summary>
+    /// <param name="Value">JSON, or else text.</param>
+    public sealed record Variant(
+        string Name, string? Value = null, PercentRange? Range = null, string[]? Users = null, string[]? Groups = null, bool IsDefault = false)
+        : FlagEdit
+    {
+        public override void Apply(FlagDocument flag) => VariantEdits.Set(flag, this);
+    }
+
+    /// <summary>Also removes its allocations.</summary>
+    public sealed record RemoveVariant(string Name) : FlagEdit
+    {
+        public override void Apply(FlagDocument flag) => VariantEdits.Remove(flag, Name);
+    }
+
+    /// <summary>Writes the parts of a form that differ from the flag.</summary>
+    public sealed record Form(FlagForm Fields) : FlagEdit
+    {
+        public override void Apply(FlagDocument flag) => FormEdits.Apply(flag, Fields);
+    }
+
+    public static JsonNode CheckedShare(double share) =>
+        share is >= 0 and <= 100 ? share : throw new ArgumentException($"{FlagWords.Number(share)} is not a percentage: write a number from 0 to 100.");
+
+    public static string[] CheckedNames(IEnumerable<string?> names) =>
+        [.. names.Select(name => string.IsNullOrEmpty(name) ? throw new ArgumentException("The name of a user or group is empty.") : name)];
+}

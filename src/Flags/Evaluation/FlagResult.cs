@@ -1,0 +1,24 @@
+namespace Quicksilver.Flags;
+
+/// <summary>What a flag is for one user.</summary>
+internal sealed record FlagResult(string Name)
+{
+    public bool IsEnabled { get; init; }
+
+    /// <summary>As OpenFeature names it.</summary>
+    public string? Reason { get; init; }
+
+    public bool HasVariants { get; init; }
+
+    /// <summary>Null if none is assigned.</summary>
+    public string? Variant { get; init; }
+
+    /// <summary>Of the variant, as JSON; null if it has none.</summary>
+    public byte[]? Value { get; init; }
+
+    /// <summary>No user was given, and some users can get another result.</summary>
+    public bool NeedsUser { get; init; }
+
+    /// <summary>Why the evaluation failed, or null. It can quote the definition.</summary>
+    public string? Problem { get; init; }
+}

@@ -1,0 +1,130 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.FeatureManagement;
+using Microsoft.FeatureManagement.FeatureFilters;
+
+namespace Quicksilver.Flags;
+
+/// <summary>One filter of a flag.</summary>
+/// <param name="Settings">For a built-in filter, its bound parameters: an <see cref="AudienceRule"/> or the settings of the library.</param>
+internal sealed record FlagFilter(string Name, FilterKind Kind, IConfiguration Parameters, object? Settings);
+
+/// <summary>Who has a flag while it is on. Invariant: the library evaluates these rules without an exception, given the custom filters.</summary>
+internal sealed class FlagRules
+{
+    /// <summary>With a longer one, the next occurrence can be beyond the last year that .NET has.</summary>
+    private const int MaxRecurrenceInterval = 100_000;
+
+    private FlagRules(FeatureDefinition definition, FlagFilter[] filters, bool variantsNeedUser) =>
+        (Definition, Filters, VariantsNeedUser) = (definition, filters, variantsNeedUser);
+
+    /// <summary>For the library. Its targeting filters are replaced by <see cref="AudienceFilter"/>.</summary>
+    public FeatureDefinition Definition { get; }
+
+    public IReadOnlyList<FlagFilter> Filters { get; }
+
+    public IEnumerable<FlagFilter> CustomFilters => Filters.Where(filter => filter.Kind == FilterKind.Custom);
+
+    public bool VariantsNeedUser { get; }
+
+    /// <summary>Whether users can get different results.</summary>
+    public bool NeedsUser => VariantsNeedUser || Filters.Any(filter => filter.Settings is AudienceRule { NeedsUser: true });
+
+    public bool HashesName =>
+        Filters.Any(filter => filter.Settings is AudienceRule { HasPartialShare: true } rule && rule.Seed == Definition.Name)
+        || (VariantsNeedUser && Definition.Allocation is { Seed: null } allocation && allocation.Percentile.Any());
+
+    public string? MisspeltFilter => CustomFilters
+        .Where(filter => FilterNames.FindMeant(filter.Name) is not null)
+        .Select(filter => FilterNames.Unknown(filter.Name))
+        .FirstOrDefault();
+
+    /// <summary>Throws <see cref="InvalidFlagException"/>.</summary>
+    public static FlagRules Read(string name, FlagDocument document)
+    {
+        if (document.Json.ContainsKey(FlagDocument.InvalidTextField))
+        {
+            throw new InvalidFlagException($"its definition was not valid JSON, and is kept in the field '{FlagDocument.InvalidTextField}'");
+        }
+
+        var definition = DefinitionParser.ParseEnabled(name, document);
+        var seed = document.Json.Text(FlagDocument.SeedField) is { Length: > 0 } given ? given : name;
+        FlagFilter[] filters = [.. definition.EnabledFor.Select(filter => Bind(filter, seed))];
+        var forLibrary = filters.Select(ForLibrary).ToList();
+        var variantsNeedUser = false;
+        if (definition.Allocation is { } allocation && definition.Variants.Any())
+        {
+            allocation.Seed ??= seed == name ? null : $"allocation\n{seed}";
+            variantsNeedUser = CheckAllocation(allocation);
+        }
+
+        if (variantsNeedUser && forLibrary.Count > 0)
+        {
+            // This filter never changes the result. It lets the package notice an evaluation without a user.
+            var neutral = AudienceRule.Constant(definition.RequirementType == RequirementType.All, seed);
+            forLibrary.Insert(0, new() { Name = AudienceFilter.Alias, ParametersObject = neutral });
+        }
+
+        definition.EnabledFor = forLibrary;
+        return new(definition, filters, variantsNeedUser);
+    }
+
+    /// <summary>Returns whether the variant depends on the user.</summary>
+    private static bool CheckAllocation(Allocation allocation)
+    {
+        if (allocation.Percentile.Any(range => !(range.From >= 0 && range.From <= range.To && range.To <= 100)))
+        {
+            throw new InvalidFlagException("a percentile of a variant must go from a lower to a higher number, between 0 and 100");
+        }
+
+        var ranges = allocation.Percentile.Where(range => range.From < range.To).ToList();
+        if (ranges is [{ From: 0, To: 100, Variant.Length: > 0 } all, ..])
+        {
+            // The library skips percentiles if there is no user, but 100 % is everybody.
+            allocation.DefaultWhenEnabled = all.Variant;
+            ranges.Clear();
+        }
+
+        return ranges.Count > 0 || allocation.User.Any(one => one.Users.Any()) || allocation.Group.Any(one => one.Groups.Any());
+    }
+
+    private static FlagFilter Bind(FeatureFilterConfiguration filter, string seed)
+    {
+        var kind = FilterNames.KindOf(filter.Name);
+        var invalid = $"the parameters of the filter '{filter.Name}' are invalid";
+        try
+        {
+            return new(filter.Name, kind, filter.Parameters, kind switch
+            {
+                FilterKind.Targeting => AudienceRule.Read(filter.Parameters, seed),
+                FilterKind.TimeWindow => BindWindow(filter.Parameters),
+                FilterKind.Percentage => new PercentageFilter().BindParameters(filter.Parameters),
+                _ => null,
+            });
+        }
+        catch (Exception e) when (DefinitionParser.IsOfDefinition(e))
+        {
+            var cause = e.Message.Replace("feature_management:feature_flags:0:", "", StringComparison.Ordinal).TrimEnd('.');
+            throw new InvalidFlagException($"{invalid}: {cause}", invalid);
+        }
+    }
+
+    private static TimeWindowFilterSettings BindWindow(IConfiguration parameters)
+    {
+        var window = (TimeWindowFilterSettings)new TimeWindowFilter().BindParameters(parameters);
+        return window.Recurrence?.Pattern.Interval > MaxRecurrenceInterval
+            ? throw new InvalidFlagException($"the interval of a recurrence must be at most {MaxRecurrenceInterval}")
+            : window;
+    }
+
+    private static FeatureFilterConfiguration ForLibrary(FlagFilter filter) => new()
+    {
+        Name = filter.Kind switch
+        {
+            FilterKind.Targeting => AudienceFilter.Alias,
+            FilterKind.TimeWindow or FilterKind.Percentage => FilterNames.Of(filter.Kind),
+            _ => filter.Name,
+        },
+        Parameters = filter.Parameters,
+        ParametersObject = filter.Settings,
+    };
+}

@@ -1,0 +1,104 @@
+using Microsoft.FeatureManagement;
+using Microsoft.FeatureManagement.FeatureFilters;
+
+namespace Quicksilver.Flags;
+
+/// <summary>Who has a flag, in sentences for a person who knows no JSON.</summary>
+/// <param name="State"><c>on</c>, <c>off</c> or <c>invalid</c>: the switch, whatever the filters select.</param>
+/// <param name="Now">Who has it now.</param>
+/// <param name="Later">The next changes by its schedule; for a flag that is off, who would have it.</param>
+/// <param name="ChangesAt">When <paramref name="Now"/> changes without a write; null if it does not within a year of a recurrence.</param>
+/// <param name="Variants">Who gets which variant; null without variants.</param>
+internal sealed record FlagDescription(string State, string Now, IReadOnlyList<string> Later, DateTimeOffset? ChangesAt, string? Variants)
+{
+    private const int MaxChanges = 2;
+    private const int MaxRecurrenceDays = 372;
+
+    /// <summary>All sentences.</summary>
+    public string Text => string.Join(' ', Later.Prepend(Now).Append(Variants).OfType<string>());
+
+    /// <param name="zone">In which times are written.</param>
+    public static FlagDescription Of(Flag flag, DateTimeOffset now, TimeZoneInfo zone)
+    {
+        if (flag.Problem is { } problem)
+        {
+            return new("invalid", $"Invalid: {problem}.", [], null, null);
+        }
+
+        if (flag.Rules is not { } rules)
+        {
+            return new("off", Sentence(FlagWords.Nobody), [], null, null);
+        }
+
+        var who = Who(rules, now);
+        var changes = Changes(rules, now, who);
+        string[] later = [.. changes.Select(change => $"From {FlagWords.Time(change.At, zone)}: {Clause(change.Who)}.")];
+        var variants = FlagWords.Variants(rules.Definition);
+        if (flag.IsEnabled)
+        {
+            return new("on", Sentence(who), later, changes.Count == 0 ? null : changes[0].At, variants);
+        }
+
+        var isPlain = who == FlagWords.Everybody && later.Length == 0;
+        string[] whenOn = isPlain ? [] : [string.Join(' ', later.Prepend($"If it is switched on: {Clause(who)}."))];
+        return new("off", Sentence(FlagWords.Nobody), whenOn, null, variants);
+    }
+
+    private static string Clause(string who) => who == FlagWords.Nobody ? "off for everybody" : $"on for {who}";
+
+    private static string Sentence(string who) => $"O{Clause(who)[1..]}.";
+
+    private static string Who(FlagRules rules, DateTimeOffset at)
+    {
+        var requiresAll = rules.Definition.RequirementType == RequirementType.All;
+        var (neutral, deciding) = requiresAll ? (FlagWords.Everybody, FlagWords.Nobody) : (FlagWords.Nobody, FlagWords.Everybody);
+        var parts = rules.Filters.Select(filter => Who(filter, at)).Where(part => part != neutral).ToList();
+        if (parts.Count == 0)
+        {
+            return rules.Filters.Count == 0 ? FlagWords.Nobody : neutral;
+        }
+
+        return parts.Contains(deciding) ? deciding : string.Join(requiresAll ? "; but of these only for " : "; and also for ", parts);
+    }
+
+    private static string Who(FlagFilter filter, DateTimeOffset at) => filter.Settings switch
+    {
+        AudienceRule rule => FlagWords.Audience(rule.ForUsers.Audience),
+        TimeWindowFilterSettings window => IsOpen(window, at) ? FlagWords.Everybody : FlagWords.Nobody,
+        PercentageFilterSettings { Value: >= 100 } => FlagWords.Everybody,
+        PercentageFilterSettings { Value: <= 0 } => FlagWords.Nobody,
+        PercentageFilterSettings random => $"a random {FlagWords.Number(random.Value)} % of the evaluations",
+        _ => filter.Kind == FilterKind.AlwaysOn ? FlagWords.Everybody : $"those whom the application's filter {filter.Name} selects",
+    };
+
+    /// <summary>The library's filter completes at once.</summary>
+    private static bool IsOpen(TimeWindowFilterSettings window, DateTimeOffset at) =>
+        new TimeWindowFilter { SystemClock = new FixedTime(at) }.EvaluateAsync(new() { Settings = window }).GetAwaiter().GetResult();
+
+    private static List<(DateTimeOffset At, string Who)> Changes(FlagRules rules, DateTimeOffset now, string who)
+    {
+        var windows = rules.Filters.Select(filter => filter.Settings).OfType<TimeWindowFilterSettings>();
+        var bounds = windows.SelectMany(window => new[] { window.Start, window.End }
+            .OfType<DateTimeOffset>()
+            .SelectMany(bound => window.Recurrence is null ? [bound] : Daily(bound, now)));
+        var changes = new List<(DateTimeOffset, string)>();
+        foreach (var at in bounds.Where(bound => bound > now).Distinct().Order().Take(2 * MaxRecurrenceDays))
+        {
+            if (changes.Count < MaxChanges && Who(rules, at) is var next && next != who)
+            {
+                changes.Add((at, who = next));
+            }
+        }
+
+        return changes;
+    }
+
+    /// <summary>A window repeats after whole days, so it can open or close only at the time of day of its first start and end.</summary>
+    private static IEnumerable<DateTimeOffset> Daily(DateTimeOffset first, DateTimeOffset now) =>
+        first.Year > 9_000 ? [first] : Enumerable.Range(Math.Max(0, (now - first).Days), MaxRecurrenceDays).Select(day => first.AddDays(day));
+
+    private sealed class FixedTime(DateTimeOffset now) : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => now;
+    }
+}

@@ -1,0 +1,113 @@
+using System.Text.Json.Nodes;
+
+namespace Quicksilver.Flags;
+
+/// <summary>Finds what is valid in a flag, but probably not what was meant. A warning names fields, filters and variants, and no other value.</summary>
+internal static class FlagWarnings
+{
+    public static IReadOnlyList<string> Of(Flag flag) => flag.Document is { } document && document.FindExcess() is null
+        ? [.. OfRules(flag).Concat(OfFields(document)).Concat(OfFilters(document)).Concat(OfVariants(document)).Distinct()]
+        : [.. OfRules(flag)];
+
+    private static IEnumerable<string> OfRules(Flag flag)
+    {
+        if (!flag.IsEnabled && (flag.FaultWhenOn?.WithoutValues ?? flag.Rules?.MisspeltFilter) is { } cause)
+        {
+            yield return $"It cannot be switched on: {cause}.";
+        }
+
+        foreach (var filter in flag.Rules?.CustomFilters.Where(filter => FilterNames.FindMeant(filter.Name) is null) ?? [])
+        {
+            yield return $"Only .NET applications that register the filter '{filter.Name}' can evaluate it. For others it is invalid.";
+        }
+    }
+
+    private static IEnumerable<string> OfFields(FlagDocument flag)
+    {
+        if (flag.RepeatedName is { } repeated)
+        {
+            yield return $"An object has the name '{repeated}' twice. The last value counts.";
+        }
+
+        List<(JsonNode? Parent, string[] Known)> places =
+        [
+            (flag.Json, ["enabled", "conditions", "variants", "allocation"]),
+            (flag.Json["conditions"], ["client_filters", "requirement_type"]),
+            (flag.Json["allocation"], ["default_when_enabled", "default_when_disabled", "percentile", "user", "group", "seed"]),
+        ];
+        places.AddRange(flag.FiltersOf(FilterKind.TimeWindow).Select(filter => (filter["parameters"], (string[])["Start", "End", "Recurrence"])));
+        foreach (var audience in flag.FiltersOf(FilterKind.Targeting).Select(filter => filter["parameters"].Field("Audience")))
+        {
+            places.Add((audience, ["Users", "Groups", FilterEdits.Rollout, "Exclusion"]));
+            places.Add((audience.Field("Exclusion"), ["Users", "Groups"]));
+            places.AddRange(audience.Objects("Groups").Select(group => ((JsonNode?)group, (string[])["Name", "RolloutPercentage"])));
+        }
+
+        foreach (var (parent, known) in places)
+        {
+            foreach (var (name, _) in parent as JsonObject ?? [])
+            {
+                if (!known.Contains(name, FlagNames.Comparer) && Array.Find(known, one => FlagNames.IsWithin(name, one, typos: 2)) is { } meant)
+                {
+                    yield return $"The field '{name}' has no effect. Write '{meant}'.";
+                }
+            }
+        }
+    }
+
+    private static IEnumerable<string> OfFilters(FlagDocument flag)
+    {
+        if (flag.HasUnnamedFilter)
+        {
+            yield return "One of its filters has no name, and selects nobody.";
+        }
+
+        if (flag.FiltersOf(FilterKind.Percentage).Any())
+        {
+            yield return "Microsoft.Percentage is random at every call. For a stable share of the users, remove it and set a percentage.";
+        }
+
+        if (flag.Filters.Count() > 1 && flag.FiltersOf(FilterKind.Targeting).Any() && !flag.RequiresAll)
+        {
+            yield return "It is on if any one of its filters matches, so percentages and exclusions do not limit the other filters. " +
+                "To require all, set conditions.requirement_type to All.";
+        }
+
+        foreach (var window in flag.FiltersOf(FilterKind.TimeWindow))
+        {
+            var (start, end) = (FlagTimes.Parse(window["parameters"].Text("Start")), FlagTimes.Parse(window["parameters"].Text("End")));
+            if (end <= start || (start ?? end) is null)
+            {
+                yield return "Its time window never opens: it needs a Start, an End, or a Start before its End.";
+            }
+
+            foreach (var (_, name) in FlagTimes.FieldsOf(window).Where(field => FlagTimes.LacksOffset(field.Parent.Text(field.Name))))
+            {
+                yield return $"The {name} of its time window has no offset, and is read as UTC. Add Z, or an offset such as +01:00.";
+            }
+        }
+    }
+
+    private static IEnumerable<string> OfVariants(FlagDocument flag)
+    {
+        var allocation = flag.Json["allocation"];
+        var ranges = allocation.Objects("percentile").ToList();
+        var allocated = allocation.Objects("user").Concat(allocation.Objects("group")).Concat(ranges).Select(entry => entry.Text("variant"))
+            .Append(allocation.Text("default_when_enabled")).Append(allocation.Text("default_when_disabled"));
+        foreach (var missing in allocated.Except(flag.Variants.Select(variant => variant.Text("name"))).OfType<string>())
+        {
+            yield return $"It allocates the variant '{missing}', which it does not have.";
+        }
+
+        var overlaps =
+            from index in Enumerable.Range(0, ranges.Count)
+            let first = ranges[index]
+            from second in ranges.Skip(index + 1)
+            where Math.Max(first.Number("from"), second.Number("from")) < Math.Min(first.Number("to"), second.Number("to"))
+            select (First: first.Text("variant"), Second: second.Text("variant"));
+        foreach (var (first, second) in overlaps.Where(pair => pair.First != pair.Second).Take(1))
+        {
+            yield return $"The ranges of the variants '{first}' and '{second}' overlap. Users in both get '{first}'.";
+        }
+    }
+}
