@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -5,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Quicksilver.Configuration;
 
 /// <summary>A source in a host: it gets the host's logging, has a health check, and stops when the host is disposed.</summary>
-internal sealed class HostedSource(Func<KeyspaceFollower> follower) : IHostedService, IDisposable
+internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan plan, IConfiguration configuration) : IHostedService, IDisposable
 {
     /// <summary>Two sources of one application would overwrite each other's file.</summary>
     public static void ClaimCacheFile(IHostApplicationBuilder builder, SourcePlan plan)
@@ -26,16 +27,44 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower) : IHostedSer
         }
 
         builder.Services.AddHealthChecks().AddCheck(name, () => follower().Health(), ["quicksilver"]);
+        builder.Services.AddSingleton(new Registration(follower));
         builder.Services.AddSingleton<IHostedService>(services =>
         {
             (plan.Logger as DeferredLogger)?.Attach(services.GetRequiredService<ILoggerFactory>().CreateLogger(SourcePlan.LogCategory));
-            return new HostedSource(follower);
+            return new HostedSource(follower, plan, services.GetRequiredService<IConfiguration>());
         });
     }
 
-    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    /// <summary>All of an application, also those that were added to its configuration without the host.</summary>
+    public static IEnumerable<KeyspaceFollower> FollowersOf(IServiceProvider services)
+    {
+        var providers = (services.GetService<IConfiguration>() as IConfigurationRoot)?.Providers ?? [];
+        return services.GetServices<Registration>().Select(source => source.Follower())
+            .Union(providers.OfType<SettingsProvider>().Select(provider => provider.Follower));
+    }
+
+    /// <summary>The connection string was read before the configuration was complete. A later one must not be ignored in silence.</summary>
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        if (plan.Configured is not { } used || ConfiguredConnection.Read(configuration) is not { } final || final == used.Text)
+        {
+            return Task.CompletedTask;
+        }
+
+        if (used.IsOfTestHost)
+        {
+            throw new InvalidOperationException(
+                $"Keyspace '{plan.Keyspace}' was loaded before ConnectionStrings:{ConnectionSettings.Name} got its final value, so the test "
+                + $"would use another cluster. Set it with UseSetting(\"ConnectionStrings:{ConnectionSettings.Name}\", ...).");
+        }
+
+        plan.Logger.ConnectionStringIgnored(plan.Keyspace, string.Join<Uri>(", ", plan.Connection.Endpoints));
+        return Task.CompletedTask;
+    }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public void Dispose() => follower().Dispose();
+
+    private sealed record Registration(Func<KeyspaceFollower> Follower);
 }

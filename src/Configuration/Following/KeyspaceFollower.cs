@@ -26,6 +26,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     private readonly NodeAccess _access = new(plan);
     private readonly StateCache? _cache = plan.CacheFile is null ? null : new(plan);
     private readonly CancellationTokenSource _stop = new();
+    private readonly CatchUpRequests _catchUps = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly string?[] _causes = new string?[plan.Connection.Endpoints.Length];
     private Task _loop = Task.CompletedTask;
@@ -106,12 +107,32 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         return new(cause.Length == 0 ? HealthStatus.Healthy : HealthStatus.Degraded, $"{text}. {cause}".TrimEnd(), data: data);
     }
 
+    /// <summary>Waits until the consumer has been given, or has rejected, what the node has now. Returns at once if this is disposed.</summary>
+    /// <param name="revision">The state must also be at least this new.</param>
+    public async Task CatchUpAsync(long revision, TimeSpan timeout, CancellationToken cancellation)
+    {
+        try
+        {
+            if (!_stop.IsCancellationRequested)
+            {
+                await _catchUps.WaitAsync(revision, timeout, plan.Time, cancellation).ConfigureAwait(false);
+            }
+        }
+        catch (TimeoutException)
+        {
+            var goal = revision > 0 ? $"revision {revision}" : "its node";
+            throw new TimeoutException($"The application has not caught up with {goal} within {timeout.TotalSeconds} s. {Health().Description}");
+        }
+    }
+
     private async Task RunAsync()
     {
         var count = _causes.Length;
         for (var node = 0; !_stop.IsCancellationRequested;)
         {
-            var cause = await AttemptAsync(plan.Connection.Endpoints[node]).ConfigureAwait(false);
+            _needsLoad |= _catchUps.StartStream(out var interrupt);
+            using var end = CancellationTokenSource.CreateLinkedTokenSource(interrupt, _stop.Token);
+            var cause = await AttemptAsync(plan.Connection.Endpoints[node], end.Token).ConfigureAwait(false);
             if (_stop.IsCancellationRequested)
             {
                 return;
@@ -129,7 +150,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
 
             // 50 ms to 5 s, spread so that the applications of a restarted node do not return at once.
             var pause = _failures % count != 0 ? 0 : Math.Min(100 << Math.Min(_failures / count, 6), 5_000);
-            await Task.Delay(TimeSpan.FromMilliseconds(RandomNumberGenerator.GetInt32(pause / 2, pause + 1)), plan.Time, _stop.Token)
+            await Task.Delay(TimeSpan.FromMilliseconds(RandomNumberGenerator.GetInt32(pause / 2, pause + 1)), plan.Time, end.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -152,12 +173,12 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     }
 
     /// <summary>One stream. Returns the cause of its failure, or null if the next one should simply follow.</summary>
-    private async Task<string?> AttemptAsync(Uri endpoint)
+    private async Task<string?> AttemptAsync(Uri endpoint, CancellationToken interrupt)
     {
         // With several nodes, a silent one must leave the next one time within the start. A slow one gets more in each round.
         var patience = TimeSpan.FromSeconds(_causes.Length == 1 ? 10 : 2 << Math.Min(_failures / _causes.Length, 3));
         using var silence = new CancellationTokenSource(patience, plan.Time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(silence.Token, _stop.Token);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(silence.Token, interrupt);
         var (isResuming, isFollowing, begun) = (!_needsLoad, false, plan.Time.GetTimestamp());
         try
         {
@@ -177,6 +198,10 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                 if (!next.IsCompleted || _unpublished >= MaxBatchedRevisions)
                 {
                     Publish();
+                    if (isFollowing)
+                    {
+                        _catchUps.Reached(_revision);
+                    }
                 }
 
                 var line = await next.ConfigureAwait(false) ?? throw new IOException("The node ended the stream.");
@@ -223,6 +248,10 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
             _needsLoad |= e.Status is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden or HttpStatusCode.NotFound;
             _isForeign = isResuming && e.Status == HttpStatusCode.BadRequest;
             return _isForeign ? null : e.Message;
+        }
+        catch (Exception) when (interrupt.IsCancellationRequested)
+        {
+            return null;
         }
         catch (Exception) when (silence.IsCancellationRequested)
         {

@@ -34,4 +34,7 @@ internal static partial class Log
 
     [LoggerMessage(10, LogLevel.Error, "A feature flag of keyspace '{Keyspace}' is not applied. {Cause}")]
     public static partial void FlagRejected(this ILogger logger, string keyspace, string cause);
+
+    [LoggerMessage(20, LogLevel.Warning, "Keyspace '{Keyspace}' is read from {Endpoints}; a connection string that was added later is ignored")]
+    public static partial void ConnectionStringIgnored(this ILogger logger, string keyspace, string endpoints);
 }

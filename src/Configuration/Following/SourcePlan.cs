@@ -11,6 +11,9 @@ internal sealed record SourcePlan(
 {
     public const string LogCategory = "Quicksilver.Configuration";
 
+    /// <summary>Null if the options have the connection string.</summary>
+    public ConfiguredConnection? Configured { get; private init; }
+
     public static SourcePlan Of(string keyspace, QuicksilverSourceOptions options, IConfigurationBuilder earlier)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(keyspace);
@@ -24,25 +27,14 @@ internal sealed record SourcePlan(
             throw new ArgumentException("One of the prefixes is null.", nameof(options));
         }
 
+        var configured = options.ConnectionString is null ? ConfiguredConnection.Of(earlier) : null;
         return new(
-            keyspace, options.Prefixes.Count == 0 ? [""] : [.. options.Prefixes], ConnectionSettings.Parse(options.ConnectionString ?? ConnectionStringOf(earlier)),
+            keyspace, options.Prefixes.Count == 0 ? [""] : [.. options.Prefixes], ConnectionSettings.Parse(options.ConnectionString ?? configured!.Text),
             options.StartTimeout, options.Optional, string.IsNullOrEmpty(options.CacheFile) ? null : Path.GetFullPath(options.CacheFile), options.Time,
-            options.LoggerFactory?.CreateLogger(LogCategory) ?? new DeferredLogger());
-    }
-
-    private static string? ConnectionStringOf(IConfigurationBuilder earlier)
-    {
-        if (earlier is IConfiguration built)
+            options.LoggerFactory?.CreateLogger(LogCategory) ?? new DeferredLogger())
         {
-            return built.GetConnectionString(ConnectionSettings.Name);
-        }
-
-        // A stream can be read only once, and another keyspace would be loaded for nothing.
-        var root = new ConfigurationRoot([.. earlier.Sources.Where(source => source is not (SettingsSource or StreamConfigurationSource)).Select(source => source.Build(earlier))]);
-        using (root)
-        {
-            return root.GetConnectionString(ConnectionSettings.Name);
-        }
+            Configured = configured,
+        };
     }
 
     /// <summary>The offset of the longest prefix of a key, or -1.</summary>

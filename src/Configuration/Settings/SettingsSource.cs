@@ -11,8 +11,20 @@ internal sealed class SettingsSource(SourcePlan plan, SectionCheck[] checks) : I
 
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {
-        var provider = new SettingsProvider(plan, checks);
+        var provider = new SettingsProvider(PlanIn(builder), checks);
         Follower = provider.Follower;
         return provider;
+    }
+
+    /// <summary>With a <c>Startup</c> class or <c>IHostBuilder</c>, the sources of a test are behind this one in the same builder.</summary>
+    private SourcePlan PlanIn(IConfigurationBuilder builder)
+    {
+        if (plan.Configured is null || builder is IConfiguration || !TestHostPreview.IsFactoryLoaded)
+        {
+            return plan;
+        }
+
+        var later = ConfiguredConnection.Read(builder.Sources.SkipWhile(source => source != this), builder);
+        return later is null ? plan : plan with { Connection = ConnectionSettings.Parse(later) };
     }
 }

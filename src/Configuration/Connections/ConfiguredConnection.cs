@@ -1,0 +1,65 @@
+using Microsoft.Extensions.Configuration;
+
+namespace Quicksilver.Configuration;
+
+/// <summary>
+/// The setting <c>ConnectionStrings:quicksilver</c> as it was when a source was added. Keyspaces are not asked for it: one that was imported from an
+/// appsettings.json has the address of the developer's cluster.
+/// </summary>
+/// <param name="isOfTestHost">The application is being started by <c>WebApplicationFactory</c>.</param>
+internal sealed class ConfiguredConnection(string? text, bool isOfTestHost)
+{
+    private const string Key = $"ConnectionStrings:{ConnectionSettings.Name}";
+
+    /// <summary>May contain a secret.</summary>
+    public string? Text => text;
+
+    public bool IsOfTestHost => isOfTestHost;
+
+    public static ConfiguredConnection Of(IConfigurationBuilder earlier)
+    {
+        if (earlier is not IConfiguration current)
+        {
+            return new(Read(earlier.Sources, earlier), isOfTestHost: false);
+        }
+
+        if (TestHostPreview.Run(current, earlier.Properties) is not { } test)
+        {
+            return new(Read(current), isOfTestHost: false);
+        }
+
+        return new(Read(test.Sources, test) ?? Read(current), isOfTestHost: true);
+    }
+
+    public static string? Read(IConfiguration configuration) => configuration is IConfigurationRoot root ? Read(root.Providers) : configuration[Key];
+
+    /// <summary>Loads the sources for this alone. A stream can be read only once, so it is skipped.</summary>
+    public static string? Read(IEnumerable<IConfigurationSource> sources, IConfigurationBuilder builder)
+    {
+        var providers = sources.Where(source => source is not (SettingsSource or StreamConfigurationSource))
+            .Select(source => source.Build(builder)).ToList();
+        try
+        {
+            providers.ForEach(provider => provider.Load());
+            return Read(providers);
+        }
+        finally
+        {
+            // A chained provider would dispose of a configuration that is still in use.
+            providers.Where(provider => provider is not ChainedConfigurationProvider).OfType<IDisposable>().ToList().ForEach(own => own.Dispose());
+        }
+    }
+
+    private static string? Read(IEnumerable<IConfigurationProvider> providers)
+    {
+        foreach (var provider in providers.Reverse())
+        {
+            if (provider is not SettingsProvider && provider.TryGet(Key, out var value))
+            {
+                return value;
+            }
+        }
+
+        return null;
+    }
+}
