@@ -1,23 +1,29 @@
+using Microsoft.AspNetCore.Authentication.Cookies;
 using Microsoft.Extensions.Options;
 using Microsoft.FeatureManagement;
-using Microsoft.FeatureManagement.FeatureFilters;
 using Quicksilver.Samples.Shop;
 
-var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
-builder.AddQuicksilverConfiguration("shop");
-builder.AddQuicksilverFeatureManagement("shop-flags");
+var builder = WebApplication.CreateBuilder(args);
+
+// A price such as "13,50" or "-1" is logged and not applied: the shop keeps its last valid settings.
+builder.AddQuicksilverConfiguration("shop", options => options.Validate<ShopSettings>("Shop", shop => shop.Price > 0));
+
+// Percentages and variants need a user. WithTargeting takes the one who is signed in.
+builder.AddQuicksilverFeatureManagement("shop-flags").WithTargeting();
 
 // Nothing below knows Quicksilver: options and YARP follow the configuration as they would follow a file.
 builder.Services.Configure<ShopSettings>(builder.Configuration.GetSection("Shop"));
 builder.Services.AddReverseProxy().LoadFromConfig(builder.Configuration.GetSection("ReverseProxy"));
+builder.Services.AddAuthentication(CookieAuthenticationDefaults.AuthenticationScheme).AddCookie();
 
 var app = builder.Build();
-app.MapGet("/", async (string? user, IOptionsMonitor<ShopSettings> settings, IVariantFeatureManager flags, CancellationToken cancellation) =>
+app.MapGet("/", async (HttpContext context, IOptionsMonitor<ShopSettings> settings, IVariantFeatureManager flags) =>
 {
-    user ??= "guest";
-    var variant = await flags.GetVariantAsync("button", new TargetingContext { UserId = user }, cancellation);
-    return Results.Content(ShopPage.Render(settings.CurrentValue, user, variant?.Configuration?.Value ?? "Buy"), "text/html; charset=utf-8");
+    var variant = await flags.GetVariantAsync("button", context.RequestAborted);
+    var page = ShopPage.Render(settings.CurrentValue, context.User.Identity?.Name ?? "", variant?.Configuration?.Value ?? "Buy");
+    return Results.Content(page, "text/html; charset=utf-8");
 });
+app.MapDemoSignIn();
 
 // Stands for the services behind the proxy.
 app.MapGet("/warehouses/{name}/stock", (string name) => $"Ships from the {name} warehouse");

@@ -23,7 +23,7 @@ internal static class ShopPage
             <p><button>{{WebUtility.HtmlEncode(button)}}</button></p>
           </div>
           <p id="stock"></p>
-          <form><label>Visit as <input name="user" value="{{WebUtility.HtmlEncode(user)}}"></label></form>
+          <form action="/sign-in"><label>Sign in as <input name="user" required value="{{WebUtility.HtmlEncode(user)}}"></label></form>
         </main>
         <script>
           async function refresh() {

@@ -21,11 +21,17 @@ public sealed class ShopSampleTests(Browser browser)
         await shop.WaitForOutputAsync("Application started", Stop);
 
         using var http = new HttpClient();
-        var users = await Task.WhenAll(Enumerable.Range(0, 40).Select(async i => (Name: $"u{i}", Page: await http.GetStringAsync(new Uri($"{address}/?user=u{i}"), Stop))));
+        var users = new List<(string Name, string Page)>();
+        for (var i = 0; i < 40; i++)
+        {
+            // One after the other: they share the cookie of the client.
+            users.Add(($"u{i}", await http.GetStringAsync(new Uri($"{address}/sign-in?user=u{i}"), Stop)));
+        }
+
         var withB = users.Where(user => user.Page.Contains("Add to cart", StringComparison.Ordinal)).ToList();
         Assert.InRange(withB.Count, 10, 30);
 
-        var page = await browser.OpenAsync(new($"{address}/?user={withB[0].Name}"));
+        var page = await browser.OpenAsync(new($"{address}/sign-in?user={withB[0].Name}"));
         await SeeAsync("Fresh coffee", "12.50 EUR", "Add to cart", "north warehouse");
         await RunAsync(blocks[1]);
         await SeeAsync("Half price today", "Buy now", "south warehouse");
