@@ -84,6 +84,7 @@ public sealed class QuicksilverTestServer : IAsyncDisposable
     }
 
     /// <summary>Creates the keyspace if it is missing, and sets the keys in one transaction. Other keys stay.</summary>
+    /// <remarks>A running application gets them a moment later: call <c>WaitForQuicksilverAsync</c> on its services.</remarks>
     /// <param name="keys">As many as fit a transaction: 10,000 keys and 4 MiB.</param>
     /// <returns>The revision from which the hub has them.</returns>
     public async Task<Revision> SeedAsync(string keyspace, IEnumerable<KeyValuePair<string, string>> keys, CancellationToken cancellation = default)
@@ -105,6 +106,13 @@ public sealed class QuicksilverTestServer : IAsyncDisposable
     /// <exception cref="FormatException">The file is not valid; nothing was written.</exception>
     public Task<Revision> SeedFileAsync(string keyspace, string path, string prefix = "", CancellationToken cancellation = default) =>
         SeedAsync(keyspace, SeedFile.Read(path).Select(pair => KeyValuePair.Create(prefix + pair.Key, pair.Value)), cancellation);
+
+    /// <summary>As <see cref="SeedAsync"/>, with one key for each feature flag of a file.</summary>
+    /// <param name="path">An appsettings.json with the section <c>feature_management</c>, or a JSON object of flags by name.</param>
+    /// <param name="prefix">Is put before each name.</param>
+    /// <exception cref="FormatException">The file is not valid; nothing was written.</exception>
+    public Task<Revision> SeedFlagsAsync(string keyspace, string path, string prefix = "", CancellationToken cancellation = default) =>
+        SeedAsync(keyspace, SeedFile.ReadFlags(path).Select(pair => KeyValuePair.Create(prefix + pair.Key, pair.Value)), cancellation);
 
     /// <summary>Stops the node, so that connections are refused. Its data stays. Does nothing if it is stopped.</summary>
     public async Task StopAsync()
