@@ -1,13 +1,11 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.FeatureManagement;
-using Quicksilver.Configuration;
 
 namespace Quicksilver.FeatureManagement;
 
-/// <summary>A whole flag of the keyspace wins by its name; others are the application's own.</summary>
-internal sealed class FlagProvider(FlagSet flags, IFeatureDefinitionProvider own, KeyspaceFollower follower, ServiceLifetime lifetime) : IFeatureDefinitionProvider, IDisposable
+/// <summary>A whole flag of a keyspace wins by its name; others are the application's own.</summary>
+internal sealed class FlagProvider(FlagSources sources, IFeatureDefinitionProvider own) : IFeatureDefinitionProvider
 {
-    public Task<FeatureDefinition> GetFeatureDefinitionAsync(string featureName) => flags.Current.GetValueOrDefault(featureName) switch
+    public Task<FeatureDefinition> GetFeatureDefinitionAsync(string featureName) => sources.Find(featureName) switch
     {
         null => own.GetFeatureDefinitionAsync(featureName),
         { Definition: { } definition } => definition,
@@ -15,16 +13,16 @@ internal sealed class FlagProvider(FlagSet flags, IFeatureDefinitionProvider own
     };
 
     /// <summary>As the library does with a broken flag in a file, it fails that flag alone.</summary>
-    private async Task<FeatureDefinition> OwnOrFailAsync(Flag broken) =>
+    private async Task<FeatureDefinition> OwnOrFailAsync(KeyFlag broken) =>
         await own.GetFeatureDefinitionAsync(broken.Name).ConfigureAwait(false)
             ?? throw new FeatureManagementException(FeatureManagementError.InvalidConfigurationSetting, broken.Problem);
 
     public async IAsyncEnumerable<FeatureDefinition> GetAllFeatureDefinitionsAsync()
     {
-        var current = flags.Current;
-        foreach (var flag in current.Values)
+        var names = new HashSet<string>(Flags.FlagNames.Comparer);
+        foreach (var flag in sources.All)
         {
-            if (flag.Definition is { } definition)
+            if (flag.Definition is { } definition && names.Add(flag.Name))
             {
                 yield return await definition.ConfigureAwait(false);
             }
@@ -32,19 +30,10 @@ internal sealed class FlagProvider(FlagSet flags, IFeatureDefinitionProvider own
 
         await foreach (var definition in own.GetAllFeatureDefinitionsAsync().ConfigureAwait(false))
         {
-            if (current.GetValueOrDefault(definition.Name)?.Definition is null)
+            if (!names.Contains(definition.Name))
             {
                 yield return definition;
             }
-        }
-    }
-
-    /// <summary>For a host that is disposed without having been started.</summary>
-    public void Dispose()
-    {
-        if (lifetime == ServiceLifetime.Singleton)
-        {
-            follower.Dispose();
         }
     }
 }

@@ -1,33 +1,65 @@
 using Quicksilver.Configuration;
+using Quicksilver.Flags;
+using Quicksilver.Model;
 
 namespace Quicksilver.FeatureManagement;
 
-/// <summary>The flags of a keyspace at one revision. A broken flag keeps its last valid version, and does not hold up the others.</summary>
+/// <summary>
+/// The flags of a keyspace at one revision. An invalid flag keeps its last valid version, and does not hold up the others.
+/// The follower makes one change at a time; reads can come from any thread.
+/// </summary>
 internal sealed class FlagSet(SourcePlan plan)
 {
-    private volatile Dictionary<string, Flag> _current = [];
+    private volatile Lookup _current = new([], []);
+    private Dictionary<string, KeyFlag> _byKey = [];
 
     /// <summary>What was logged, so that it is not logged with every revision.</summary>
     private HashSet<string> _reported = [];
 
-    /// <summary>By name, whatever its case. Never changed.</summary>
-    public IReadOnlyDictionary<string, Flag> Current => _current;
+    /// <summary>Null until the application's services are built, which is after the first flags arrive.</summary>
+    private RegisteredFilters? _filters;
+
+    /// <summary>Until the filters are known: the first state, usually from the cache file, which may have the last valid versions.</summary>
+    private KeyspaceState? _first;
+
+    private string? _conflict;
+
+    /// <summary>One for each name, whatever its case.</summary>
+    public IEnumerable<KeyFlag> All => _current.ByName.Values;
+
+    /// <summary>The last layer that has the name in any case wins; within it, the exact spelling.</summary>
+    public KeyFlag? Find(string name)
+    {
+        var (byName, bySpelling) = _current;
+        var winner = byName.GetValueOrDefault(name);
+        return bySpelling.GetValueOrDefault(name) is { } exact && exact.Layer == winner!.Layer ? exact : winner;
+    }
+
+    /// <summary>Judges the flags by the filters from now on. The newest state must be applied again afterwards.</summary>
+    /// <param name="conflict">Why the application does not use these flags, or null.</param>
+    public void Learn(RegisteredFilters filters, string? conflict)
+    {
+        (_filters, _conflict, _byKey) = (filters, conflict, []);
+        foreach (var flag in (_first?.Rows ?? []).Select(Read).OfType<KeyFlag>())
+        {
+            _byKey[flag.Row.Key] = flag;
+        }
+
+        _first = null;
+    }
 
     public Applied Apply(KeyspaceState state)
     {
-        var next = new Dictionary<string, Flag>(state.Rows.Length, StringComparer.OrdinalIgnoreCase);
+        _first ??= _filters is null ? state : null;
+        var byKey = new Dictionary<string, KeyFlag>(state.Rows.Length);
+        var next = new Lookup(new(state.Rows.Length, FlagNames.Comparer), []);
         var reported = new HashSet<string>();
         bool IsNew(string cause) => reported.Add(cause) && !_reported.Contains(cause);
-        var inUse = new List<Row>(state.Rows.Length);
-        string? problem = null;
-        foreach (var row in state.Rows)
+        var problem = _conflict;
+        foreach (var newest in state.Rows.Select(Read).OfType<KeyFlag>())
         {
-            if ((Flag?)(row.Parsed ??= Parse(row)) is not { } flag)
-            {
-                continue;
-            }
-
-            if (flag.Problem is { } cause)
+            var flag = newest;
+            if (newest.Problem is { } cause)
             {
                 problem ??= cause;
                 if (IsNew(cause))
@@ -35,28 +67,72 @@ internal sealed class FlagSet(SourcePlan plan)
                     plan.Logger.FlagRejected(plan.Keyspace, cause);
                 }
 
-                flag = _current.GetValueOrDefault(flag.Name) is { Definition: not null } valid && valid.Row.Key == row.Key ? valid : flag;
+                flag = _byKey.GetValueOrDefault(flag.Row.Key) is { Fault: null } valid ? valid : flag;
             }
 
-            inUse.Add(flag.Row);
-            var other = next.GetValueOrDefault(flag.Name);
-            if (other?.Layer == flag.Layer && $"key '{other.Row.Key}' names the same flag as key '{row.Key}', which wins. Delete one." is var collision && IsNew(collision))
+            byKey[flag.Row.Key] = flag;
+            if (next.Add(flag) is { } collision && IsNew(collision))
             {
                 plan.Logger.KeyIgnored(plan.Keyspace, collision);
             }
-
-            // A valid flag wins over a broken one of any layer.
-            if (other is null || (flag.Definition is not null, flag.Layer).CompareTo((other.Definition is not null, other.Layer)) >= 0)
-            {
-                next[flag.Name] = flag;
-            }
         }
 
-        (_current, _reported) = (next, reported);
-        return new([.. inUse], problem);
+        (_current, _byKey, _reported) = (next, byKey, reported);
+
+        // A filter that is not checked yet must not replace a valid version in the cache file.
+        var isChecked = _filters is not null || !byKey.Values.Any(flag => flag.CustomFilters.Any());
+        return new([.. byKey.Values.Select(flag => flag.Row)], problem) { IsCached = isChecked };
     }
 
-    private Flag? Parse(Row row) => plan.LayerOf(row.Key) is var layer and >= 0 && row.Key[plan.Prefixes[layer].Length..].TrimStart('/') is { Length: > 0 } name
-        ? Flag.Parse(row, layer, name)
-        : null;
+    /// <summary>Parses a row once, and checks its filters once. Null if the key is not a flag.</summary>
+    private KeyFlag? Read(Row row)
+    {
+        if (row.Parsed is not Parsed parsed || parsed.Filters != _filters)
+        {
+            var flag = row.Parsed is Parsed earlier ? earlier.Flag : Parse(row);
+            var fault = flag?.CustomFilters.Select(filter => _filters?.FindFault(filter)).FirstOrDefault(found => found is not null);
+            row.Parsed = parsed = new(fault is null ? flag : flag! with { Fault = fault }, _filters);
+        }
+
+        return parsed.Flag;
+    }
+
+    private KeyFlag? Parse(Row row)
+    {
+        var layer = plan.LayerOf(row.Key);
+        if (layer < 0 || KeyLayers.FlagNameOf(plan.Prefixes[layer], row.Key) is not { Length: > 0 } name)
+        {
+            return null;
+        }
+
+        var flag = Flag.Read(name, row.Text, isLimited: false);
+        return new(row, layer, flag, flag.Fault?.WithoutValues);
+    }
+
+    private sealed record Parsed(KeyFlag? Flag, RegisteredFilters? Filters);
+
+    /// <param name="BySpelling">Only flags whose name another one has in another case.</param>
+    private sealed record Lookup(Dictionary<string, KeyFlag> ByName, Dictionary<string, KeyFlag> BySpelling)
+    {
+        /// <summary>In byte order. Returns a warning if another key of the same layer has the name.</summary>
+        public string? Add(KeyFlag flag)
+        {
+            var other = ByName.GetValueOrDefault(flag.Name);
+
+            // A valid flag wins over an invalid one of any layer.
+            if (other is null || (flag.Fault is null, flag.Layer).CompareTo((other.Fault is null, other.Layer)) >= 0)
+            {
+                ByName[flag.Name] = flag;
+            }
+
+            if (other?.Layer != flag.Layer)
+            {
+                return null;
+            }
+
+            BySpelling[other.Name] = other;
+            BySpelling[flag.Name] = flag;
+            return $"key '{other.Row.Key}' names the same flag as key '{flag.Row.Key}', which wins unless the other spelling is asked for. Delete one.";
+        }
+    }
 }

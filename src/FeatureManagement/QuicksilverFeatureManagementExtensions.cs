@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.FeatureManagement;
 using Quicksilver.Configuration;
 using Quicksilver.FeatureManagement;
@@ -27,27 +26,12 @@ public static class QuicksilverFeatureManagementExtensions
         var plan = SourcePlan.Of(keyspace, options, builder.Configuration);
         HostedSource.ClaimCacheFile(builder, plan);
 
-        var services = builder.Services;
-        var features = services.Any(service => service.ServiceType == typeof(IFeatureManager) && service.Lifetime == ServiceLifetime.Scoped)
-            ? services.AddScopedFeatureManagement()
-            : services.AddFeatureManagement();
-
+        var features = FlagServices.AddFeatureManagement(builder.Services);
         var flags = new FlagSet(plan);
         var follower = new KeyspaceFollower(plan, flags.Apply);
         follower.Start();
         HostedSource.Add(builder, plan, () => follower);
-
-        // The provider so far stays in the container, under a key: the library's own, the application's, or that of another keyspace.
-        var own = services.Last(service => service.ServiceType == typeof(IFeatureDefinitionProvider) && !service.IsKeyedService);
-        services.Remove(own);
-        services.Add(own switch
-        {
-            { ImplementationInstance: { } instance } => new ServiceDescriptor(own.ServiceType, flags, instance),
-            { ImplementationFactory: { } create } => new ServiceDescriptor(own.ServiceType, flags, (provider, _) => create(provider), own.Lifetime),
-            _ => new ServiceDescriptor(own.ServiceType, flags, own.ImplementationType!, own.Lifetime),
-        });
-        services.Add(new ServiceDescriptor(
-            own.ServiceType, provider => new FlagProvider(flags, provider.GetRequiredKeyedService<IFeatureDefinitionProvider>(flags), follower, own.Lifetime), own.Lifetime));
+        FlagServices.Add(builder.Services, new(plan, flags, follower));
         return features;
     }
 }

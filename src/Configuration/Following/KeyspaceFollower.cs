@@ -29,6 +29,8 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     private readonly CatchUpRequests _catchUps = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly string?[] _causes = new string?[plan.Connection.Endpoints.Length];
+    private readonly object _handing = new();
+    private KeyspaceState? _handed;
     private Task _loop = Task.CompletedTask;
     private int _isDisposed;
 
@@ -340,20 +342,40 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         }
 
         _unpublished = 0;
-        var state = new KeyspaceState(_cursor!, _revision, _rows.ToArray());
-        if (Hand(state) is { InUse: { } inUse, IsCached: true })
-        {
-            _cache?.Offer(state with { Rows = inUse });
-        }
-
+        HandAndCache(new(_cursor!, _revision, _rows.ToArray()));
         if (_served >= 0 && _outage is null)
         {
             _started.TrySetResult();
         }
     }
 
+    /// <summary>Changes the consumer between two states, and then hands it the newest one again. After <see cref="Start"/>.</summary>
+    public void ApplyAgain(Action change)
+    {
+        lock (_handing)
+        {
+            change();
+            if (_handed is { } state)
+            {
+                HandAndCache(state);
+            }
+        }
+    }
+
+    private void HandAndCache(KeyspaceState state)
+    {
+        lock (_handing)
+        {
+            if (Hand(state) is { InUse: { } inUse, IsCached: true })
+            {
+                _cache?.Offer(state with { Rows = inUse });
+            }
+        }
+    }
+
     private Applied Hand(KeyspaceState state)
     {
+        _handed = state;
         Volatile.Write(ref _consumerThread, Environment.CurrentManagedThreadId);
         try
         {

@@ -1,0 +1,105 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Microsoft.FeatureManagement;
+using Microsoft.FeatureManagement.FeatureFilters;
+using Quicksilver.Flags;
+
+namespace Quicksilver.FeatureManagement;
+
+/// <summary>Puts the flags of keyspaces into the services of the library, whether the application registers those before or after.</summary>
+internal static class FlagServices
+{
+    public static IFeatureManagementBuilder AddFeatureManagement(IServiceCollection services)
+    {
+        var isScoped = services.Any(service => service.ServiceType == typeof(IFeatureManager) && service.Lifetime == ServiceLifetime.Scoped);
+        return isScoped ? services.AddScopedFeatureManagement() : services.AddFeatureManagement();
+    }
+
+    /// <summary>After <see cref="AddFeatureManagement"/>.</summary>
+    public static void Add(IServiceCollection services, FlagSource source)
+    {
+        services.AddSingleton(source);
+        WrapProvider(services, source);
+        if (services.Any(service => service.ServiceType == typeof(FlagSources)))
+        {
+            return;
+        }
+
+        var lifetime = Last<FeatureManager>(services).Lifetime;
+        services.AddSingleton<FlagSources>();
+        services.Add(new(typeof(FlagManager), provider => FlagManager.Create(provider, lifetime), lifetime));
+        services.Add(new(typeof(IFeatureFilterMetadata), CreateAudienceFilter, lifetime));
+        services.Add(new(
+            typeof(IFeatureFilterMetadata),
+            provider => new AmbientAudienceFilter(CreateAudienceFilter(provider), provider.GetService<ITargetingContextAccessor>()),
+            lifetime));
+        WrapManager<IFeatureManager>(services);
+        WrapManager<IVariantFeatureManager>(services);
+        services.AddHostedService<EarlyCheck>();
+    }
+
+    private static ServiceDescriptor Last<T>(IServiceCollection services) =>
+        services.Last(service => service.ServiceType == typeof(T) && !service.IsKeyedService);
+
+    private static AudienceFilter CreateAudienceFilter(IServiceProvider services) => new(
+        new(services.GetService<IOptions<TargetingEvaluationOptions>>()), services.GetRequiredService<FlagSources>().OnMissingUser);
+
+    /// <summary>The provider so far stays in the container, under a key.</summary>
+    private static void WrapProvider(IServiceCollection services, object key)
+    {
+        var own = Last<IFeatureDefinitionProvider>(services);
+        services.Remove(own);
+        services.Add(own switch
+        {
+            { ImplementationInstance: { } instance } => new ServiceDescriptor(own.ServiceType, key, instance),
+            { ImplementationFactory: { } create } => new ServiceDescriptor(own.ServiceType, key, (provider, _) => create(provider), own.Lifetime),
+            _ => new ServiceDescriptor(own.ServiceType, key, own.ImplementationType!, own.Lifetime),
+        });
+        services.Add(new(own.ServiceType, Wrap, own.Lifetime));
+
+        IFeatureDefinitionProvider Wrap(IServiceProvider provider)
+        {
+            var (sources, inner) = (provider.GetRequiredService<FlagSources>(), provider.GetRequiredKeyedService<IFeatureDefinitionProvider>(key));
+            sources.IsProvided = true;
+            return inner as FlagProvider ?? new(sources, inner);
+        }
+    }
+
+    /// <summary>The library registers its interfaces only once, so a later <c>AddFeatureManagement</c> leaves these in place.</summary>
+    private static void WrapManager<T>(IServiceCollection services)
+    {
+        if (Last<T>(services) is { ImplementationFactory: { } create } own)
+        {
+            services[services.IndexOf(own)] = new(own.ServiceType, provider => InUse(provider, create(provider)), own.Lifetime);
+        }
+
+        static object InUse(IServiceProvider provider, object created) =>
+            created is FeatureManager && provider.GetRequiredService<FlagManager>() is var manager && manager.Registered == created
+                ? manager.InUse
+                : created;
+    }
+
+    /// <summary>Lets the log and the health check show an invalid flag at the start, not only after the first evaluation.</summary>
+    private sealed class EarlyCheck(IServiceScopeFactory scopes) : IHostedService
+    {
+        public async Task StartAsync(CancellationToken cancellationToken)
+        {
+            var scope = scopes.CreateAsyncScope();
+            await using (scope.ConfigureAwait(false))
+            {
+                try
+                {
+                    _ = scope.ServiceProvider.GetRequiredService<FlagManager>();
+                }
+                catch (Exception e) when (e is not OutOfMemoryException)
+                {
+                    // A filter of the application may need a request. Then the first evaluation checks the flags, or reports this.
+                    return;
+                }
+            }
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}
