@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Quicksilver.Testing;
 
@@ -50,6 +51,9 @@ public sealed class AccessTests(SecuredNode node) : IClassFixture<SecuredNode>
         var connection = $"Endpoint=https://127.0.0.1:{node.Port};Secret={await node.QsAsync("access", "secret", "add", "fixed")}";
         using var app = new App($"{connection};Authority={node.PathOf("ca/ca.pem")}", "fixed");
         Assert.Equal("v", app.Settings["k"]);
+        await node.PutAsync("fixed", ("k", "new"));
+        await app.Get<IServiceProvider>().WaitForQuicksilverAsync(TestContext.Current.CancellationToken);
+        Assert.Equal("new", app.Settings["k"]);
 
         Model.CertificateAuthority.Create(node.PathOf("other"), "prod", TimeProvider.System);
         using var wary = new App($"{connection};Authority={node.PathOf("other/ca.pem")}", "fixed", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));

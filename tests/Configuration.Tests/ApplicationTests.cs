@@ -43,7 +43,10 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
         {
             Server = await QuicksilverTestServer.StartAsync();
             await Server.SeedFileAsync("shop", Repository.PathOf("samples", "Shop", "settings.json"));
-            await Server.SeedAsync("shop-flags", [new("button", await File.ReadAllTextAsync(Repository.PathOf("samples", "Shop", "button.json")))]);
+            using var files = new TempDirectory();
+            var button = await File.ReadAllTextAsync(Repository.PathOf("samples", "Shop", "button.json"));
+            await File.WriteAllTextAsync(files.Sub("appsettings.json"), $$"""{ "feature_management": { "feature_flags": [{{button}}] } }""");
+            await Server.SeedFlagsAsync("shop-flags", files.Sub("appsettings.json"));
 
             // As after the import of an appsettings.json. It is not valid, so a source that takes it fails.
             await Server.SeedAsync("shop", [new("ConnectionStrings/quicksilver", "of the developer")]);
@@ -115,7 +118,8 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
         using var other = new TcpListener(IPAddress.Loopback, 0);
         other.Start();
         using var host = new HostBuilder()
-            .ConfigureAppConfiguration(settings => settings.AddInMemoryCollection([new(Key, $"http://{other.LocalEndpoint}")]).AddQuicksilverConfiguration("shop"))
+            .ConfigureAppConfiguration(settings => settings.AddInMemoryCollection([new(Key, $"http://{other.LocalEndpoint}")]))
+            .ConfigureAppConfiguration(settings => settings.AddQuicksilverConfiguration("shop", Patient))
             .ConfigureAppConfiguration(settings => settings.AddInMemoryCollection([new(Key, server.ConnectionString)]))
             .Build();
         await server.SeedAsync("shop", [new("Builder", "seen")], Stop);
