@@ -38,6 +38,7 @@ public static class DashboardEndpoints
         services.AddSingleton<Comparison>();
         services.AddSingleton<HubChanges>();
         services.AddSingleton<ReplicationChanges>();
+        services.AddSingleton<FlagRoutes>();
         services.AddSingleton<ClusterClients>();
         services.AddHttpApi<ClusterClients>();
         services.AddSingleton<DashboardSite>();

@@ -14,7 +14,7 @@ namespace Quicksilver.Dashboard;
 /// </summary>
 internal sealed class DashboardSite(
     DashboardOptions options, SignIn signIn, Page page, OverviewFeed feed, RegionNodes nodes, Everywhere everywhere, Comparison comparison, HubChanges hub, HttpApi http,
-    ReplicationChanges replication, FlagApi flags, RefusalLog refusals, IHostApplicationLifetime host)
+    ReplicationChanges replication, FlagApi flags, FlagRoutes flagRoutes, ClusterClients clients, RefusalLog refusals, IHostApplicationLifetime host)
 {
     private const string Data = "/v1";
     private const string Api = "/api";
@@ -97,6 +97,18 @@ internal sealed class DashboardSite(
             return;
         }
 
+        if (RequestTarget.IsBelow(raw, KeyLists.Root))
+        {
+            await QueryAsync(context, RequestTarget.Parse(raw, KeyLists.Root), KeyLists.AnswerAsync).ConfigureAwait(false);
+            return;
+        }
+
+        if (RequestTarget.IsBelow(raw, FlagRoutes.Root))
+        {
+            await QueryAsync(context, RequestTarget.Parse(raw, FlagRoutes.Root), flagRoutes.AnswerAsync).ConfigureAwait(false);
+            return;
+        }
+
         var isRead = Guard.IsRead(request) || (RequestTarget.IsBelow(raw, Data) && HttpApi.IsGetMany(RequestTarget.Parse(raw)));
         if (!isRead
             && Guard.ProblemOfChange(request, options.MayWrite, RequestTarget.IsBelow(raw, Data) && RequestTarget.Parse(raw).Key is not null) is { } problem)
@@ -116,6 +128,14 @@ internal sealed class DashboardSite(
         }
 
         await (RequestTarget.IsBelow(raw, Data) ? http.HandleAsync(context, raw) : AnswerPageAsync(context, raw, path, by)).ConfigureAwait(false);
+    }
+
+    private async Task QueryAsync(HttpContext context, RequestTarget target, Func<PageQuery, Task<object?>> answer)
+    {
+        if (await HasMethodAsync(context, "POST").ConfigureAwait(false))
+        {
+            await PageQuery.RunAsync(context, clients, target, answer).ConfigureAwait(false);
+        }
     }
 
     private void Log(HttpContext context, string why) => refusals.Refused(context.Connection.RemoteIpAddress, context.Request.Method, why);

@@ -41,6 +41,9 @@ public sealed class Browser : IAsyncDisposable
             [
                 "--disable-gpu",
 
+                // The order in which a date is typed.
+                "--lang=en-US",
+
                 // What it would do by itself on the network.
                 "--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic",
 

@@ -20,7 +20,7 @@ internal sealed class BrowserPage
             look();
         });
         const nameOf = element => (element.getAttribute('aria-label') ?? (element.labels?.length ? element.labels[0].innerText : element.innerText)).trim();
-        const control = name => [...document.querySelectorAll('a, button, input, select, textarea')].find(element => nameOf(element) === name && !element.disabled && element.getClientRects().length > 0);
+        const control = name => [...document.querySelectorAll('a, button, input, select, summary, textarea')].find(element => nameOf(element) === name && !element.disabled && element.getClientRects().length > 0);
         const middle = name => {
             const element = control(name);
             element.scrollIntoView({ block: 'center', behavior: 'instant' });
@@ -129,6 +129,20 @@ internal sealed class BrowserPage
         await ClickAsync(name);
         await RunAsync("document.activeElement.select()");
         await _page.Keyboard.SendCharacterAsync(text);
+    }
+
+    /// <summary>Presses keys in a field, as a date needs it. A field that has the focus keeps its cursor.</summary>
+    public async Task PressAsync(string name, string keys)
+    {
+        await RunAsync($"document.activeElement === control({JsonSerializer.Serialize(name)}) || control({JsonSerializer.Serialize(name)}).focus()");
+        await _page.Keyboard.TypeAsync(keys);
+    }
+
+    /// <summary>Loads the page again, in another time zone.</summary>
+    public async Task MoveToAsync(string zone)
+    {
+        await _page.EmulateTimezoneAsync(zone);
+        await _page.ReloadAsync();
     }
 
     /// <summary>Writes what the page shows now to a file, as PNG.</summary>

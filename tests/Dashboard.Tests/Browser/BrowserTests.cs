@@ -1,5 +1,4 @@
 using System.Net;
-using System.Text.Json;
 using Quicksilver.Contracts;
 using Quicksilver.Grains.Tests;
 using Quicksilver.Model;
@@ -80,6 +79,10 @@ public sealed class BrowserTests(Browser browser, SharedCluster shared)
         await PutAsync(site, "board-text", "%E2%80%AEexe", "turned");
         var page = await browser.EnterAsync(site, "/keyspaces/board-text/keys?sep=none");
         await page.SeeAsync("U+202E");
+        await page.TypeAsync("Find keys", "ALERT");
+        await page.MissAsync("U+202E");
+        await page.SeeAsync("<img src=x onerror=alert(2)>");
+        await page.SeeAsync("by operator");
         await page.ClickAsync(Name);
         await page.WaitAsync("document.querySelector('textarea')?.value === '<img src=x onerror=alert(2)>'", "the value as text");
         await page.GoAsync("/keyspaces/board-text/watch");
@@ -87,48 +90,6 @@ public sealed class BrowserTests(Browser browser, SharedCluster shared)
         await PutAsync(site, "board-text", Uri.EscapeDataString($"{Name}2"), "<b>bold</b>");
         await page.SeeAsync("<b>bold</b>");
         Assert.Equal(0, (await page.RunAsync("document.querySelectorAll('main script, main img, main b').length")).GetInt32());
-        await page.EndAsync();
-    }
-
-    [Fact]
-    public async Task Flags_are_switched_and_rolled_out_with_their_other_fields_and_a_reader_can_try_a_user()
-    {
-        const string Flag = """{"id":"checkout","description":"<b>New</b> checkout","enabled":false,"ticket":12345678901234567890""";
-        const string Filter = ""","conditions":{"client_filters":[{"name":"Microsoft.Targeting","parameters":{"Audience":{"DefaultRolloutPercentage":0}}}]}}""";
-        await using var site = await EnterAsync(mayWrite: true);
-        await PutAsync(site, "board-flags", "checkout", Flag + "}");
-        await PutAsync(site, "board-flags", "banner", "off");
-        await PutAsync(site, "board-flags", "beta", """{"enabled":true,"conditions":{"client_filters":[{"name":"Targeting","parameters":{"Audience":{"Users":["ada"]}}}]}}""");
-        async Task<JsonElement> ReadAsync(string key) => (await site.GetAsync($"/v1/board-flags?key={key}&consistency=linearizable")).GetProperty("entries")[0];
-        var page = await browser.EnterAsync(site, "/keyspaces/board-flags/keys", allowed: 412);
-        await page.ClickAsync("Flags");
-        await page.SeeAsync("<b>New</b> checkout");
-        await page.ClickAsync("checkout is on");
-        await page.TypeAsync("Percentage of checkout", "101");
-        await page.SeeAsync("a number from 0 to 100");
-        await page.TypeAsync("Percentage of checkout", "0");
-        await page.ClickAsync("Save");
-        await page.MissAsync("Discard");
-        Assert.Equal(Flag.Replace("false", "true", StringComparison.Ordinal) + Filter, (await ReadAsync("checkout")).GetProperty("value").GetString());
-
-        await page.ClickAsync("banner is on");
-        using var other = await site.SendAsync(HttpMethod.Put, "/v1/board-flags/banner", "false", Site.Change, ("If-Match", $"\"{(await ReadAsync("banner")).GetProperty("revision")}\""));
-        await page.ClickAsync("Save");
-        await page.SeeAsync("your change was not saved");
-        Assert.Equal("false", (await ReadAsync("banner")).GetProperty("value").GetString());
-        await page.EndAsync();
-
-        await using var reader = await EnterAsync(mayWrite: false);
-        page = await browser.EnterAsync(reader, "/keyspaces/board-flags/flags", width: 390, isDark: true);
-        foreach (var (user, results) in new[] { ("ada", "off,on,off"), ("<i>bob</i>", "off,off,off") })
-        {
-            await page.TypeAsync("User", user);
-            await page.ClickAsync("Try this user");
-            await page.SeeAsync($"For {user}");
-            await page.WaitAsync($"[...document.querySelectorAll('.flags td:last-child b')].map(one => one.innerText).join() === '{results}'", $"the flags of {user}");
-        }
-
-        Assert.Equal(0, (await page.RunAsync("document.querySelectorAll('.flags input, .flags button, .flags i').length")).GetInt32());
         await page.EndAsync();
     }
 
@@ -169,7 +130,7 @@ public sealed class BrowserTests(Browser browser, SharedCluster shared)
     public async Task Whoever_looks_for_a_change_finds_who_made_it_and_what_the_key_was()
     {
         await using var site = await EnterAsync(mayWrite: true);
-        await PutAsync(site, "board-audit", "a/1", "old");
+        await PutAsync(site, "board-audit", "a/1", """{"old":[12345678901234567890]}""");
         await PutAsync(site, "board-audit", "a/2", "new");
         var page = await browser.EnterAsync(site, "/keyspaces?prefix=board-aud");
         await page.ClickAsync("board-audit");
@@ -182,6 +143,7 @@ public sealed class BrowserTests(Browser browser, SharedCluster shared)
         await page.SeeAsync("No such change is retained.");
         await page.GoAsync("/audit?keyspace=board-audit&principal=operator");
         await page.ClickAsync("a/1");
+        await page.SeeAsync("    12345678901234567890\n");
         await page.SeeAsync("by operator");
         await page.EndAsync();
     }

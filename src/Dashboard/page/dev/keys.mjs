@@ -69,6 +69,21 @@ export class Keys {
         return { keyspaces: found.slice(0, limit).map(name => ({ name, skipUnchanged: false, createdAt: 1 })), ...found.length > limit ? { cursor: found[limit - 1] } : {} };
     }
 
+    find(keyspace, { prefix, find, start, limit }) {
+        const [head, from] = [atob(prefix), atob(start)];
+        const found = [...this.keyspaces.get(keyspace) ?? []].filter(([key, changes]) => changes.at(-1).value !== null && key >= from
+            && key.startsWith(head) && key.slice(head.length).toLowerCase().includes(utf8(find).toLowerCase()))
+            .sort(([one], [other]) => one < other ? -1 : 1)
+            .map(([key, changes]) => ({ key: btoa(key), revision: changes.at(-1).revision, expiresAt: changes.at(-1).expiresAt ?? null }));
+        return { keys: found.slice(0, limit), next: found[limit]?.key ?? null };
+    }
+
+    summarize(keyspace, { keys }) {
+        const summaryOf = ({ revision, value, at }) => value
+            && { revision, length: value.length, start: value.subarray(0, 200).toString('base64'), committedAt: at, principal: 'operator' };
+        return { summaries: keys.map(key => summaryOf(this.keyspaces.get(keyspace).get(atob(key)).at(-1))) };
+    }
+
     audit(query) {
         const before = Number(query.get('before') ?? Infinity);
         const found = this.made.filter(one => one.revision < before && one.keyspace === (query.get('keyspace') ?? one.keyspace) && one.principal === (query.get('principal') ?? one.principal)).toReversed();

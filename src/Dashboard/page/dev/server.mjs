@@ -1,13 +1,16 @@
 // A dashboard without a cluster, to work on the page and to see it with many nodes:
 //   REGIONS=330 NODES=30 TROUBLE=1 READONLY=1 PORT=8090 npm run dev
+// It has no logic of flags. For their pages, it shows this page with the data of a real dashboard, whose address has its key:
+//   DASHBOARD='http://127.0.0.1:8080/#KEY' npm run dev
 import { readFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
+import { createServer, request as send } from 'node:http';
 import { Cluster, trend } from './cluster.mjs';
 import { Keys } from './keys.mjs';
 
-const { REGIONS = 3, NODES = 2, TROUBLE = '', READONLY = '', PORT = 8090 } = process.env;
+const { REGIONS = 3, NODES = 2, TROUBLE = '', READONLY = '', PORT = 8090, DASHBOARD } = process.env;
 const cluster = new Cluster(Number(REGIONS), Number(NODES), TROUBLE !== '');
 const keys = new Keys();
+const real = DASHBOARD ? new URL(DASHBOARD) : null;
 const root = new URL('../../wwwroot/', import.meta.url);
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
 const types = { html: 'text/html; charset=utf-8', js: 'text/javascript', css: 'text/css' };
@@ -72,6 +75,14 @@ async function api(request, response, url, path, body) {
         return refuse(response, 401, 'NotSignedIn', 'Sign in first.');
     }
 
+    if (path[0] === 'api' && path[1] === 'flags') {
+        return refuse(response, 501, 'NoFlags', 'Only the real dashboard knows flags. Set DASHBOARD to the address that qs dashboard prints.');
+    }
+
+    if (path[0] === 'api' && path[1] === 'keys') {
+        return json(response, keys[path[3] === 'find' ? 'find' : 'summarize'](path[2], JSON.parse(body)));
+    }
+
     if (isChange && (READONLY !== '' || request.headers['x-quicksilver-dashboard'] !== '1')) {
         return refuse(response, 403, 'ReadOnly', 'This dashboard only reads.');
     }
@@ -91,10 +102,22 @@ async function api(request, response, url, path, body) {
     }
 }
 
+/** With the header Host as it is, so that the dashboard still checks the origin. */
+function forward(request, response) {
+    const options = { host: real.hostname, port: real.port, path: request.url, method: request.method, headers: request.headers };
+    const sent = send(options, answer => answer.on('error', () => response.destroy()).pipe(response.writeHead(answer.statusCode, answer.headers)));
+    response.on('close', () => sent.destroy());
+    request.pipe(sent.on('error', () => response.destroy()));
+}
+
 createServer(async (request, response) => {
     const url = new URL(request.url, 'http://localhost');
     const path = request.url.split('?')[0].slice(1).split('/');
     if (['api', 'v1', 'signin'].includes(path[0])) {
+        if (real !== null) {
+            return forward(request, response);
+        }
+
         const chunks = [];
         for await (const chunk of request) {
             chunks.push(chunk);
@@ -110,4 +133,4 @@ createServer(async (request, response) => {
 
     response.writeHead(200, { 'Content-Type': types[name.split('.')[1]], 'Content-Security-Policy': policy, 'X-Content-Type-Options': 'nosniff' });
     response.end(await readFile(new URL(name, root)));
-}).listen(Number(PORT), '127.0.0.1', () => console.log(`http://127.0.0.1:${PORT}/#dev`));
+}).listen(Number(PORT), '127.0.0.1', () => console.log(`http://127.0.0.1:${PORT}/${real?.hash ?? '#dev'}`));

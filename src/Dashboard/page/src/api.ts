@@ -158,7 +158,8 @@ export interface Ask extends RequestInit {
 /** Throws `Problem` for all that is not a success. */
 export async function ask(path: string, { seconds = 15, signal: stop, ...init }: Ask = {}): Promise<Response> {
     const headers: Record<string, string> = { ...init.headers };
-    const isData = path.startsWith('v1');
+    const isQuery = /^api\/(keys|flags)\//.test(path);
+    const isData = isQuery || path.startsWith('v1');
     if (isData && session !== null) {
         headers['Quicksilver-Session'] = session;
     }
@@ -195,7 +196,7 @@ export async function ask(path: string, { seconds = 15, signal: stop, ...init }:
     const problem = await problemOf(response);
     if (isForeign(problem) && headers['Quicksilver-Session'] !== undefined) {
         session = session === headers['Quicksilver-Session'] ? null : session;
-        if (init.method === undefined) {
+        if (init.method === undefined || isQuery) {
             return ask(path, { seconds, ...stop ? { signal: stop } : {}, ...init });
         }
     }
@@ -216,14 +217,18 @@ async function problemOf(response: Response): Promise<Problem> {
 }
 
 /** Reads JSON, within half a minute. */
-export async function get<T>(path: string, stop?: AbortSignal): Promise<T> {
+export async function get<T>(path: string, stop?: AbortSignal, init: Ask = {}): Promise<T> {
     const late = AbortSignal.timeout(30_000);
     try {
-        return await (await ask(path, { signal: stop ? AbortSignal.any([stop, late]) : late })).json() as T;
+        return await (await ask(path, { ...init, signal: stop ? AbortSignal.any([stop, late]) : late })).json() as T;
     } catch (error) {
         throw stop?.aborted || error instanceof Problem ? error : noAnswer();
     }
 }
+
+/** As `get`, for a route that takes its question as JSON. */
+export const query = <T>(path: string, body: unknown, stop?: AbortSignal): Promise<T> =>
+    get(path, stop, { method: 'POST', body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } });
 
 /** Sends JSON. */
 export const post = (path: string, body: unknown): Promise<Response> =>

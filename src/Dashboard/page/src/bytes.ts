@@ -63,6 +63,9 @@ export function toBase64(bytes: Uint8Array): string {
     return btoa(text);
 }
 
+export const base64Of = (id: KeyId): string => toBase64(bytesOf(id));
+export const idOfBase64 = (text: string): KeyId => idOf(fromBase64(text));
+
 /** A field of the API that is text, or has `Base64` at the end of its name. Null where it is missing. */
 export function field(of: Record<string, unknown>, name: string): Uint8Array | null {
     const text = of[name];

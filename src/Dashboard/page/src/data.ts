@@ -1,6 +1,6 @@
 // Keyspaces and keys, by the public API below `v1`.
-import { ask, get, Problem, serverTime } from './api';
-import { after, bytesOf, field, fitsPath, idOf, isEqual, type KeyId, toBase64, toText } from './bytes';
+import { ask, get, Problem, query, serverTime } from './api';
+import { after, base64Of, bytesOf, field, fitsPath, idOf, idOfBase64, isEqual, type KeyId, toBase64, toText } from './bytes';
 
 export interface Keyspace {
     name: string;
@@ -100,6 +100,16 @@ export async function list(keyspace: string, prefix: KeyId, separator: string, f
     }
 
     return { rows, next };
+}
+
+/** The next keys behind a prefix whose names contain a text, in any case. One search scans a bounded number of keys. */
+export async function search(keyspace: string, prefix: KeyId, find: string, from: Place | null, limit: number, stop: AbortSignal): Promise<Listing> {
+    const found = await query<{ keys: { key: string; revision: number; expiresAt: string | null }[]; next: string | null }>(
+        `api/keys/${keyspace}/find`, { prefix: base64Of(prefix), find, start: base64Of(from?.start ?? ''), limit }, stop);
+    return {
+        rows: found.keys.map(({ key, revision, expiresAt }) => ({ id: idOfBase64(key), revision, expiresAt })),
+        next: found.next === null ? null : { start: idOfBase64(found.next) },
+    };
 }
 
 /** The key up to the first separator behind the open folder; null for a key that is in it. */

@@ -1,6 +1,8 @@
 // What a change changes, line by line.
+import { useMemo } from 'preact/hooks';
 import { toHexLines, toText } from './bytes';
 import { many } from './format';
+import { indented } from './json';
 import { Shown } from './shown';
 
 type Line = { kind: 'same' | 'old' | 'new'; text: string };
@@ -55,6 +57,15 @@ function middle(old: string[], next: string[]): Line[] {
     return [...lines, ...old.slice(i).map((text): Line => ({ kind: 'old', text })), ...next.slice(j).map((text): Line => ({ kind: 'new', text }))];
 }
 
+/** JSON is indented, unless that would hide the whole change. */
+function linesOf(old: Uint8Array | null, next: Uint8Array | null): [string[], string[]] {
+    const isText = [old, next].every(bytes => bytes === null || toText(bytes) !== null);
+    const written = [old, next].map(bytes => bytes === null ? null : isText ? toText(bytes)! : toHexLines(bytes));
+    const formatted = written.map(text => text === null ? null : indented(text) ?? text);
+    const [one, other] = formatted[0] === formatted[1] ? written : formatted;
+    return [one?.split('\n') ?? [], other?.split('\n') ?? []];
+}
+
 /** Equal lines around a change that are shown. */
 const context = 2;
 
@@ -68,9 +79,7 @@ const names = { same: '', old: 'removed: ', new: 'added: ' };
  * @param limit Lines that are shown.
  */
 export function Difference({ old, next, limit = maxLines }: { old: Uint8Array | null; next: Uint8Array | null; limit?: number }) {
-    const isText = (old === null || toText(old) !== null) && (next === null || toText(next) !== null);
-    const linesOf = (bytes: Uint8Array | null) => bytes === null ? [] : (isText ? toText(bytes)! : toHexLines(bytes)).split('\n');
-    const lines = differenceOf(linesOf(old), linesOf(next));
+    const lines = useMemo(() => differenceOf(...linesOf(old, next)), [old, next]);
     const near = lines.map((_, i) => lines.slice(Math.max(0, i - context), i + context + 1).some(line => line.kind !== 'same'));
     const shown: (Line | number)[] = [];
     lines.forEach((line, i) => {

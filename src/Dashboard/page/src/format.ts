@@ -37,5 +37,14 @@ export function moment(time: number | string): string {
     return date.toDateString() === new Date().toDateString() ? clock : `${date.toLocaleDateString('sv')} ${clock}`;
 }
 
+/** The time zone of the browser. */
+export const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** A time as a field of the type `datetime-local` has it. */
+export function localTime(time: string): string {
+    const date = new Date(time);
+    return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}
+
 /** A word of a command line. */
 export const shellWord = (text: string): string => /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

@@ -143,3 +143,38 @@ export function checkJson(text: string): JsonCheck {
 
 /** The text with one switch turned and all else as it was. */
 export const turn = (text: string, { start, value }: JsonSwitch): string => text.slice(0, start) + String(!value) + text.slice(start + String(value).length);
+
+const token = /\s*("(?:[^"\\\n]|\\.)*"|\/\/[^\r\n]*|\/\*[^]*?\*\/|[{}[\],:]|true|false|null|-?\d[\d.eE+-]*)/y;
+
+/** An object or array with one value a line; null for other text. Numbers, escapes and comments stay as they are written. */
+export function indented(text: string): string | null {
+    const tokens: string[] = [];
+    const end = text.trimEnd().length;
+    for (token.lastIndex = 0; token.lastIndex < end;) {
+        const found = token.exec(text);
+        if (found === null) {
+            return null;
+        }
+
+        tokens.push(found[1]!);
+    }
+
+    const opens = (one: string | undefined) => one === '{' || one === '[';
+    const closes = (one: string | undefined) => one === '}' || one === ']';
+    const isComment = (one: string | undefined) => one?.startsWith('/') === true;
+    let [result, depth] = ['', 0];
+    for (const [i, one] of tokens.entries()) {
+        const before = tokens[i - 1];
+        depth -= closes(one) ? 1 : 0;
+        if (depth < 0 || depth > maxDepth || (depth === 0 && !opens(one) && !closes(one) && !isComment(one))) {
+            return null;
+        }
+
+        const startsLine = isComment(before) || isComment(one) || before === ',' || opens(before) !== closes(one);
+        const isValue = one !== ',' && one !== ':' && !closes(one);
+        result += (i === 0 ? '' : startsLine ? `\n${'  '.repeat(depth)}` : isValue ? ' ' : '') + one;
+        depth += opens(one) ? 1 : 0;
+    }
+
+    return depth === 0 && tokens.some(opens) ? result : null;
+}

@@ -1,5 +1,5 @@
 import { render } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import 'uplot/dist/uPlot.min.css';
 import './style.css';
 import { me, Problem, whoAmI } from './api';
@@ -7,6 +7,7 @@ import { bytesOf, idOf } from './bytes';
 import { asProblem, LevelMark } from './parts';
 import { AuditPage } from './pages/audit';
 import { ComparePage } from './pages/compare';
+import { FlagPage } from './pages/flag';
 import { FlagsPage } from './pages/flags';
 import { HubPage } from './pages/hub';
 import { KeyPage } from './pages/key';
@@ -17,11 +18,11 @@ import { OverviewPage } from './pages/overview';
 import { RegionPage } from './pages/region';
 import { signIn, SignInPage } from './pages/signin';
 import { WatchPage } from './pages/watch';
-import { go, route } from './router';
+import { go, route, to } from './router';
 import { plainKey } from './shown';
 import { level, lost, now, overview, silence, watchOverview } from './state';
 
-const links: [string, string][] = [['', 'Overview'], ['hub', 'Hub'], ['keyspaces', 'Keyspaces'], ['audit', 'Audit'], ['compare', 'Compare']];
+const links: [string, string][] = [['', 'Overview'], ['hub', 'Hub'], ['keyspaces', 'Keyspaces'], ['flags', 'Flags'], ['audit', 'Audit'], ['compare', 'Compare']];
 
 function Page() {
     const [first, second, third, ...rest] = route.value.path;
@@ -32,20 +33,35 @@ function Page() {
     if (first === 'keyspaces' && second) {
         // Empty parts of the address are parts of the key.
         return third === 'key' ? <KeyPage key={route.value.path.join('/')} keyspace={second} id={idOf(bytesOf(rest.join('/')))} />
+            : third === 'flag' ? <FlagPage key={route.value.path.join('/')} keyspace={second} id={idOf(bytesOf(rest.join('/')))} />
             : third === 'watch' ? <WatchPage key={second} keyspace={second} />
             : third === 'flags' ? <FlagsPage key={second} keyspace={second} />
             : <KeysPage key={second} keyspace={second} />;
     }
 
-    return first === 'hub' ? <HubPage /> : first === 'keyspaces' ? <KeyspacesPage /> : first === 'audit' ? <AuditPage /> : first === 'compare' ? <ComparePage /> : <OverviewPage />;
+    if (first === 'keyspaces' || first === 'flags') {
+        return <KeyspacesPage key={first} isForFlags={first === 'flags'} />;
+    }
+
+    return first === 'hub' ? <HubPage /> : first === 'audit' ? <AuditPage /> : first === 'compare' ? <ComparePage /> : <OverviewPage />;
 }
 
 function Header() {
-    const here = route.value.path[0] === 'regions' ? '' : route.value.path[0];
+    const [first, second, third] = route.value.path;
+    const isFlags = first === 'keyspaces' && (third === 'flags' || third === 'flag');
+    const here = isFlags ? 'flags' : first === 'regions' ? '' : first;
+
+    // Flags leads back to the keyspace whose flags were open last.
+    const flags = useRef('#/flags');
+    flags.current = isFlags ? to.flags(second!) : flags.current;
     return (
         <header class="top">
             <a class="status" href="#/"><LevelMark level={level.value} /><b>Quicksilver</b></a>
-            <nav aria-label="Pages">{links.map(([path, name]) => <a key={path} href={`#/${path}`} aria-current={here === path ? 'page' : undefined}>{name}</a>)}</nav>
+            <nav aria-label="Pages">
+                {links.map(([path, name]) => (
+                    <a key={path} href={path === 'flags' ? flags.current : `#/${path}`} aria-current={here === path ? 'page' : undefined}>{name}</a>
+                ))}
+            </nav>
             <span class="grow" />
             <span class="who" title={`Version ${me.value!.version}`}>{!me.value!.mayWrite && <span class="tag">read only</span>}{me.value!.name}</span>
         </header>
@@ -72,7 +88,7 @@ function Lost() {
 /** What the view is about, for tabs and the history of the browser. */
 function titleOf([first, second, third, ...rest]: string[]): string {
     const page = links.find(([path]) => path === first)?.[1] ?? 'Overview';
-    return second === undefined || second === '' ? page : third === 'key' ? `${plainKey(idOf(bytesOf(rest.join('/'))))} · ${second}` : first === 'regions' && third ? third : second;
+    return second === undefined || second === '' ? page : third === 'key' || third === 'flag' ? `${plainKey(idOf(bytesOf(rest.join('/'))))} · ${second}` : first === 'regions' && third ? third : second;
 }
 
 function App({ failure }: { failure: Problem | null }) {

@@ -1,6 +1,6 @@
 // The view is in the address behind the `#`: it can be sent to a colleague, no server has to know it, and keys are in no server's log.
 import { signal } from '@preact/signals';
-import { bytesOf, idOf, type KeyId } from './bytes';
+import { bytesOf, idOf, idOfText, type KeyId } from './bytes';
 
 export interface Route {
     /** Parts between slashes, as they stand in the address. */
@@ -40,6 +40,9 @@ addEventListener('hashchange', () => {
 /** A parameter that is a key or a part of one. */
 export const keyIn = (from: Route, name: string): KeyId => idOf(bytesOf(from.query.get(name) ?? ''));
 
+/** A parameter that is text. */
+export const textIn = (from: Route, name: string): string => new TextDecoder().decode(bytesOf(from.query.get(name) ?? ''));
+
 const withQuery = (path: string, query: Record<string, string>): string => {
     const parts = Object.entries(query).filter(([, value]) => value !== '').map(([name, value]) => `${name}=${value}`);
     return parts.length > 0 ? `${path}?${parts.join('&')}` : path;
@@ -48,9 +51,11 @@ const withQuery = (path: string, query: Record<string, string>): string => {
 export const to = {
     region: (region: string) => `#/regions/${region}`,
     node: (region: string, node: string) => `#/regions/${region}/${node}`,
-    keys: (keyspace: string, prefix: KeyId = '', separator = '') => withQuery(`#/keyspaces/${keyspace}/keys`, { prefix, sep: separator }),
+    keys: (keyspace: string, prefix: KeyId = '', separator = '', find = '') =>
+        withQuery(`#/keyspaces/${keyspace}/keys`, { prefix, sep: separator, find: idOfText(find) }),
     key: (keyspace: string, key: KeyId) => `#/keyspaces/${keyspace}/key/${key}`,
-    flags: (keyspace: string, prefix: KeyId = '') => withQuery(`#/keyspaces/${keyspace}/flags`, { prefix }),
+    flags: (keyspace: string, prefix: KeyId = '', find = '') => withQuery(`#/keyspaces/${keyspace}/flags`, { prefix, find: idOfText(find) }),
+    flag: (keyspace: string, key: KeyId) => `#/keyspaces/${keyspace}/flag/${key}`,
     audit: (keyspace = '', principal = '') => withQuery('#/audit', { keyspace: encodeURIComponent(keyspace), principal: encodeURIComponent(principal) }),
     watch: (keyspace: string, prefix: KeyId = '') => withQuery(`#/keyspaces/${keyspace}/watch`, { prefix }),
 };

@@ -1,217 +1,177 @@
-import { useRef, useState } from 'preact/hooks';
-import { get, me, post, type Problem } from '../api';
-import { bytesOf, field, idOf, idOfText, isEqual, type KeyId, toText } from '../bytes';
-import { type Attempt, type Entry, entryOf, isConflict, isUncertain, newAttempt, write } from '../data';
-import { Difference } from '../diff';
-import { flagOf, switched, withPercent } from '../flag';
-import { count } from '../format';
+// The flags of a keyspace: who has each, and the two changes that are made most often.
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { me, type Problem } from '../api';
+import { fromBase64, idOfBase64, idOfText, type KeyId } from '../bytes';
+import { newAttempt, write } from '../data';
+import { refreshSeconds, useDraft } from '../flags/draft';
+import { OnSwitch, Percent } from '../flags/fields';
+import { hasReview, Review, Words } from '../flags/review';
+import { type Listed, listFlags, previewFlag, type User } from '../flags/routes';
+import { nameOf, Outcome, prefixesOf, UserForm } from '../flags/user';
+import { count, many, zone } from '../format';
 import { useLoaded } from '../load';
-import { asProblem, Failure, Switch } from '../parts';
-import { go, keyIn, route, to } from '../router';
+import { asProblem, Failure } from '../parts';
+import { go, keyIn, route, textIn, to } from '../router';
 import { plainKey, Shown, ShownKey } from '../shown';
-
-const pageSize = 200;
-const refreshSeconds = 3;
-
-/** What OFREP says of one flag. */
-interface Evaluation {
-    key: string;
-    value?: unknown;
-    variant?: string;
-    reason?: string;
-    errorCode?: string;
-    errorDetails?: string;
-    metadata?: { enabled?: boolean };
-}
-
-interface User {
-    targetingKey: string;
-    groups: string[];
-}
-
-async function readFlags(keyspace: string, prefix: KeyId, stop: AbortSignal) {
-    const page = await get<{ entries: Record<string, unknown>[]; cursor?: string }>(`v1/${keyspace}?limit=${pageSize}&prefix=${prefix}`, stop);
-    return { rows: page.entries.map(json => ({ id: idOf(field(json, 'key')!), entry: entryOf(json) })), hasMore: page.cursor !== undefined };
-}
-
-async function evaluate(keyspace: string, user: User): Promise<Map<string, Evaluation>> {
-    const { flags } = await (await post(`flags/${keyspace}/ofrep/v1/evaluate/flags`, { context: user })).json() as { flags: Evaluation[] };
-    return new Map(flags.map(flag => [idOfText(flag.key), flag]));
-}
+import { LastChange, type Summary, useSummaries } from '../summaries';
 
 export function FlagsPage({ keyspace }: { keyspace: string }) {
     const prefix = keyIn(route.value, 'prefix');
+    const find = textIn(route.value, 'find');
     const [user, setUser] = useState<User | null>(null);
-    const flags = useLoaded(stop => readFlags(keyspace, prefix, stop), [keyspace, prefix], refreshSeconds);
+    const [isCreating, setCreating] = useState(false);
 
-    // Also without a change: a time window opens, or the node that evaluates catches up.
-    const tried = useLoaded(async () => user === null ? null : evaluate(keyspace, user), [keyspace, user], user === null ? 0 : refreshSeconds);
-    const refresh = () => {
-        flags.again();
-        tried.again();
+    // Where each page after the first starts, for one search.
+    const [pages, setPages] = useState<{ of: string; starts: string[] }>({ of: '', starts: [] });
+    const search = JSON.stringify([prefix, find]);
+    const starts = pages.of === search ? pages.starts : [];
+    const turn = (next: string[]) => {
+        setPages({ of: search, starts: next });
+        scrollTo(0, 0);
     };
-    const rows = flags.value?.rows;
+
+    // Also without a change: a time window opens. A search scans many keys, so it waits for the next letter, and is repeated less often.
+    const loaded = useLoaded(async stop => {
+        await new Promise(resolve => setTimeout(resolve, find === '' ? 0 : 150));
+        return { user, ...await listFlags(keyspace, prefix, find, starts.at(-1) ?? '', user, stop) };
+    }, [keyspace, search, starts, user], find === '' ? refreshSeconds : 5 * refreshSeconds);
+
+    // The rows stay while the next ones are read, and with them what is being edited.
+    const last = useRef(loaded.value);
+    const page = last.current = loaded.value ?? last.current;
+    const rows = page?.flags.map(flag => ({ ...flag, id: idOfBase64(flag.key) })) ?? [];
+    const summaryOf = useSummaries(keyspace, rows);
+    const tried = page?.user ?? null;
     return (
         <main>
-            <nav class="crumbs" aria-label="Where this is"><a href="#/keyspaces">Keyspaces</a><a href={to.keys(keyspace)}>{keyspace}</a></nav>
-            <h1>Flags</h1>
+            <nav class="crumbs" aria-label="Where this is"><a href="#/flags">Flags of all keyspaces</a></nav>
+            <h1>Flags in <a href={to.keys(keyspace)}>{keyspace}</a>{prefix !== '' && <> <span class="soft">›</span> <ShownKey id={prefix} /></>}</h1>
             <div class="bar">
-                <input type="search" aria-label="Flags that begin with" placeholder="Flags that begin with …" value={toText(bytesOf(prefix)) ?? plainKey(prefix)} spellcheck={false} autocapitalize="off"
-                    onInput={event => go(to.flags(keyspace, idOfText(event.currentTarget.value)), true)} />
+                <input type="search" aria-label="Find flags" placeholder="Any part of a name" value={find} spellcheck={false} autocapitalize="off"
+                    onInput={event => go(to.flags(keyspace, prefix, event.currentTarget.value), true)} />
+                {me.value?.mayWrite && <button type="button" class="main" onClick={() => setCreating(true)}>New flag</button>}
                 <span class="grow" />
-                <UserForm tryUser={setUser} />
+                <span class="soft">Times are in {zone}</span>
             </div>
-            <Failure problem={flags.problem} />
-            <Failure problem={tried.problem} />
-            {rows === undefined ? flags.problem === null && <p class="none">Reading …</p> : rows.length > 0 && (
-                <table class="flags">
-                    <thead><tr><th>Flag</th><th>State</th><th>Users</th><th class="more">Other rules</th>{user !== null && <th>For <Shown of={user.targetingKey} /></th>}</tr></thead>
+            <details class="try" open={innerWidth > 640}>
+                <summary>Try a user</summary>
+                <UserForm prefixes={prefixesOf(rows.map(row => plainKey(row.id)))} tryUser={setUser} />
+            </details>
+            <Failure problem={loaded.problem} />
+            {page === null ? loaded.problem === null && <p class="none">Reading …</p> : rows.length > 0 && (
+                <table class="flags" aria-busy={loaded.value === null}>
+                    <thead>
+                        <tr>
+                            <th>Flag</th><th>State</th><th>Rollout</th><th>Who has it</th><th>Last change</th>
+                            {tried !== null && <th class="outcome">For <Shown of={nameOf(tried)} /></th>}
+                        </tr>
+                    </thead>
                     <tbody>
-                        {rows.map(({ id, entry }) => <FlagRow key={id} keyspace={keyspace} id={id} latest={entry} refresh={refresh} result={user === null ? undefined : tried.value?.get(id) ?? null} />)}
+                        {rows.map(row => <FlagRow key={row.id} keyspace={keyspace} flag={row} summary={summaryOf(row)} user={tried} refresh={loaded.again} />)}
                     </tbody>
                 </table>
             )}
-            {rows?.length === 0 && <p class="none">{prefix === '' ? 'This keyspace is empty. A flag is a key with the value on or off, or with a definition in JSON.' : 'No flag begins like that.'}</p>}
-            {flags.value?.hasMore && <p class="none">There are more flags. Type the beginning of a name to see them.</p>}
+            {page !== null && rows.length === 0 && (
+                <p class="none" role="status">
+                    {page.next !== null ? 'No match so far. There are more keys to search.' : find === '' ? 'There are no flags here yet.' : 'No name contains that.'}
+                </p>
+            )}
+            {page !== null && (starts.length > 0 || page.next !== null) && (
+                <div class="bar">
+                    <button type="button" disabled={starts.length === 0} onClick={() => turn(starts.slice(0, -1))}>Previous page</button>
+                    <button type="button" disabled={page.next === null || loaded.value === null} onClick={() => turn([...starts, page.next!])}>Next page</button>
+                    <span class="soft">Page {count(starts.length + 1)}, {many(rows.length, 'flag')}</span>
+                </div>
+            )}
+            {isCreating && <NewFlag keyspace={keyspace} proposal={plainKey(prefix) + find} close={() => setCreating(false)} />}
         </main>
     );
 }
 
-function UserForm({ tryUser }: { tryUser: (user: User) => void }) {
-    const [name, setName] = useState('');
-    const [groups, setGroups] = useState('');
-    return (
-        <form class="bar" onSubmit={event => {
-            event.preventDefault();
-            tryUser({ targetingKey: name, groups: groups.split(',').map(group => group.trim()).filter(group => group !== '') });
-        }}>
-            <input aria-label="User" placeholder="User" value={name} onInput={event => setName(event.currentTarget.value)} spellcheck={false} autocapitalize="off" />
-            <input aria-label="Groups" placeholder="Groups, with commas" value={groups} onInput={event => setGroups(event.currentTarget.value)} spellcheck={false} autocapitalize="off" />
-            <button disabled={name === ''}>Try this user</button>
-        </form>
-    );
-}
-
-/** A change that is not saved yet, with the entry that it was made from: that revision is the condition of the write. */
-interface Edit {
-    of: Entry;
-    isTurned: boolean;
-
-    /** As typed; null if it was not. */
-    percent: string | null;
-}
-
-const isPercent = (text: string): boolean => /^\d+(\.\d+)?$/.test(text) && Number(text) <= 100;
-
-function valueOf({ of, isTurned, percent }: Edit, id: KeyId): Uint8Array {
-    const value = isTurned ? switched(of.value) : of.value;
-    return percent === null || !isPercent(percent) || Number(percent) === flagOf(value)!.percent ? value : withPercent(value, toText(bytesOf(id)) ?? plainKey(id), Number(percent));
-}
-
 interface RowProps {
     keyspace: string;
-    id: KeyId;
-    latest: Entry;
-
-    /** Undefined while no user is tried; null without a result. */
-    result: Evaluation | null | undefined;
+    flag: Listed & { id: KeyId };
+    summary: Summary | null;
+    user: User | null;
     refresh: () => void;
 }
 
-function FlagRow({ keyspace, id, latest, result, refresh }: RowProps) {
-    const [edit, setEdit] = useState<Edit | null>(null);
-    const [written, setWritten] = useState<Entry | null>(null);
-    const [busy, setBusy] = useState(false);
-    const [problem, setProblem] = useState<Problem | null>(null);
-
-    // Kept while the outcome is uncertain, so that a second try cannot write twice.
-    const attempt = useRef<Attempt | null>(null);
-
-    // The list has the entry from before a save until it is read again.
-    const before = useRef(0);
-    const current = written !== null && latest.revision === before.current ? written : latest;
-    const value = edit === null ? current.value : valueOf(edit, id);
-    const flag = flagOf(value);
-    const name = plainKey(id);
-    const change = (next: Partial<Edit> | null) => {
-        if (!busy) {
-            attempt.current = null;
-            setProblem(null);
-            setEdit(next === null ? null : { of: current, isTurned: false, percent: null, ...isOpen ? edit : {}, ...next });
-        }
-    };
-    const isWrong = edit !== null && edit.percent !== null && !isPercent(edit.percent) && (edit.percent !== '' || flagOf(edit.of.value)!.percent !== null);
-    const isOpen = edit !== null && (isWrong || !isEqual(value, edit.of.value));
-    const save = async ({ of }: Edit) => {
-        setBusy(true);
-        setProblem(null);
-        attempt.current ??= newAttempt(of);
-        try {
-            const revision = await write(keyspace, id, value, of, attempt.current);
-            before.current = of.revision;
-            setWritten({ ...of, value, revision });
-            setEdit(null);
-        } catch (error) {
-            const failure = asProblem(error);
-            setProblem(failure);
-            if (isConflict(failure)) {
-                setEdit(null);
-            }
-        } finally {
-            setBusy(false);
-            refresh();
-        }
-    };
-
-    // An edit that changes nothing must not hide what others save.
-    const shown = isOpen ? flag : flagOf(current.value);
-    const typed = edit !== null && (isOpen || edit.of.revision === current.revision) ? edit.percent : null;
-    const columns = result === undefined ? 4 : 5;
+function FlagRow({ keyspace, flag, summary, user, refresh }: RowProps) {
+    const draft = useDraft(keyspace, flag.id, flag.revision, refresh);
+    const { view } = flag;
+    const percent = draft.fields.audience?.percent ?? view.percent;
+    const name = plainKey(flag.id);
+    const mayWrite = me.value?.mayWrite;
     return (
         <>
-            <tr>
-                <th scope="row" class="long"><a href={to.key(keyspace, id)}><ShownKey id={id} /></a>{shown?.description && <small><Shown of={shown.description} /></small>}</th>
-                {shown === null ? <td colSpan={2} class="soft">{latest.large !== null || latest.value.length > 64 * 1024 ? 'too large to show' : 'not a flag'}</td> : me.value?.mayWrite ? (
-                    <>
-                        <td><Switch on={shown.isOn} name={`${name} is on`} label={shown.isOn ? 'on' : 'off'} change={() => change({ isTurned: !(isOpen && edit.isTurned) })} /></td>
-                        <td>
-                            <input inputMode="decimal" aria-label={`Percentage of ${name}`} placeholder={shown.rules.length === 0 ? 'all' : ''} value={typed ?? shown.percent ?? ''}
-                                onInput={event => change({ percent: event.currentTarget.value })} /> %
-                        </td>
-                    </>
-                ) : <><td>{shown.isOn ? 'on' : 'off'}</td><td>{shown.percent !== null ? `${shown.percent} %` : shown.rules.length === 0 && 'all'}</td></>}
-                <td class="more soft"><Shown of={shown?.rules.join(', ') ?? ''} /></td>
-                {result !== undefined && <td>{result !== null && <Result of={result} />}</td>}
+            <tr class={hasReview(draft) ? 'open' : undefined}>
+                <th scope="row" class="long">
+                    <a href={to.flag(keyspace, flag.id)}><ShownKey id={flag.id} /></a>
+                    {view.description && <small><Shown of={view.description} /></small>}
+                </th>
+                <td class="state">{mayWrite ? <OnSwitch draft={draft} view={view} name={name} /> : view.isOn !== null && (view.isOn ? 'on' : 'off')}</td>
+                <td class="rollout">
+                    {percent !== null && (mayWrite
+                        ? <Percent name={`Percentage of ${name}`} value={percent} change={text => draft.set({ audience: { percent: text } })} />
+                        : `${percent} %`)}
+                </td>
+                <td>
+                    <Words of={view} />
+                    {view.warnings.length > 0 && <a class="warned" href={to.flag(keyspace, flag.id)}>{many(view.warnings.length, 'warning')}</a>}
+                </td>
+                <td class="change"><LastChange of={summary} /></td>
+                {user !== null && <td class="outcome">{flag.result === null ? <span class="soft">another prefix</span> : <Outcome of={flag.result} />}</td>}
             </tr>
-            {(isOpen || problem !== null) && (
-                <tr class="inside">
-                    <td colSpan={columns}>
-                        <div class="preview">
-                            {isWrong ? <p class="notice attention" role="status">A percentage is a number from 0 to 100.</p> : isOpen && <Difference old={edit.of.value} next={value} />}
-                            {problem !== null && isConflict(problem)
-                                ? <p class="notice attention" role="alert">Somebody else changed this flag meanwhile, so your change was not saved. This is the flag at revision {count(current.revision)}.</p>
-                                : <Failure problem={problem}>{problem !== null && isUncertain(problem) && ' The change may have happened. Save again: it takes effect only once.'}</Failure>}
-                            {isOpen && (
-                                <div class="buttons left">
-                                    <button type="button" class="main" disabled={busy || isWrong} onClick={() => void save(edit)}>{busy ? 'Saving …' : 'Save'}</button>
-                                    <button type="button" disabled={busy} onClick={() => change(null)}>Discard</button>
-                                </div>
-                            )}
-                        </div>
-                    </td>
-                </tr>
+            {(hasReview(draft) || draft.problem !== null) && (
+                <tr class="inside"><td colSpan={user === null ? 5 : 6}><Failure problem={draft.problem} /><Review draft={draft} /></td></tr>
             )}
         </>
     );
 }
 
-const reasons: Record<string, string> = { DISABLED: 'switched off', STATIC: 'for all', SPLIT: 'by percentage', TARGETING_MATCH: 'by its rules' };
+function NewFlag({ keyspace, proposal, close }: { keyspace: string; proposal: string; close: () => void }) {
+    const dialog = useRef<HTMLDialogElement>(null);
+    const [name, setName] = useState(proposal);
+    const [description, setDescription] = useState('');
+    const [busy, setBusy] = useState(false);
+    const [problem, setProblem] = useState<Pick<Problem, 'message'> | null>(null);
+    useEffect(() => dialog.current!.showModal(), []);
+    const create = async () => {
+        const id = idOfText(name.trim());
+        setBusy(true);
+        setProblem(null);
+        try {
+            const preview = await previewFlag(keyspace, id, { value: null, fields: { description: description.trim() }, isOn: null });
+            const refusal = preview.entry === null ? preview.refusal : 'A flag with this name exists already.';
+            if (refusal !== null) {
+                setProblem({ message: refusal });
+                return;
+            }
 
-function Result({ of }: { of: Evaluation }) {
-    if (of.errorCode !== undefined) {
-        return <span class="bad"><Shown of={of.errorDetails ?? of.errorCode} /></span>;
-    }
-
-    const isOn = of.metadata?.enabled ?? of.value === true;
-    return <><b>{isOn ? 'on' : 'off'}{of.variant !== undefined && <>, variant <Shown of={of.variant} /></>}</b> <small>{reasons[of.reason ?? '']}</small></>;
+            await write(keyspace, id, fromBase64(preview.value), null, newAttempt(null));
+            go(to.flag(keyspace, id));
+        } catch (error) {
+            setProblem(asProblem(error));
+        } finally {
+            setBusy(false);
+        }
+    };
+    return (
+        <dialog ref={dialog} onClose={close} aria-labelledby="question">
+            <form onSubmit={event => {
+                event.preventDefault();
+                void create();
+            }}>
+                <h2 id="question">New flag</h2>
+                <label>Name<input value={name} onInput={event => setName(event.currentTarget.value)} autocomplete="off" spellcheck={false} autocapitalize="off" /></label>
+                <label>Description<input value={description} onInput={event => setDescription(event.currentTarget.value)} autocomplete="off" /></label>
+                <p class="soft">Use the name that the application asks for. The flag is off until you switch it on.</p>
+                {problem !== null && <p class="notice failed" role="alert"><Shown of={problem.message} /></p>}
+                <div class="buttons">
+                    <button type="button" onClick={() => dialog.current!.close()}>Cancel</button>
+                    <button class="main" disabled={busy || name.trim() === ''}>Create</button>
+                </div>
+            </form>
+        </dialog>
+    );
 }

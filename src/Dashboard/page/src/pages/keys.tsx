@@ -1,11 +1,12 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { me, Problem } from '../api';
-import { bytesOf, idOf, idOfText, type KeyId, toText } from '../bytes';
-import { list, type Place, type Row } from '../data';
-import { count, moment } from '../format';
+import { bytesOf, idOf, idOfText, type KeyId } from '../bytes';
+import { type KeyRow, list, type Place, type Row, search } from '../data';
+import { moment } from '../format';
 import { asProblem, Failure } from '../parts';
-import { go, keyIn, route, to } from '../router';
+import { go, keyIn, route, textIn, to } from '../router';
 import { plainKey, ShownKey } from '../shown';
+import { LastChange, useSummaries, ValueStart } from '../summaries';
 
 const pageSize = 100;
 
@@ -13,7 +14,7 @@ const separators: [string, string][] = [['/', 'Folders end with /'], ['.', 'Fold
 
 const idOfRow = (row: Row): KeyId => 'folder' in row ? row.folder : row.id;
 
-/** Up to and with the last separator: what is open while somebody types the rest. */
+/** Up to and with the last separator. */
 function openFolder(prefix: KeyId, separator: string): KeyId {
     const bytes = bytesOf(prefix);
     return separator === '' ? '' : idOf(bytes.subarray(0, bytes.lastIndexOf(separator.charCodeAt(0)) + 1));
@@ -21,6 +22,7 @@ function openFolder(prefix: KeyId, separator: string): KeyId {
 
 export function KeysPage({ keyspace }: { keyspace: string }) {
     const prefix = keyIn(route.value, 'prefix');
+    const find = textIn(route.value, 'find');
     const chosen = route.value.query.get('sep') || '/';
     const separator = chosen === 'none' ? '' : chosen;
     const [rows, setRows] = useState<Row[] | null>(null);
@@ -31,7 +33,9 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
         owner.current?.abort();
         const mine = owner.current = new AbortController();
         try {
-            const listing = await list(keyspace, prefix, separator, from, pageSize, mine.signal);
+            const listing = find === ''
+                ? await list(keyspace, prefix, separator, from, pageSize, mine.signal)
+                : await search(keyspace, prefix, find, from, pageSize, mine.signal);
             setRows(old => from === null ? listing.rows : [...old ?? [], ...listing.rows]);
             setNext(listing.next);
             setProblem(null);
@@ -48,26 +52,28 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
             clearTimeout(timer);
             owner.current?.abort();
         };
-    }, [keyspace, prefix, separator]);
-    const see = (id: KeyId, by = chosen, instead = false) => go(to.keys(keyspace, id, by === '/' ? '' : by), instead);
+    }, [keyspace, prefix, separator, find]);
+    const summaryOf = useSummaries(keyspace, rows?.filter((row): row is KeyRow => 'id' in row) ?? []);
+    const see = (text: string, by: string) => go(to.keys(keyspace, prefix, by === '/' ? '' : by, text), true);
     const folder = openFolder(prefix, separator);
     const up = openFolder(idOf(bytesOf(folder).slice(0, -1)), separator);
-    const text = toText(bytesOf(prefix));
+    const typed = prefix + idOfText(find);
     return (
         <main>
             <nav class="crumbs" aria-label="Where this is"><a href="#/keyspaces">Keyspaces</a></nav>
-            <h1><a href={to.keys(keyspace)}>{keyspace}</a></h1>
+            <h1><a href={to.keys(keyspace)}>{keyspace}</a>{prefix !== '' && <> <span class="soft">›</span> <ShownKey id={prefix} /></>}</h1>
             <form class="bar" onSubmit={event => {
                 event.preventDefault();
-                if (prefix !== '') {
-                    go(to.key(keyspace, prefix));
+                if (typed !== '') {
+                    go(to.key(keyspace, typed));
                 }
             }}>
-                <input type="search" autofocus class="key" aria-label="Keys that begin with" placeholder="Keys that begin with …" value={text ?? plainKey(prefix)} readOnly={text === null} spellcheck={false} autocapitalize="off"
-                    onInput={event => see(idOfText(event.currentTarget.value), chosen, true)} />
-                <button disabled={prefix === ''}>{me.value?.mayWrite ? 'Open or create this key' : 'Open this key'}</button>
+                <input type="search" autofocus class="key" aria-label="Find keys" value={find} spellcheck={false} autocapitalize="off"
+                    placeholder={prefix === '' ? 'Any part of a name' : `Any part of a name in ${plainKey(prefix)}`}
+                    onInput={event => see(event.currentTarget.value, chosen)} />
+                <button disabled={typed === ''}>{me.value?.mayWrite ? 'Open or create this key' : 'Open this key'}</button>
                 <span class="grow" />
-                <select aria-label="Folders" value={chosen} onChange={event => see(prefix, event.currentTarget.value, true)}>
+                <select aria-label="Folders" value={chosen} onChange={event => see(find, event.currentTarget.value)}>
                     {separators.map(([value, name]) => <option key={value} value={value}>{name}</option>)}
                 </select>
                 <a class="button" href={to.flags(keyspace, prefix)}>Flags</a>
@@ -77,7 +83,7 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
             <Failure problem={problem}> <button type="button" onClick={() => void load(null)}>Try again</button></Failure>
             {rows === null ? problem === null && <p class="none">Reading …</p> : (
                 <table class="keys">
-                    <thead><tr><th>Key</th><th class="n">Revision</th><th class="n">Expires</th></tr></thead>
+                    <thead><tr><th>Key</th><th>Value</th><th class="more">Last change</th></tr></thead>
                     <tbody>
                         {folder !== '' && <tr><th scope="row"><a class="folder" href={to.keys(keyspace, up, chosen === '/' ? '' : chosen)}>.. <span class="soft">up</span></a></th><td colSpan={2} /></tr>}
                         {rows.map(row => (
@@ -87,15 +93,19 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
                                         ? <a class="folder" href={to.keys(keyspace, row.folder, chosen === '/' ? '' : chosen)}><Name id={row.folder} within={folder} /></a>
                                         : <a href={to.key(keyspace, row.id)}><Name id={row.id} within={folder} /></a>}
                                 </th>
-                                <td class="n">{'folder' in row ? '' : count(row.revision)}</td>
-                                <td class="n">{'folder' in row || row.expiresAt === null ? '' : moment(row.expiresAt)}</td>
+                                <td class="start">{'id' in row && <ValueStart of={summaryOf(row)} />}</td>
+                                <td class="more change">
+                                    {'id' in row && <LastChange of={summaryOf(row)} />}
+                                    {'id' in row && row.expiresAt !== null && <div>expires {moment(row.expiresAt)}</div>}
+                                </td>
                             </tr>
                         ))}
                     </tbody>
                 </table>
             )}
-            {rows?.length === 0 && next === null && <p class="none">{prefix === '' ? 'This keyspace is empty.' : 'No key begins like that.'}</p>}
-            {next !== null && <button type="button" class="quiet" onClick={() => void load(next)}>Show more</button>}
+            {rows?.length === 0 && next === null && <p class="none">{find !== '' ? 'No name contains that.' : prefix === '' ? 'This keyspace is empty.' : 'No key begins like that.'}</p>}
+            {rows?.length === 0 && next !== null && <p class="none">No match so far. There are more keys to search.</p>}
+            {next !== null && <button type="button" class="quiet" onClick={() => void load(next)}>{find === '' ? 'Show more' : 'Search further'}</button>}
         </main>
     );
 }

@@ -8,7 +8,10 @@ import { go, route, to } from '../router';
 const pageSize = 200;
 const isName = (text: string) => /^[a-z0-9][a-z0-9._-]{0,62}$/.test(text);
 
-export function KeyspacesPage() {
+/** @param isForFlags Whether a keyspace leads to its flags, and not to its keys. */
+export function KeyspacesPage({ isForFlags }: { isForFlags: boolean }) {
+    const open = isForFlags ? to.flags : to.keys;
+    const mayDelete = me.value?.mayWrite && !isForFlags;
     const [found, setFound] = useState<Keyspace[] | null>(null);
     const [next, setNext] = useState<string | null>(null);
     const [problem, setProblem] = useState<Problem | null>(null);
@@ -48,22 +51,23 @@ export function KeyspacesPage() {
     const create = async () => {
         try {
             await createKeyspace(prefix);
-            go(to.keys(prefix));
+            go(open(prefix));
         } catch (error) {
             setProblem(asProblem(error));
         }
     };
     return (
         <main>
-            <h1>Keyspaces</h1>
+            <h1>{isForFlags ? 'Flags' : 'Keyspaces'}</h1>
+            {isForFlags && <p>Choose the keyspace that your application reads its flags from.</p>}
             <form class="bar" onSubmit={event => {
                 event.preventDefault();
                 if (listed === prefix && found !== null && (isThere || (found.length === 1 && next === null))) {
-                    go(to.keys(found[0]!.name));
+                    go(open(found[0]!.name));
                 }
             }}>
-                <input type="search" autofocus aria-label="Names that begin with" placeholder={me.value?.mayWrite ? 'Find, or name a new one' : 'Find by name'} value={prefix} spellcheck={false} autocapitalize="off"
-                    onInput={event => go(`#/keyspaces?prefix=${encodeURIComponent(event.currentTarget.value)}`, true)} />
+                <input type="search" autofocus={!isForFlags} aria-label="Names that begin with" placeholder={me.value?.mayWrite ? 'Find, or name a new one' : 'Find by name'} value={prefix} spellcheck={false} autocapitalize="off"
+                    onInput={event => go(`#/${isForFlags ? 'flags' : 'keyspaces'}?prefix=${encodeURIComponent(event.currentTarget.value)}`, true)} />
                 {canCreate && <button type="button" class="main" onClick={() => void create()}>Create {prefix}</button>}
                 <span class="grow" />
                 <span class="soft">{found !== null && (next === null ? many(found.length, 'keyspace') : `the first ${count(found.length)}`)}</span>
@@ -71,13 +75,13 @@ export function KeyspacesPage() {
             <Failure problem={problem} />
             {found === null ? problem === null && <p class="none">Reading …</p> : (
                 <table>
-                    <thead><tr><th>Name</th><th class="n">Since revision</th>{me.value?.mayWrite && <th><span class="unseen">Actions</span></th>}</tr></thead>
+                    <thead><tr><th>Name</th><th class="n">Since revision</th>{mayDelete && <th><span class="unseen">Actions</span></th>}</tr></thead>
                     <tbody>
                         {found.map(keyspace => (
                             <tr key={keyspace.name}>
-                                <th scope="row"><a href={to.keys(keyspace.name)}>{keyspace.name}</a></th>
+                                <th scope="row"><a href={open(keyspace.name)}>{keyspace.name}</a></th>
                                 <td class="n">{count(keyspace.createdAt)}</td>
-                                {me.value?.mayWrite && <td class="actions"><button type="button" class="quiet" aria-label={`Delete ${keyspace.name}`} onClick={() => setGone(keyspace.name)}>Delete</button></td>}
+                                {mayDelete && <td class="actions"><button type="button" class="quiet" aria-label={`Delete ${keyspace.name}`} onClick={() => setGone(keyspace.name)}>Delete</button></td>}
                             </tr>
                         ))}
                     </tbody>

@@ -1,0 +1,103 @@
+using System.Text;
+using System.Text.Unicode;
+using Microsoft.AspNetCore.Http;
+using Quicksilver.Api;
+using Quicksilver.Client;
+using Quicksilver.Flags;
+using Quicksilver.Model;
+
+namespace Quicksilver.Dashboard;
+
+/// <summary>
+/// Gives the page the model of a flag: <c>POST /api/flags/KEYSPACE/list</c>, <c>/preview</c> and <c>/try</c>. None of them writes. The page
+/// saves the value of a preview below <c>/v1</c>, with the conditions, rights and log of any other change.
+/// </summary>
+internal sealed class FlagRoutes(TimeProvider time)
+{
+    public const string Root = "/api/flags";
+
+    /// <summary>Bounds the values that are in memory at once.</summary>
+    private const int MaxReadsAtOnce = 8;
+
+    /// <param name="User">For whom each flag is evaluated; null for no evaluation.</param>
+    private sealed record ListRequest(KeySearch Search, ViewerZone? Zone = null, TriedUser? User = null);
+
+    /// <param name="Result">Null without a user, and for a key outside the user's prefixes.</param>
+    private sealed record ListedFlag(ReadOnlyMemory<byte> Key, long Revision, FlagView View, TriedResult? Result);
+
+    /// <summary>
+    /// As <c>{"name":"checkout","user":"ada","groups":["staff"],"prefixes":["shop/"],"at":"2030-01-07T09:00:00Z"}</c>; only the name is required.
+    /// The answer is a <see cref="TriedResult"/>, also for an invalid flag, or 404 if the flag does not exist.
+    /// </summary>
+    /// <param name="Name">As the application asks for it: in any case, and without its prefix.</param>
+    /// <param name="Value">A draft that is evaluated instead of the saved flag.</param>
+    private sealed record TryRequest(
+        string Name, string? User = null, string[]? Groups = null, string[]? Prefixes = null, DateTimeOffset? At = null, byte[]? Value = null);
+
+    /// <summary>Null for an unknown route.</summary>
+    public async Task<object?> AnswerAsync(PageQuery query) => query.Route switch
+    {
+        "list" => await ListAsync(query).ConfigureAwait(false),
+        "preview" => await query.Read<FlagDraft>().PreviewAsync(query.Keyspace, time.GetUtcNow(), query.Cancellation).ConfigureAwait(false),
+        "try" => await TryAsync(query).ConfigureAwait(false),
+        _ => null,
+    };
+
+    private async Task<object> ListAsync(PageQuery query)
+    {
+        var request = query.Read<ListRequest>();
+        request.User?.ThrowIfUnusable();
+        var (now, zone) = (time.GetUtcNow(), ViewerZone.Find(request.Zone));
+        var found = await request.Search.RunAsync(query.Keyspace, query.Cancellation).ConfigureAwait(false);
+        var flags = new ListedFlag?[found.Rows.Count];
+        var options = new ParallelOptions { MaxDegreeOfParallelism = MaxReadsAtOnce, CancellationToken = query.Cancellation };
+        await Parallel.ForAsync(0, flags.Length, options, async (i, stop) =>
+        {
+            var key = found.Rows[i].Key;
+            if (await query.Keyspace.GetAsync(key, PageQuery.SmallValues, stop).ConfigureAwait(false) is not { } entry)
+            {
+                return;
+            }
+
+            var stored = new StoredFlag(new Row(key, entry));
+            var result = request.User is { } user && NameFor(user, key) is { } name
+                ? await user.EvaluateAsync((stored with { Name = name }).Read(), time).ConfigureAwait(false)
+                : null;
+            flags[i] = new(key.Memory, entry.Revision.Value, FlagView.Of(stored.Read(), stored.Text, now, zone), result);
+        }).ConfigureAwait(false);
+        return new { Flags = flags.OfType<ListedFlag>(), Next = found.Next?.Span.ToArray() };
+    }
+
+    /// <summary>Null if the application does not read the key.</summary>
+    private static string? NameFor(TriedUser user, Key key)
+    {
+        if (!Utf8.IsValid(key.Span))
+        {
+            return null;
+        }
+
+        var text = Encoding.UTF8.GetString(key.Span);
+        if (user.Prefixes is not { Length: > 0 } prefixes)
+        {
+            return text;
+        }
+
+        return KeyLayers.LayerOf(prefixes, text) is var layer and >= 0 ? KeyLayers.FlagNameOf(prefixes[layer], text) : null;
+    }
+
+    private async Task<TriedResult> TryAsync(PageQuery query)
+    {
+        var request = query.Read<TryRequest>();
+        var user = new TriedUser(request.User, request.Groups, request.Prefixes, request.At);
+        user.ThrowIfUnusable();
+        if (request.Value is { } draft)
+        {
+            return await user.EvaluateAsync(Flag.Read(request.Name, TextFile.TextOf(draft)), time).ConfigureAwait(false);
+        }
+
+        var finder = new FlagFinder(query.Keyspace, user.Prefixes ?? [], PageQuery.SmallValues);
+        var stored = await finder.FindAsync(request.Name, query.Cancellation).ConfigureAwait(false)
+            ?? throw new BadRequestException("The flag does not exist.", StatusCodes.Status404NotFound);
+        return await user.EvaluateAsync(stored.Read(), time).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,59 @@
+using Quicksilver.Flags;
+
+namespace Quicksilver.Dashboard;
+
+/// <summary>What the page shows of one version of a flag.</summary>
+/// <param name="IsOn">Its switch, also if it is invalid; null if it cannot be read at all.</param>
+/// <param name="Problem">Why it is invalid, as a sentence; else null.</param>
+/// <param name="Description">The start of what its author wrote about it.</param>
+/// <param name="Sentences">Who has it now, when that changes, and who gets which variant.</param>
+/// <param name="Percent">Of all users; null if it cannot be read.</param>
+internal sealed record FlagView(
+    bool? IsOn, bool CanSwitchOff, string? Problem, IReadOnlyList<string> Warnings, string? Description, IReadOnlyList<string> Sentences, double? Percent)
+{
+    private const int MaxDescriptionLength = 200;
+
+    /// <param name="text">What the flag was read from.</param>
+    public static FlagView Of(Flag flag, string? text, DateTimeOffset now, TimeZoneInfo zone)
+    {
+        var form = flag.Document is null ? null : FlagForm.Of(flag.Document);
+        var words = FlagDescription.Of(flag, now, zone);
+        var isValid = flag.Problem is null;
+        return new(
+            form is null || (!isValid && !form.Enabled) ? null : form.Enabled,
+            form is not null || FlagDocument.BeginsAsJson(text ?? ""),
+            isValid ? null : $"{char.ToUpperInvariant(flag.Problem![0])}{flag.Problem[1..]}.",
+            flag.Warnings,
+            form?.Description is { Length: > MaxDescriptionLength } whole ? $"{whole[..MaxDescriptionLength]} …" : form?.Description,
+            isValid ? [.. words.Later.Prepend(words.Now).Append(words.Variants).OfType<string>()] : [],
+            form?.Audience.Percent);
+    }
+}
+
+/// <summary>The time zone of a browser.</summary>
+/// <param name="Name">As <c>Europe/Berlin</c>.</param>
+/// <param name="OffsetMinutes">From UTC, now. It is used if this machine does not know the name.</param>
+internal sealed record ViewerZone(string Name, int OffsetMinutes)
+{
+    private const int MaxOffsetMinutes = 14 * 60;
+
+    /// <summary>UTC for null.</summary>
+    public static TimeZoneInfo Find(ViewerZone? zone)
+    {
+        if (zone is null)
+        {
+            return TimeZoneInfo.Utc;
+        }
+
+        // The name becomes the path of a file.
+        var isName = zone.Name.Length is > 0 and <= 64 && char.IsAsciiLetter(zone.Name[0])
+            && zone.Name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '/' or '_' or '-' or '+');
+        if (isName && TimeZoneInfo.TryFindSystemTimeZoneById(zone.Name, out var known))
+        {
+            return known;
+        }
+
+        var offset = TimeSpan.FromMinutes(Math.Clamp(zone.OffsetMinutes, -MaxOffsetMinutes, MaxOffsetMinutes));
+        return TimeZoneInfo.CreateCustomTimeZone("viewer", offset, null, null);
+    }
+}

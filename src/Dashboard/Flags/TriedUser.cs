@@ -1,0 +1,44 @@
+using System.Text;
+using Quicksilver.Api;
+using Quicksilver.Flags;
+
+namespace Quicksilver.Dashboard;
+
+/// <summary>For whom a flag is evaluated, in which application, and when.</summary>
+/// <param name="User">Null for an anonymous user.</param>
+/// <param name="Prefixes">With which the application reads, as layers. A percentage hashes the name without its prefix.</param>
+/// <param name="At">Null for now.</param>
+internal sealed record TriedUser(string? User = null, string[]? Groups = null, string[]? Prefixes = null, DateTimeOffset? At = null)
+{
+    // As in OFREP.
+    private const int MaxGroups = 256;
+    private const int MaxNameLength = 1_024;
+
+    private const int MaxPrefixes = 16;
+
+    public void ThrowIfUnusable()
+    {
+        string?[] names = [User ?? "", .. Groups ?? [], .. Prefixes ?? []];
+        if (Groups?.Length > MaxGroups || Prefixes?.Length > MaxPrefixes || names.Any(name => name is not { Length: <= MaxNameLength }))
+        {
+            throw new BadRequestException(
+                $"The limits are {MaxGroups} groups and {MaxPrefixes} prefixes. These and the user are texts of at most {MaxNameLength} characters.");
+        }
+    }
+
+    public async ValueTask<TriedResult> EvaluateAsync(Flag flag, TimeProvider time)
+    {
+        var result = await flag.EvaluateAsync(User, Groups ?? [], At is { } at ? new FixedTime(at) : time).ConfigureAwait(false);
+        var value = result.Value is null ? null : Encoding.UTF8.GetString(result.Value);
+        return new(result.IsEnabled, result.Reason, result.Variant, value, result.NeedsUser, result.Problem);
+    }
+
+    private sealed class FixedTime(DateTimeOffset now) : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => now.ToUniversalTime();
+    }
+}
+
+/// <summary>A <see cref="FlagResult"/> for the page.</summary>
+/// <param name="Value">Of the variant: a string that contains JSON, because a browser would round long numbers.</param>
+internal sealed record TriedResult(bool IsEnabled, string? Reason, string? Variant, string? Value, bool NeedsUser, string? Problem);

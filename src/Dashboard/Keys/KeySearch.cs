@@ -1,0 +1,61 @@
+using System.Text;
+using Quicksilver.Api;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Dashboard;
+
+/// <summary>Finds keys by any part of their names, ignoring case. There is no index for that, so one search scans a bounded number of keys.</summary>
+/// <param name="Prefix">Only keys that start with these bytes; null for all.</param>
+/// <param name="Find">What the rest of a name contains; null for all.</param>
+/// <param name="Start">The first key to scan: <see cref="FoundKeys.Next"/> of the previous search. Null for the first search.</param>
+/// <param name="Limit">Maximum number of keys, 1 to <see cref="MaxKeys"/>.</param>
+internal sealed record KeySearch(byte[]? Prefix = null, string? Find = null, byte[]? Start = null, int Limit = KeySearch.MaxKeys)
+{
+    public const int MaxKeys = 100;
+
+    private const int ScanRows = 5_000;
+
+    /// <summary>Of one search, which so scans at most 50,000 keys.</summary>
+    private const int MaxPages = 10;
+
+    public async Task<FoundKeys> RunAsync(IKeyspace keyspace, CancellationToken cancellation)
+    {
+        if (Limit is < 1 or > MaxKeys)
+        {
+            throw new BadRequestException($"limit is {Limit}; it must be a number from 1 to {MaxKeys}.");
+        }
+
+        var options = new ScanOptions { Prefix = Prefix, Start = Start, PageSize = string.IsNullOrEmpty(Find) ? Limit + 1 : ScanRows };
+        var (found, cursor) = (new List<RowHead>(), ReadOnlyMemory<byte>.Empty);
+        for (var pages = 1; ; pages++)
+        {
+            var page = await keyspace.ScanKeysPageAsync(options, cursor, cancellation).ConfigureAwait(false);
+
+            // The last key is left to the next search, which needs a key to start at.
+            var isLast = pages >= MaxPages && !page.Cursor.IsEmpty && page.Rows.Count > 0;
+            foreach (var row in page.Rows.SkipLast(isLast ? 1 : 0).Where(Matches))
+            {
+                if (found.Count == Limit)
+                {
+                    return new(found, row.Key);
+                }
+
+                found.Add(row);
+            }
+
+            if (isLast || page.Cursor.IsEmpty)
+            {
+                return new(found, isLast ? page.Rows[^1].Key : default(Key?));
+            }
+
+            cursor = page.Cursor;
+        }
+    }
+
+    private bool Matches(RowHead row) =>
+        Encoding.UTF8.GetString(row.Key.Span[(Prefix?.Length ?? 0)..]).Contains(Find ?? "", StringComparison.OrdinalIgnoreCase);
+}
+
+/// <param name="Next">The key at which the search continues; null at the end. A search can find nothing and still not be at the end.</param>
+internal sealed record FoundKeys(IReadOnlyList<RowHead> Rows, Key? Next);

@@ -1,0 +1,99 @@
+// A flag in words, and what a change does to it before and after it is saved.
+import { useEffect, useRef } from 'preact/hooks';
+import { isConflict, isGuarded, isUncertain } from '../data';
+import { Difference } from '../diff';
+import { count } from '../format';
+import { Failure } from '../parts';
+import { Shown } from '../shown';
+import type { Draft } from './draft';
+import type { View } from './routes';
+
+export const Words = ({ of }: { of: View }) => (
+    <div class="words">
+        {of.problem !== null && <p><span class="badge">Invalid</span> <Shown of={of.problem} /></p>}
+        {of.sentences.map((sentence, i) => <p key={i}><Shown of={sentence} /></p>)}
+    </div>
+);
+
+export const Warnings = ({ of }: { of: View }) => <>{of.warnings.map(warning => <p key={warning} class="notice attention"><Shown of={warning} /></p>)}</>;
+
+export const hasReview = (draft: Draft): boolean => draft.isOpen || draft.written !== null || draft.failure !== null;
+
+export function Review({ draft }: { draft: Draft }) {
+    const { entry, failure } = draft;
+    const retry = failure?.isUndo ? draft.undo : draft.save;
+    const canRetry = failure?.isUndo ? !draft.busy : draft.canSave;
+    return (
+        <div class="preview">
+            {draft.isOpen ? <Unsaved draft={draft} /> : draft.written !== null && <Saved draft={draft} />}
+            {failure !== null && isConflict(failure.problem)
+                ? <p class="notice attention" role="alert">The flag was changed again after your change, so nothing was undone. Its history has all versions.</p>
+                : (
+                    <Failure problem={failure?.problem}>
+                        {failure !== null && isUncertain(failure.problem) && ' The change may have happened. Try again: it takes effect only once.'}
+                        {failure !== null && isGuarded(failure.problem) && !draft.hasConflict
+                            && <> <button type="button" disabled={!canRetry} onClick={() => retry(true)}>Override the guard</button></>}
+                    </Failure>
+                )}
+            {draft.isOpen && (
+                <div class="buttons left">
+                    {draft.hasConflict ? <button key="rebase" type="button" onClick={draft.rebase}>Keep my changes</button> : (
+                        <button key="save" type="button" class="main" disabled={!draft.canSave} onClick={() => draft.save()}>
+                            {draft.busy ? 'Saving …' : 'Save'}
+                        </button>
+                    )}
+                    <button type="button" disabled={draft.busy} onClick={draft.discard}>Discard</button>
+                </div>
+            )}
+            {draft.isOpen && draft.mistake === null && (
+                <details>
+                    <summary>Difference in the definition</summary>
+                    <Difference old={entry?.value ?? null} next={draft.value} />
+                </details>
+            )}
+        </div>
+    );
+}
+
+function Unsaved({ draft }: { draft: Draft }) {
+    const { preview, mistake } = draft;
+    if (mistake !== null || preview === null) {
+        return <p class="notice attention" role="status"><Shown of={mistake ?? ''} /></p>;
+    }
+
+    return (
+        <>
+            {draft.hasConflict && (
+                <p class="notice attention" role="alert">
+                    This flag was {preview.saved === null ? 'deleted' : 'changed'} meanwhile, so your change was not saved. Below it is applied to the
+                    flag as it is now. Check it before you save.
+                </p>
+            )}
+            <div class="sides" role="status">
+                {preview.saved !== null && <div class={draft.hasConflict ? undefined : 'now'}><h2>Now</h2><Words of={preview.saved} /></div>}
+                <div><h2>With your change</h2><Words of={preview.draft} /></div>
+            </div>
+            <Warnings of={preview.draft} />
+        </>
+    );
+}
+
+function Saved({ draft }: { draft: Draft }) {
+    const { revision, change, previous, entry } = draft.written!;
+    const isUndo = change === null;
+    const notice = useRef<HTMLDivElement>(null);
+
+    // The button that had the focus is gone.
+    useEffect(() => {
+        if (document.activeElement === document.body) {
+            notice.current!.focus({ preventScroll: true });
+        }
+    }, [revision]);
+    return (
+        <div class="notice ok saved" role="status" tabIndex={-1} ref={notice}>
+            {isUndo ? entry === null ? 'Undone: the flag is deleted.' : `Undone in revision ${count(revision)}.`
+                : `${previous === null ? 'Created' : 'Saved'} as revision ${count(revision)}.`}
+            {!isUndo && previous?.large == null && <button type="button" disabled={draft.busy} onClick={() => draft.undo()}>Undo</button>}
+        </div>
+    );
+}

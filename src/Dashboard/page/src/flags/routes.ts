@@ -1,0 +1,93 @@
+// The flag routes of the server. Only the server reads, checks, describes, edits and evaluates a flag: the page shows its answers.
+import { query } from '../api';
+import { base64Of, type KeyId } from '../bytes';
+import { zone } from '../format';
+import type { Fields, Form } from './form';
+
+/** One version of a flag. */
+export interface View {
+    /** Null if the value has no switch that could be read. */
+    isOn: boolean | null;
+    canSwitchOff: boolean;
+
+    /** Why it is invalid; null if it is valid. */
+    problem: string | null;
+    warnings: string[];
+
+    /** What its author wrote about it. */
+    description: string | null;
+
+    /** Who has it now, and when that changes. */
+    sentences: string[];
+    percent: number | null;
+}
+
+export interface User {
+    user: string | null;
+    groups: string[];
+
+    /** That the application reads with. */
+    prefixes: string[];
+
+    /** Null for now. */
+    at: string | null;
+}
+
+export interface Result {
+    isEnabled: boolean;
+    reason: string | null;
+    variant: string | null;
+    value: string | null;
+    needsUser: boolean;
+    problem: string | null;
+}
+
+export interface Listed {
+    key: string;
+    revision: number;
+    view: View;
+    result: Result | null;
+}
+
+export interface Preview {
+    /** As `entryOf` reads it; null if the key does not exist. */
+    entry: Record<string, unknown> | null;
+    saved: View | null;
+
+    /** What the fields apply to: the saved flag, a new one, or the value that replaces it. */
+    base: View;
+    form: Form | null;
+
+    /** With the edits. */
+    draft: View;
+
+    /** What a save writes, as base64 and as text. */
+    value: string;
+    text: string | null;
+
+    /** Why the draft cannot be saved; null if it can. */
+    refusal: string | null;
+}
+
+/** The offset is for a server that has no time zone database. */
+const viewer = () => ({ name: zone, offsetMinutes: -new Date().getTimezoneOffset() });
+
+const pageSize = 50;
+
+export const listFlags = (keyspace: string, prefix: KeyId, find: string, start: string, user: User | null, stop: AbortSignal) =>
+    query<{ flags: Listed[]; next: string | null }>(
+        `api/flags/${keyspace}/list`, { search: { prefix: base64Of(prefix), find, start, limit: pageSize }, zone: viewer(), user }, stop);
+
+export interface Edits {
+    /** Replaces the saved value, as base64. */
+    value: string | null;
+    fields: Fields;
+    isOn: boolean | null;
+}
+
+export const previewFlag = (keyspace: string, id: KeyId, edits: Edits, stop?: AbortSignal) =>
+    query<Preview>(`api/flags/${keyspace}/preview`, { key: base64Of(id), ...edits, zone: viewer() }, stop);
+
+/** @param value A draft, as base64; null for the saved flag. */
+export const tryFlag = (keyspace: string, name: string, user: User, value: string | null, stop: AbortSignal) =>
+    query<Result>(`api/flags/${keyspace}/try`, { name, ...user, value }, stop);

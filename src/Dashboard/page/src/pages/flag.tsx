@@ -1,0 +1,111 @@
+// One flag: who has it, its form, what a change would do, a user to try, and its history.
+import { useRef, useState } from 'preact/hooks';
+import { me } from '../api';
+import { bytesOf, type KeyId, toBase64, toBytes, toText } from '../bytes';
+import { type Draft, refreshSeconds, useDraft } from '../flags/draft';
+import { FlagFields, OnSwitch } from '../flags/fields';
+import { hasReview, Review, Warnings, Words } from '../flags/review';
+import { tryFlag, type User } from '../flags/routes';
+import { nameOf, Outcome, prefixesOf, UserForm } from '../flags/user';
+import { indented } from '../json';
+import { useLoaded } from '../load';
+import { Fact, Failure } from '../parts';
+import { to } from '../router';
+import { plainKey, Shown, ShownKey } from '../shown';
+import { Everywhere } from './everywhere';
+import { History } from './history';
+
+export function FlagPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
+    const draft = useDraft(keyspace, id, null);
+    const { preview } = draft;
+    const mayWrite = me.value?.mayWrite === true;
+    const restore = (value: Uint8Array) => {
+        draft.replace(toBase64(value));
+        scrollTo({ top: 0 });
+    };
+    return (
+        <main>
+            <nav class="crumbs" aria-label="Where this is"><a href={to.flags(keyspace)}>Flags in {keyspace}</a></nav>
+            <div class="bar">
+                <h1 class="key"><ShownKey id={id} /></h1>
+                <span class="grow" />
+                <a href={to.key(keyspace, id)}>Open as a key</a>
+            </div>
+            <Failure problem={draft.problem} />
+            {preview === null ? draft.problem === null && <p class="none">Reading …</p> : (
+                <div class="flag">
+                    <section class="current" aria-label="Who has it">
+                        {preview.saved === null ? <p>This flag does not exist{mayWrite ? '. Your first change creates it.' : '.'}</p> : <Words of={preview.saved} />}
+                        {preview.saved !== null && !draft.isOpen && <Warnings of={preview.saved} />}
+                    </section>
+                    {(mayWrite || preview.saved !== null) && (
+                        <div class="form">
+                            <fieldset disabled={!mayWrite}>
+                                <div class="bar"><OnSwitch draft={draft} view={preview.base} name={plainKey(id)} /></div>
+                                {preview.form !== null ? <FlagFields draft={draft} saved={preview.form} name={plainKey(id)} /> : (
+                                    <div class="bar">
+                                        A form cannot show this value. Correct its definition below.
+                                        {!preview.base.canSwitchOff && (
+                                            <button type="button" onClick={() => draft.replace(toBase64(toBytes('off')))}>Replace it with a flag that is off</button>
+                                        )}
+                                    </div>
+                                )}
+                            </fieldset>
+                            <Definition draft={draft} text={preview.text} isNeeded={preview.saved?.problem != null} />
+                        </div>
+                    )}
+                    <aside>
+                        {hasReview(draft) && <section class="review" aria-label="Your change"><Review draft={draft} /></section>}
+                        <TryUser keyspace={keyspace} id={id} draft={draft} />
+                        <Everywhere keyspace={keyspace} id={id} saved={draft.written?.revision ?? 0} />
+                    </aside>
+                    <History keyspace={keyspace} id={id} revision={draft.entry?.revision ?? 0} restore={mayWrite ? restore : null} />
+                </div>
+            )}
+        </main>
+    );
+}
+
+/** For what the form has no field for. */
+function Definition({ draft, text, isNeeded }: { draft: Draft; text: string | null; isNeeded: boolean }) {
+    const shown = draft.text ?? indented(text ?? '') ?? text ?? '';
+    const wasNeeded = useRef(isNeeded);
+    return (
+        <details open={wasNeeded.current}>
+            <summary>Definition as JSON</summary>
+            <textarea aria-label="Definition" value={shown} readOnly={!me.value?.mayWrite} rows={Math.min(24, shown.split('\n').length + 1)}
+                spellcheck={false} autocapitalize="off"
+                onInput={event => draft.replace(toBase64(toBytes(event.currentTarget.value)), event.currentTarget.value)} />
+        </details>
+    );
+}
+
+function TryUser({ keyspace, id, draft }: { keyspace: string; id: KeyId; draft: Draft }) {
+    const [user, setUser] = useState<User | null>(null);
+    const key = toText(bytesOf(id)) ?? '';
+    const unsaved = draft.isOpen && draft.mistake === null ? draft.preview!.value : null;
+    const exists = draft.entry !== null;
+    const tried = useLoaded(async stop => {
+        const ask = (value: string | null) => tryFlag(keyspace, key.slice(user!.prefixes[0]?.length ?? 0), user!, value, stop);
+        return user === null ? null : Promise.all([exists ? ask(null) : null, unsaved === null ? null : ask(unsaved)]);
+    }, [user, unsaved, draft.entry?.revision], user === null ? 0 : refreshSeconds);
+    const [saved, changed] = tried.value ?? [];
+    return (
+        <section aria-labelledby="try">
+            <h2 id="try">Try a user</h2>
+            <UserForm prefixes={prefixesOf([key])} tryUser={setUser} />
+            <Failure problem={tried.problem} />
+            <div role="status" class="outcomes">
+                {user !== null && tried.value !== null && (
+                    <>
+                        <p>For <Shown of={nameOf(user)} />{user.at !== null && ` on ${new Date(user.at).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' })}`}</p>
+                        <dl class="facts">
+                            {saved && <Fact name="As saved"><Outcome of={saved} /></Fact>}
+                            {changed && <Fact name="With your change"><Outcome of={changed} /></Fact>}
+                        </dl>
+                    </>
+                )}
+            </div>
+        </section>
+    );
+}
