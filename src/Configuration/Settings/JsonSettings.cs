@@ -1,11 +1,14 @@
+using System.Text;
 using System.Text.Json;
+using Microsoft.Extensions.Configuration.Json;
 using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
-/// <summary>A JSON document as settings, as .NET reads appsettings.json.</summary>
+/// <summary>A JSON document as settings. Microsoft's provider makes them, so they are those that appsettings.json would give.</summary>
 internal sealed class JsonSettings
 {
+    /// <summary>Of equal paths the last counts.</summary>
     public List<KeyValuePair<string, string?>> Values { get; } = [];
 
     /// <summary>The paths of its arrays.</summary>
@@ -24,7 +27,9 @@ internal sealed class JsonSettings
             }
 
             var settings = new JsonSettings();
-            settings.Add(section, json.RootElement);
+            var path = section.Length == 0 ? null : section;
+            settings.AddValues(path, json.RootElement);
+            settings.AddArrays(path, json.RootElement);
             return settings;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
@@ -33,33 +38,58 @@ internal sealed class JsonSettings
         }
     }
 
-    private void Add(string path, JsonElement element)
+    private void AddValues(string? path, JsonElement element)
     {
-        var count = 0;
-        string Below(string name) => path.Length == 0 ? name : $"{path}:{name}";
-        switch (element.ValueKind)
+        // The provider takes only an object, and a section can be any value.
+        var document = path is null ? element.GetRawText() : $"{{\"{JsonEncodedText.Encode(path)}\":{element.GetRawText()}}}";
+        try
         {
-            case JsonValueKind.Object:
-                foreach (var property in element.EnumerateObject())
-                {
-                    count++;
-                    Add(Below(property.Name), property.Value);
-                }
+            Values.AddRange(Reader.Read(document));
+        }
+        catch (Exception e) when (e is FormatException or JsonException && element.ValueKind is JsonValueKind.Object or JsonValueKind.Array)
+        {
+            // The provider rejects a name that occurs twice. Stored values have such names, and must not block a whole state.
+            foreach (var (below, child) in Children(path, element))
+            {
+                AddValues(below, child);
+            }
+        }
+    }
 
-                break;
-            case JsonValueKind.Array:
-                Arrays.Add(path);
-                foreach (var item in element.EnumerateArray())
-                {
-                    Add(Below($"{count++}"), item);
-                }
-
-                break;
+    /// <summary>The provider does not tell an array from an object with numbers as names.</summary>
+    private void AddArrays(string? path, JsonElement element)
+    {
+        if (element.ValueKind == JsonValueKind.Array && path is not null)
+        {
+            Arrays.Add(path);
         }
 
-        if (count == 0 && path.Length > 0)
+        foreach (var (below, child) in Children(path, element))
         {
-            Values.Add(new(path, element.ValueKind is JsonValueKind.Object or JsonValueKind.Array or JsonValueKind.Null ? null : element.ToString()));
+            AddArrays(below, child);
+        }
+    }
+
+    private static IEnumerable<(string Path, JsonElement Value)> Children(string? path, JsonElement element)
+    {
+        var prefix = path is null ? "" : path + ":";
+        return element.ValueKind switch
+        {
+            JsonValueKind.Object => element.EnumerateObject().Select(member => (prefix + member.Name, member.Value)),
+            JsonValueKind.Array => element.EnumerateArray().Select((item, offset) => ($"{prefix}{offset}", item)),
+            _ => [],
+        };
+    }
+
+    /// <summary>The provider of <c>AddJsonStream</c>. Through <c>IConfiguration</c>, listing all settings would take quadratic time.</summary>
+    private sealed class Reader() : JsonStreamConfigurationProvider(new JsonStreamConfigurationSource())
+    {
+        public static IDictionary<string, string?> Read(string document)
+        {
+            using var stream = new MemoryStream(Encoding.UTF8.GetBytes(document));
+            var reader = new Reader();
+            reader.Load(stream);
+            return reader.Data;
         }
     }
 }
