@@ -1,7 +1,11 @@
+using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
+using System.Text.RegularExpressions;
+
 namespace Quicksilver.Configuration;
 
 /// <summary>A connection string. No message quotes it, as it may contain a secret.</summary>
-internal sealed class ConnectionSettings
+internal sealed partial class ConnectionSettings
 {
     public const string Name = "quicksilver";
 
@@ -24,17 +28,15 @@ internal sealed class ConnectionSettings
         }
 
         var settings = new ConnectionSettings();
-        foreach (var part in text.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        foreach (var (name, value) in PartsOf(BeforeBareUrl().Replace(text, "Endpoint=")))
         {
-            var pair = part.Split('=', 2, StringSplitOptions.TrimEntries);
-            var value = pair[^1].Trim('"');
-            switch (pair.Length == 1 ? "ENDPOINT" : pair[0].ToUpperInvariant())
+            switch (name.ToUpperInvariant())
             {
                 case "ENDPOINT":
                     settings.Endpoints = [.. settings.Endpoints, .. value.Split(',', StringSplitOptions.TrimEntries).Select(EndpointOf)];
                     break;
                 case "CREDENTIALS" or "SECRET" or "AUTHORITY" when value.Length == 0:
-                    throw Invalid($"its part {pair[0]} is empty.");
+                    throw Invalid($"its part {char.ToUpperInvariant(name[0])}{name[1..]} is empty.");
                 case "CREDENTIALS":
                     settings.Credentials = Path.GetFullPath(value);
                     break;
@@ -59,10 +61,50 @@ internal sealed class ConnectionSettings
         };
     }
 
+    /// <summary>Quotes that do not pair are ignored: connection strings that have them are in use.</summary>
+    private static List<(string Name, string Value)> PartsOf(string text) =>
+        PartReader.TryRead(text) ?? PartReader.TryRead(text.Replace("\"", "", StringComparison.Ordinal))
+        ?? throw Invalid($"a part is neither a URL nor NAME=VALUE. Put a value that has a semicolon in double quotes. {Form}");
+
+    [GeneratedRegex("""(?<=^|;)(?=\s*"?\s*https?://)""", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex BeforeBareUrl();
+
     private static Uri EndpointOf(string text) =>
         Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var uri) && uri is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" }
             ? uri
             : throw Invalid($"an endpoint is not a URL with http:// or https://, or has a user or a query. {Form}");
 
     private static InvalidOperationException Invalid(string problem) => new($"The connection string of Quicksilver is not valid: {problem}");
+
+    /// <summary>Gets the parts in their order. The builder alone would keep only the last endpoint, and drop an empty secret silently.</summary>
+    private sealed class PartReader : DbConnectionStringBuilder
+    {
+        private readonly List<(string Name, string Value)> _parts = [];
+
+        /// <summary>Null if the syntax is wrong.</summary>
+        public static List<(string Name, string Value)>? TryRead(string text)
+        {
+            try
+            {
+                return new PartReader { ConnectionString = text }._parts;
+            }
+            catch (ArgumentException)
+            {
+                return null;
+            }
+        }
+
+        [AllowNull]
+        public override object this[string keyword]
+        {
+            get => base[keyword];
+            set => _parts.Add((keyword, value as string ?? ""));
+        }
+
+        public override bool Remove(string keyword)
+        {
+            _parts.Add((keyword, ""));
+            return false;
+        }
+    }
 }
