@@ -54,8 +54,8 @@ public sealed class AppHostTests : IDisposable
         Assert.Equal([$"p/beta={Beta}", "p/old=off", "p/new=true"], Keys(byName, isOfFlags: true));
         Assert.Equal([$"p/beta={Beta}"], Keys($$"""{ "Title": "Tea", "feature_management": { "feature_flags": [{{Beta}}] } }""", isOfFlags: true));
 
-        Assert.Equal(["p/Cache/Enabled=true"], Keys("""{ "Cache": { "Enabled": true } }""", isOfFlags: false));
-        Assert.Equal(["p/cache/enabled=true", "p/title=Tea"], Keys("""{ "cache": { "enabled": true }, "title": "Tea" }""", isOfFlags: false));
+        Assert.Equal(["p/Cache/Enabled=True"], Keys("""{ "Cache": { "Enabled": true } }""", isOfFlags: false));
+        Assert.Equal(["p/cache/enabled=True", "p/title=Tea"], Keys("""{ "cache": { "enabled": true }, "title": "Tea" }""", isOfFlags: false));
 
         Assert.Contains("'Title' is not a flag", Assert.Throws<FormatException>(() => Keys("""{ "Title": "Tea" }""", isOfFlags: true)).Message);
         Assert.Contains("'A' twice", Assert.Throws<FormatException>(() => Keys("""{ "a": true, "A": false }""", isOfFlags: true)).Message);

@@ -78,8 +78,10 @@ internal static class ImportCommand
         }
 
         var progress = new ProgressLine(run, input);
-        var complaints = new Complaints(run, plan.Format is null or ImportFormat.Ndjson ? "line" : "record", progress);
-        var records = RecordReader.ReadAsync(text, plan.Format ?? ImportFormat.Ndjson, run.Cancellation);
+        var unit = plan.Format is null or ImportFormat.Ndjson || SettingsFiles.Reads(plan.Format) ? "line" : "record";
+        var complaints = new Complaints(run, unit, progress);
+        var context = new ImportContext(Encoding.UTF8.GetString(plan.Into), Path.GetFileName(plan.Path));
+        var records = RecordReader.ReadAsync(text, plan.Format ?? ImportFormat.Ndjson, context, run.Cancellation);
         if (replacement is not null && !plan.IsSure)
         {
             return await PreviewAsync(run, new(run, keyspace), replacement, plan, records, complaints);
@@ -198,6 +200,7 @@ internal static class ImportCommand
             {
                 // Also one that is over: the file has its key, and the clock of this machine deletes nothing.
                 replacement?.Add(record.Key);
+                complaints.Warnings.Add(reading.Current.Warnings);
                 if (record.Expires <= TimeProvider.System.GetUtcNow())
                 {
                     counts.Expired++;

@@ -14,6 +14,9 @@ internal sealed class Complaints(Invocation run, string unit, ProgressLine progr
 
     private readonly Dictionary<string, int> _reasons = [];
 
+    /// <summary>Of the records that are imported.</summary>
+    public ImportWarnings Warnings { get; } = new(run, unit);
+
     public long Count { get; private set; }
 
     public long Unsaid { get; private set; }
@@ -45,6 +48,7 @@ internal sealed class Complaints(Invocation run, string unit, ProgressLine progr
 
     public void SayRest()
     {
+        Warnings.Print();
         if (Unsaid > 0)
         {
             run.Errors.WriteLine(FormattableString.Invariant($"qs: {Unsaid} more {unit}s are left out for reasons like these. --json names every one."));

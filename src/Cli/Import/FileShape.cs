@@ -31,6 +31,9 @@ internal enum ImportFormat
 
     /// <summary>What <c>wrangler kv bulk put</c> takes.</summary>
     Workers,
+
+    /// <summary>The feature flags of an appsettings.json, or an object of flags by name.</summary>
+    Flags,
 }
 
 /// <summary>Tells a JSON document from lines of records by its beginning, so that it is refused as a whole and not line by line.</summary>

@@ -4,7 +4,8 @@ namespace Quicksilver.Cli.Import;
 
 /// <summary>One value of a document, as its bytes.</summary>
 /// <param name="Name">Its name where it is in an object; null in an array or outside of both.</param>
-internal readonly record struct JsonValue(string? Name, byte[] Bytes);
+/// <param name="Line">Where it starts, from 1.</param>
+internal readonly record struct JsonValue(string? Name, byte[] Bytes, long Line);
 
 /// <summary>Goes through a JSON document of any length value by value, with no more in memory than the longest of them.</summary>
 internal sealed class JsonValues(Stream text, int maxBytes)
@@ -17,6 +18,9 @@ internal sealed class JsonValues(Stream text, int maxBytes)
     private int _end;
     private bool _isOver;
     private JsonReaderState _state = new(Lenient);
+
+    /// <summary>The line in which the last token ended, from 1.</summary>
+    public long Line { get; private set; } = 1;
 
     private delegate bool Reading<T>(ref Utf8JsonReader reader, out T result);
 
@@ -65,7 +69,7 @@ internal sealed class JsonValues(Stream text, int maxBytes)
                 return false;
             }
 
-            value = new(name, _buffer[(_start + start)..(_start + (int)reader.BytesConsumed)]);
+            value = new(name, _buffer[(_start + start)..(_start + (int)reader.BytesConsumed)], Line + _buffer.AsSpan(_start, start).Count((byte)'\n'));
             return true;
         }, cancellation);
 
@@ -107,6 +111,7 @@ internal sealed class JsonValues(Stream text, int maxBytes)
             throw new InvalidDataException("A name in it is not valid UTF-8 text. Convert the file, for example with iconv -f WINDOWS-1252 -t UTF-8.", e);
         }
 
+        Line += _buffer.AsSpan(_start, (int)reader.BytesConsumed).Count((byte)'\n');
         _start += (int)reader.BytesConsumed;
         _state = reader.CurrentState;
         return true;

@@ -9,55 +9,40 @@ namespace Quicksilver.Cli.Import;
 /// <summary>One record of a file, or why it is none.</summary>
 /// <param name="Number">Of the line or of the record in a document, from 1.</param>
 /// <param name="Problem">Null if there is a record, and for an item of a KVSet that is not of the kind that is imported.</param>
-internal readonly record struct ReadRecord(long Number, ImportRecord? Record, string? Problem);
+internal readonly record struct ReadRecord(long Number, ImportRecord? Record, string? Problem)
+{
+    public IReadOnlyList<ImportWarning> Warnings { get; init; } = [];
+}
 
 /// <summary>Reads the records of a file in one of the formats there are.</summary>
 internal static class RecordReader
 {
-    public static IAsyncEnumerable<ReadRecord> ReadAsync(Stream text, ImportFormat format, CancellationToken cancellation) => format switch
+    public const string HalfCharacter = "it is not valid text (an escaped half of a character)";
+
+    public static IAsyncEnumerable<ReadRecord> ReadAsync(Stream text, ImportFormat format, CancellationToken cancellation) =>
+        ReadAsync(text, format, new(), cancellation);
+
+    public static IAsyncEnumerable<ReadRecord> ReadAsync(
+        Stream text, ImportFormat format, ImportContext context, CancellationToken cancellation) => format switch
     {
         ImportFormat.Ndjson => LinesAsync(text, cancellation),
         ImportFormat.Json => ValuesAsync(text, cancellation),
-        ImportFormat.Consul => OfArraysAsync(text, "key", ConsulRow, cancellation),
-        ImportFormat.AppSettings => WholeAsync(text, AppSettingsFile.Parse, cancellation),
-        ImportFormat.Env => WholeAsync(text, EnvFile.Parse, cancellation),
-        ImportFormat.KvSet or ImportFormat.KvSetFlags => OfArraysAsync(text, "items", row => ForeignRows.KvSet(row, format == ImportFormat.KvSetFlags), cancellation, needsArray: true),
+        ImportFormat.Consul => OfArraysAsync(text, "key", ConsulRow, cancellation, warn: ConsulWarning),
+        ImportFormat.Etcd => OfArraysAsync(text, "kvs", EtcdRow, cancellation),
         ImportFormat.Workers => OfArraysAsync(text, "", row => ForeignRows.Workers(row, TimeProvider.System.GetUtcNow()), cancellation, needsArray: true),
-        _ => OfArraysAsync(text, "kvs", EtcdRow, cancellation),
+        _ => SettingsFiles.ReadAsync(text, format, context, cancellation),
     };
 
     /// <summary>The record with a prefix before its key.</summary>
     public static ReadRecord Below(byte[] prefix, ReadRecord read) => prefix.Length > 0 && read.Record is { Event: not ImportEvent.Progress } record
-        ? Try(read.Number, () => record with { Key = ImportRecord.Of([.. prefix, .. record.Key.Span], []).Key })
+        ? Try(read.Number, () => record with { Key = ImportRecord.Of([.. prefix, .. record.Key.Span], []).Key }) with { Warnings = read.Warnings }
         : read;
 
-    /// <summary>A file of settings is parsed before its first key is written: half of a configuration is worse than none.</summary>
-    private static async IAsyncEnumerable<ReadRecord> WholeAsync(
-        Stream text, Func<string, List<KeyValuePair<string, string>>> parse, [EnumeratorCancellation] CancellationToken cancellation)
-    {
-        List<KeyValuePair<string, string>> keys;
-        try
+    public static ReadRecord Of(long line, string key, string value, IEnumerable<string> warnings) =>
+        Try(line, () => ImportRecord.Of(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value))) with
         {
-            using var all = new MemoryStream();
-            var buffer = new byte[64 * 1024];
-            for (int read; (read = await text.ReadAsync(buffer, cancellation)) > 0;)
-            {
-                all.Write(buffer, 0, all.Length + read > TextFile.MaxBytes ? throw new FormatException($"it is longer than {TextFile.MaxBytes >> 20} MiB.") : read);
-            }
-
-            keys = parse(TextFile.Decode(all.ToArray(), isStrict: true));
-        }
-        catch (JsonException e)
-        {
-            throw new FormatException($"it is {TextFile.Describe(e)}", e);
-        }
-
-        long number = 0;
-        foreach (var (key, value) in keys)
-        {
-            yield return Try(++number, () => ImportRecord.Of(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value)));
-        }
-    }
+            Warnings = [.. warnings.Select(text => new ImportWarning(line, text))],
+        };
 
     private static async IAsyncEnumerable<ReadRecord> LinesAsync(Stream text, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -122,19 +107,35 @@ internal static class RecordReader
         }
     }
 
-    /// <summary>The objects of all arrays of a document, at its top or in its top-level object below a name.</summary>
     private static async IAsyncEnumerable<ReadRecord> OfArraysAsync(
-        Stream text, string name, Func<JsonElement, ImportRecord?> read, [EnumeratorCancellation] CancellationToken cancellation, bool needsArray = false)
+        Stream text, string name, Func<JsonElement, ImportRecord> read, [EnumeratorCancellation] CancellationToken cancellation,
+        bool needsArray = false, Func<JsonElement, string?>? warn = null)
+    {
+        long number = 0;
+        await foreach (var (row, problem) in RowsAsync(text, name, needsArray, cancellation))
+        {
+            string? warning = null;
+            var record = problem is not null ? new(++number, null, problem) : Try(++number, row, json =>
+            {
+                warning = warn?.Invoke(json);
+                return read(json);
+            });
+            yield return warning is null ? record : record with { Warnings = [new(number, warning)] };
+        }
+    }
+
+    /// <summary>The values of all arrays of a document, at its top or in its top-level object below a name; or what is wrong in place of one.</summary>
+    public static async IAsyncEnumerable<(JsonValue Row, string? Problem)> RowsAsync(
+        Stream text, string name, bool needsArray, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var values = new JsonValues(text, ImportRecord.MaxLineBytes);
-        long number = 0;
         while (await values.NextAsync(cancellation) is var (token, found) && token != JsonTokenType.None)
         {
             if (token == JsonTokenType.PropertyName && found != name)
             {
                 if (await values.NextValueAsync(cancellation) is { } other && found == "more" && other.Bytes.AsSpan().SequenceEqual("true"u8))
                 {
-                    yield return new(++number, null, "the export was limited, and the source has more rows");
+                    yield return (other, "the export was limited, and the source has more rows");
                 }
             }
             else if (token == JsonTokenType.StartArray)
@@ -142,17 +143,12 @@ internal static class RecordReader
                 needsArray = false;
                 while (await values.NextValueAsync(cancellation) is { } row)
                 {
-                    yield return Try(++number, () =>
-                    {
-                        ImportRecord.ThrowIfNotText(row.Bytes);
-                        using var document = JsonDocument.Parse(row.Bytes, TextFile.JsonOptions);
-                        return read(document.RootElement);
-                    });
+                    yield return (row, null);
                 }
             }
             else if (token is not (JsonTokenType.StartObject or JsonTokenType.EndObject or JsonTokenType.PropertyName))
             {
-                yield return new(++number, null, "it is not a JSON object");
+                yield return (new(null, [], values.Line), "it is not a JSON object");
             }
         }
 
@@ -162,7 +158,14 @@ internal static class RecordReader
         }
     }
 
-    private static ReadRecord Try(long number, Func<ImportRecord?> read)
+    public static ReadRecord Try(long number, JsonValue row, Func<JsonElement, ImportRecord?> read) => Try(number, () =>
+    {
+        ImportRecord.ThrowIfNotText(row.Bytes);
+        using var document = JsonDocument.Parse(row.Bytes, TextFile.JsonOptions);
+        return read(document.RootElement);
+    });
+
+    public static ReadRecord Try(long number, Func<ImportRecord?> read)
     {
         try
         {
@@ -174,7 +177,7 @@ internal static class RecordReader
         }
         catch (InvalidOperationException)
         {
-            return new(number, null, "it is not valid text (an escaped half of a character)");
+            return new(number, null, HalfCharacter);
         }
     }
 
@@ -205,6 +208,11 @@ internal static class RecordReader
         Field(row, "key", "Key") is { ValueKind: JsonValueKind.String } key
             ? ImportRecord.Of(Encoding.UTF8.GetBytes(key.GetString()!), Base64(Field(row, "value", "Value"), "value"))
             : throw new FormatException("it has no key");
+
+    private static string? ConsulWarning(JsonElement row) =>
+        Field(row, "flags", "Flags") is { ValueKind: JsonValueKind.Number } flags && flags.GetRawText() != "0"
+            ? "the number in 'flags' is not kept: clients of Consul read 0"
+            : null;
 
     private static ImportRecord EtcdRow(JsonElement row)
     {

@@ -10,76 +10,33 @@ namespace Quicksilver.Model;
 /// </summary>
 internal static class AppSettingsFile
 {
-    private const string JsonSuffix = ".json";
+    public const string JsonSuffix = ".json";
 
     /// <summary>Throws <see cref="JsonException"/> or <see cref="FormatException"/>; no message has a value.</summary>
-    public static List<KeyValuePair<string, string>> Parse(string text)
+    public static List<ParsedKey> Parse(string text) => JsonFile.Read(text, file =>
     {
-        using var document = JsonDocument.Parse(text, TextFile.JsonOptions);
-        if (document.RootElement.ValueKind != JsonValueKind.Object)
-        {
-            throw new FormatException("it is not a JSON object.");
-        }
+        ThrowIfTwice(file, new(StringComparer.OrdinalIgnoreCase), null, file.Root);
 
-        try
-        {
-            var keys = new List<KeyValuePair<string, string>>();
-            Add(keys, "", document.RootElement);
-            var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
-            return keys.Find(pair => !seen.Add(pair.Key.Replace(':', '/'))).Key is { } twice
-                ? throw new FormatException($"it has '{twice}' twice. Names of settings ignore case.")
-                : keys;
-        }
-        catch (InvalidOperationException e)
-        {
-            throw new FormatException("it is not valid text (an escaped half of a character).", e);
-        }
-    }
+        // .NET merges a section that occurs twice.
+        var rests = new OrderedDictionary<string, Rest>(StringComparer.OrdinalIgnoreCase);
+        var keys = new List<ParsedKey>();
+        Add(file, keys, rests, "", file.Root);
+        keys.AddRange(rests.Values.Select(rest => rest.ToKey()));
+        var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        return keys.Find(key => !seen.Add(key.Key.Replace(':', '/'))) is { } twice ? throw Twice(twice.Key, twice.Line) : keys;
+    });
 
     /// <summary>As strict JSON in one line.</summary>
     public static string Compact(JsonElement value) => Write(value.WriteTo);
 
-    private static void Add(List<KeyValuePair<string, string>> keys, string section, JsonElement members)
-    {
-        var rest = new List<JsonProperty>();
-        foreach (var member in members.EnumerateObject())
-        {
-            var (key, value) = (section.Length == 0 ? member.Name : $"{section}/{member.Name}", member.Value);
-            if (!FitsKey(member.Name) || value.ValueKind == JsonValueKind.Null)
-            {
-                rest.Add(member);
-            }
-            else if (value.ValueKind == JsonValueKind.Object && value.EnumerateObject().Any())
-            {
-                Add(keys, key, value);
-            }
-            else
-            {
-                keys.Add(value.ValueKind switch
-                {
-                    JsonValueKind.Object or JsonValueKind.Array => new(key + JsonSuffix, Compact(value)),
-                    JsonValueKind.String => new(key, value.GetString()!),
-                    _ => new(key, value.GetRawText()),
-                });
-            }
-        }
+    /// <summary>In a key, the provider takes <c>/</c> and <c>__</c> for separators and the suffix for a document, and trims colons.</summary>
+    public static bool FitsKey(string name) => name is not ([] or [':', ..] or [.., ':']) && !name.Contains('/')
+        && !name.Contains("__", StringComparison.Ordinal) && !name.EndsWith(JsonSuffix, StringComparison.OrdinalIgnoreCase);
 
-        if (rest.Count > 0)
-        {
-            keys.Add(new(section + JsonSuffix, Write(json =>
-            {
-                json.WriteStartObject();
-                rest.ForEach(member => member.WriteTo(json));
-                json.WriteEndObject();
-            })));
-        }
-    }
+    /// <summary>The provider takes a zero and a byte-order mark in a value for signs of its encoding.</summary>
+    public static bool FitsValue(string text) => !text.Contains('\0') && !text.StartsWith('\uFEFF');
 
-    /// <summary>In a key, the provider takes <c>/</c> and <c>__</c> for separators and the suffix for a document.</summary>
-    private static bool FitsKey(string name) => name.Length > 0 && !name.Contains('/') && !name.Contains("__", StringComparison.Ordinal)
-        && !name.EndsWith(JsonSuffix, StringComparison.OrdinalIgnoreCase);
-
-    private static string Write(Action<Utf8JsonWriter> write)
+    public static string Write(Action<Utf8JsonWriter> write)
     {
         using var bytes = new MemoryStream();
         using (var json = new Utf8JsonWriter(bytes, new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
@@ -88,5 +45,72 @@ internal static class AppSettingsFile
         }
 
         return Encoding.UTF8.GetString(bytes.ToArray());
+    }
+
+    /// <summary>.NET rejects a setting that occurs twice, or lets an empty array or object erase it. Keys have no order that could express that.</summary>
+    private static void ThrowIfTwice(JsonFile file, HashSet<string> seen, string? path, JsonElement value)
+    {
+        var isLeaf = true;
+        foreach (var (name, child) in JsonFile.Children(value))
+        {
+            isLeaf = false;
+            ThrowIfTwice(file, seen, path is null ? name : $"{path}:{name}", child);
+        }
+
+        if (isLeaf && path is not null && !seen.Add(path))
+        {
+            throw Twice(path, file.LineOf(value));
+        }
+    }
+
+    private static FormatException Twice(string name, int line) => new($"it has '{name}' twice, once in line {line}. Names of settings ignore case.");
+
+    private static void Add(JsonFile file, List<ParsedKey> keys, OrderedDictionary<string, Rest> rests, string section, JsonElement members)
+    {
+        Rest RestOf(string key, int line)
+        {
+            var path = key.Replace(':', '/');
+            return rests.TryGetValue(path, out var rest) ? rest : rests[path] = new(key, line, []);
+        }
+
+        foreach (var member in members.EnumerateObject())
+        {
+            var (key, value, line) = (section.Length == 0 ? member.Name : $"{section}/{member.Name}", member.Value, file.LineOf(member.Value));
+            if (!FitsKey(member.Name) || value.ValueKind == JsonValueKind.Null
+                || (value.ValueKind == JsonValueKind.String && !FitsValue(value.GetString()!)))
+            {
+                RestOf(section, line).Members.Add(member);
+            }
+            else if (value.ValueKind == JsonValueKind.Array)
+            {
+                keys.Add(new(key + JsonSuffix, Compact(value), line));
+            }
+            else if (value.ValueKind != JsonValueKind.Object)
+            {
+                // As .NET, which makes True of true: a program may compare the text.
+                keys.Add(new(key, value.ToString(), line));
+            }
+            else if (value.EnumerateObject().Any())
+            {
+                Add(file, keys, rests, key, value);
+            }
+            else
+            {
+                RestOf(key, line);
+            }
+        }
+    }
+
+    /// <summary>The members of a section that have no key of their own.</summary>
+    private sealed record Rest(string Section, int Line, List<JsonProperty> Members)
+    {
+        public ParsedKey ToKey() => new(Section + JsonSuffix, Write(WriteTo), Line);
+
+        private void WriteTo(Utf8JsonWriter json)
+        {
+            json.WriteStartObject();
+            Members.ForEach(member => member.WriteTo(json));
+            json.WriteEndObject();
+        }
     }
 }

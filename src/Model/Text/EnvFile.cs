@@ -6,10 +6,11 @@ namespace Quicksilver.Model;
 internal static class EnvFile
 {
     /// <summary>Of equal names the last counts. Throws <see cref="FormatException"/>; no message has a value.</summary>
-    /// <param name="text">As <see cref="TextFile"/> gives it.</param>
-    public static List<KeyValuePair<string, string>> Parse(string text)
+    /// <param name="text">As <see cref="TextFile"/> gives it, with the blanks at the ends of lines.</param>
+    public static List<ParsedKey> Parse(string text)
     {
-        var keys = new OrderedDictionary<string, string>(StringComparer.Ordinal);
+        var keys = new OrderedDictionary<string, ParsedKey>(StringComparer.Ordinal);
+        var (number, counted) = (1, 0);
         for (var at = 0; at < text.Length; at = EndOfLine(text, at) + 1)
         {
             var line = text.AsSpan(at, EndOfLine(text, at) - at);
@@ -18,27 +19,31 @@ internal static class EnvFile
                 continue;
             }
 
+            (number, counted) = (number + text.AsSpan(counted, at - counted).Count('\n'), at);
             var equals = line.IndexOf('=');
             var name = line[..Math.Max(equals, 0)].Trim();
             name = name.StartsWith("export ") || name.StartsWith("export\t") ? name["export".Length..].TrimStart() : name;
             if (name.IsEmpty || !name.ToString().All(c => char.IsLetterOrDigit(c) || c is '_' or '.' or '-' or ':' or '/'))
             {
-                throw new FormatException($"line {TextFile.LineAt(text, at)} is not NAME=VALUE. A comment starts with #, and a value of several lines needs quotes.");
+                throw new FormatException($"line {number} is not NAME=VALUE. A comment starts with #, and a value of several lines needs quotes.");
             }
 
             var value = line[(equals + 1)..];
             if (value.TrimStart() is ['"' or '\'', ..] quoted)
             {
-                at += line.Length - quoted.Length;
-                keys[name.ToString()] = Quoted(text, ref at);
+                var start = at += line.Length - quoted.Length;
+                var unquoted = Quoted(text, ref at);
+                keys[name.ToString()] = new(name.ToString(), unquoted, number) { Warnings = EnvDifferences.OfQuoted(text[start..at]) };
             }
             else
             {
-                keys[name.ToString()] = WithoutComment(value).Trim().ToString();
+                var written = WithoutComment(value).ToString();
+                var warnings = EnvDifferences.OfUnquoted(written, value[written.Length..]);
+                keys[name.ToString()] = new(name.ToString(), written.Trim(), number) { Warnings = warnings };
             }
         }
 
-        return [.. keys];
+        return [.. keys.Values];
     }
 
     private static int EndOfLine(string text, int at) => text.IndexOf('\n', at) is >= 0 and var end ? end : text.Length;

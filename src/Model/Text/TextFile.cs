@@ -24,20 +24,21 @@ internal static class TextFile
     /// <see cref="FormatException"/> without the name of the file.
     /// </summary>
     /// <param name="isStrict">False for a format whose data is ASCII, so that only a comment can be <see cref="Undecodable"/>.</param>
-    public static string Read(string path, bool isStrict) => Decode(ReadBytes(path), isStrict);
+    /// <param name="keepsBlanks">True for a format in which blanks at the end of a line can be data.</param>
+    public static string Read(string path, bool isStrict, bool keepsBlanks = false) => Decode(ReadBytes(path), isStrict, keepsBlanks);
 
     /// <summary>As <see cref="Read"/>, for the bytes of a file.</summary>
-    public static string Decode(byte[] bytes, bool isStrict)
+    public static string Decode(byte[] bytes, bool isStrict, bool keepsBlanks = false)
     {
         var (encoding, markBytes) = EncodingOf(bytes) ?? (isStrict ? throw new FormatException("it is binary, not text.") : (null, 0));
         encoding ??= StrictUtf8;
         try
         {
-            return Tidy(encoding.GetString(bytes.AsSpan(markBytes)));
+            return Tidy(encoding.GetString(bytes.AsSpan(markBytes)), keepsBlanks);
         }
         catch (DecoderFallbackException e)
         {
-            var text = Tidy(Encoding.GetEncoding(encoding.CodePage).GetString(bytes.AsSpan(markBytes)));
+            var text = Tidy(Encoding.GetEncoding(encoding.CodePage).GetString(bytes.AsSpan(markBytes)), keepsBlanks);
             return isStrict
                 ? throw new FormatException($"line {LineAt(text, text.IndexOf(Undecodable))} is not valid {encoding.WebName.ToUpperInvariant()}. Save the file as UTF-8.", e)
                 : text;
@@ -45,11 +46,11 @@ internal static class TextFile
     }
 
     /// <summary>As <see cref="Read"/>; a <see cref="FormatException"/>, also one of <paramref name="parse"/>, names the file.</summary>
-    public static T Parse<T>(string path, bool isStrict, Func<string, T> parse)
+    public static T Parse<T>(string path, bool isStrict, Func<string, T> parse, bool keepsBlanks = false)
     {
         try
         {
-            return parse(Read(path, isStrict));
+            return parse(Read(path, isStrict, keepsBlanks));
         }
         catch (Exception e) when (e is FormatException or JsonException)
         {
@@ -126,6 +127,7 @@ internal static class TextFile
     }
 
     /// <summary>Joined files have a mark at the start of each part, and Windows' <c>copy</c> ends them with Ctrl-Z.</summary>
-    private static string Tidy(string text) => string.Join(
-        '\n', text.TrimEnd('\u001A').Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n', '\r').Select(line => line.TrimStart('\uFEFF').TrimEnd()));
+    private static string Tidy(string text, bool keepsBlanks) => string.Join(
+        '\n', text.TrimEnd('\u001A').Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n', '\r')
+            .Select(line => (keepsBlanks ? line : line.TrimEnd()).TrimStart('\uFEFF')));
 }

@@ -56,7 +56,7 @@ public sealed class SettingsImportTests(LiveNode node) : IDisposable
 
     [Theory]
     [InlineData("appsettings", AppSettings, """
-        Logging/LogLevel/Microsoft.AspNetCore=Warning|Routes.json={"/api":"one","a__b":2,"x.json":"text"}|Routes/plain=|Shop.json={"Banner":null}|Shop/Hosts.json=["a","b"]|Shop/None.json={}|Shop/Open=true|Shop/Tax=0.190|Shop/Title=Café
+        Logging/LogLevel/Microsoft.AspNetCore=Warning|Routes.json={"/api":"one","a__b":2,"x.json":"text"}|Routes/plain=|Shop.json={"Banner":null}|Shop/Hosts.json=["a","b"]|Shop/None.json={}|Shop/Open=True|Shop/Tax=0.190|Shop/Title=Café
         """)]
     [InlineData("env", Env, "COLOR=#fff|DOUBLE=say \"a\"\n\\|EMPTY=|LINES=one\ntwo|SINGLE=C:\\new # ${HOME}|Shop__Title=Café|URL=http://host/?a=b#c")]
     [InlineData("kvset", KvSet, """Limits.json={"Max":5}|Name=text|Shop:Title=Café|Text={ "Max": 5 }|prod/Shop:Title=Shop""")]
@@ -72,10 +72,17 @@ public sealed class SettingsImportTests(LiveNode node) : IDisposable
         var first = await ReadAsync(format);
         foreach (var form in SavedText.WriteEach(FilePath, text))
         {
+            // In a value of several lines, they are data.
+            if (format == "env" && form == "blanks")
+            {
+                Assert.Equal(first.Replace("6F6E650A", "6F6E652009C2A00A"), await ReadAsync(format));
+                continue;
+            }
+
             // The exports of other stores are streamed by a JSON reader, which rejects a no-break space and Ctrl-Z.
             if (format is not ("appsettings" or "env") && form is "blanks" or "Ctrl-Z")
             {
-                await Assert.ThrowsAnyAsync<JsonException>(() => ReadAsync(format));
+                Assert.True(await Record.ExceptionAsync(() => ReadAsync(format)) is JsonException or FormatException);
                 continue;
             }
 
@@ -113,6 +120,16 @@ public sealed class SettingsImportTests(LiveNode node) : IDisposable
         Assert.Equal((ExitCodes.Error, "a=1"), (run.Code, await KeysAsync(keyspace)));
         Assert.Contains("'Db' is a reference to Key Vault", run.Errors, StringComparison.Ordinal);
         Assert.Contains("--format kvsetflags", run.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Differences_are_warnings_with_their_lines_and_without_values()
+    {
+        var keyspace = await node.KeyspaceAsync();
+        var run = await ImportAsync(keyspace, "A=${secret}\nB=\"x\ny\"\nA2=$secret\nOTHER=a#b", "--format", "env", "--into", "p/", "--prefix", "A");
+        Assert.Equal((ExitCodes.Ok, "p/A=${secret}|p/A2=$secret"), (run.Code, await KeysAsync(keyspace)));
+        Assert.StartsWith("qs: warning: lines 1, 4: a $ is kept as text.", Assert.Single(run.Errors.Trim().Split('\n')), StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", run.Errors, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,0 +1,119 @@
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Import;
+
+/// <summary>What an import knows beside the text of its file.</summary>
+/// <param name="Into">What will be put before each key.</param>
+internal sealed record ImportContext(string Into = "", string FileName = "");
+
+/// <summary>
+/// Reads the formats of settings and flags; their records are numbered by line. Such a file is parsed before its first key is written: half of
+/// a configuration is worse than none. Throws <see cref="FormatException"/> if it cannot be.
+/// </summary>
+internal static class SettingsFiles
+{
+    /// <summary>How much of a KVSet is kept in memory.</summary>
+    private const int MaxKvSetBytes = 256 << 20;
+
+    public static bool Reads(ImportFormat? format) =>
+        format is ImportFormat.AppSettings or ImportFormat.Env or ImportFormat.Flags or ImportFormat.KvSet or ImportFormat.KvSetFlags;
+
+    public static async IAsyncEnumerable<ReadRecord> ReadAsync(
+        Stream text, ImportFormat format, ImportContext context, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        IEnumerable<ReadRecord> records;
+        try
+        {
+            records = format switch
+            {
+                ImportFormat.AppSettings => AppSettings(AppSettingsFile.Parse(await TextAsync(text, format, cancellation)), context),
+                ImportFormat.Env => EnvFile.Parse(await TextAsync(text, format, cancellation))
+                    .Select(key => RecordReader.Of(key.Line, key.Key, key.Value, key.Warnings)),
+                ImportFormat.Flags => FlagsFile.Parse(await TextAsync(text, format, cancellation))
+                    .Select(flag => ImportedFlag.Of(flag.Line, context.Into, flag.Key, flag.Key, flag.Value, flag.Warnings)),
+                _ => await KvSetAsync(text, format == ImportFormat.KvSetFlags, context, cancellation),
+            };
+        }
+        catch (JsonException e)
+        {
+            throw new FormatException($"it is {TextFile.Describe(e)}", e);
+        }
+
+        foreach (var record in records)
+        {
+            yield return record;
+        }
+    }
+
+    private static async Task<string> TextAsync(Stream text, ImportFormat format, CancellationToken cancellation)
+    {
+        using var all = new MemoryStream();
+        var buffer = new byte[64 * 1024];
+        for (int read; (read = await text.ReadAsync(buffer, cancellation)) > 0;)
+        {
+            if (all.Length + read > TextFile.MaxBytes)
+            {
+                throw new FormatException($"it is longer than {TextFile.MaxBytes >> 20} MiB.");
+            }
+
+            all.Write(buffer, 0, read);
+        }
+
+        return TextFile.Decode(all.ToArray(), isStrict: true, keepsBlanks: format == ImportFormat.Env);
+    }
+
+    private static IEnumerable<ReadRecord> AppSettings(List<ParsedKey> keys, ImportContext context)
+    {
+        var isOfEnvironment = context.FileName.ToUpperInvariant().Split('.') is ["APPSETTINGS", _, "JSON", ..];
+        var firstFlag = keys.Find(key => FlagsFile.IsInSection(key.Key));
+        foreach (var key in keys)
+        {
+            var warnings = new List<string>();
+            if (isOfEnvironment && key.Key.EndsWith(AppSettingsFile.JsonSuffix, StringComparison.Ordinal) && key.Value.StartsWith('['))
+            {
+                warnings.Add("an array replaces that of an earlier prefix whole. .NET merged it with that of appsettings.json by index");
+            }
+
+            if (ReferenceEquals(key, firstFlag))
+            {
+                warnings.Add("feature flags are imported as settings. For qs flag, the dashboard and OpenFeature, "
+                    + "import them into another keyspace with --format flags");
+            }
+
+            yield return RecordReader.Of(key.Line, key.Key, key.Value, warnings);
+        }
+    }
+
+    /// <summary>Settings and flags are imported apart, because they belong in different keyspaces.</summary>
+    private static async Task<IEnumerable<ReadRecord>> KvSetAsync(Stream text, bool wantsFlags, ImportContext context, CancellationToken cancellation)
+    {
+        var (items, others, bytes) = (new List<KvSetItem>(), new List<ReadRecord>(), 0L);
+        await foreach (var (row, problem) in RecordReader.RowsAsync(text, "items", needsArray: true, cancellation))
+        {
+            // With what an item costs beside its text.
+            if ((bytes += row.Bytes.Length + 64) > MaxKvSetBytes)
+            {
+                throw new FormatException($"it is longer than {MaxKvSetBytes >> 20} MiB. Export a part of the keys at a time.");
+            }
+
+            KvSetItem? item = null;
+            var read = problem is not null ? new(row.Line, null, problem) : RecordReader.Try(row.Line, row, json =>
+            {
+                item = KvSetItem.Of(json, row.Line);
+                return null;
+            });
+            if (item?.IsFlag == wantsFlags)
+            {
+                items.Add(item);
+            }
+            else
+            {
+                others.Add(read);
+            }
+        }
+
+        return others.Concat(wantsFlags ? KvSetFlags.Read(items, context.Into) : KvSetSettings.Read(items));
+    }
+}

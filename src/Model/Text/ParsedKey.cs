@@ -1,0 +1,9 @@
+namespace Quicksilver.Model;
+
+/// <summary>A key that a file of settings gives.</summary>
+/// <param name="Line">Where it starts in the file, from 1.</param>
+internal sealed record ParsedKey(string Key, string Value, int Line)
+{
+    /// <summary>How the readers that the file was written for read it differently. Each is a sentence without its full stop and without a value.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+}

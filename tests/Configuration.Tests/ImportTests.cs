@@ -1,0 +1,107 @@
+using System.Text.Json;
+using Microsoft.Extensions.Configuration;
+using Quicksilver.Cli.Import;
+
+namespace Quicksilver.Configuration.Tests;
+
+/// <summary>
+/// Goal: an import gives an application the settings that it had, and names each difference with its line. Method: small files through the
+/// reader of qs import and the provider's map. What is expected of .env files was seen with their common readers.
+/// </summary>
+public sealed class ImportTests
+{
+    [Fact]
+    public void Empty_array_binds_to_an_empty_array_also_over_an_earlier_layer()
+    {
+        var keys = new Imported(ImportFormat.AppSettings, """{"Gate":{"Allowed":["ada"]}}""", "base/").Keys
+            .Concat(new Imported(ImportFormat.AppSettings, """{"Gate":{"Allowed":[]}}""", "prod/").Keys);
+        Assert.Empty(Imported.SettingsOf(keys, "base/", "prod/").GetSection("Gate").Get<ImportPropertyTests.Gate>()!.Allowed!);
+    }
+
+    [Fact]
+    public void Stored_json_may_have_a_name_twice_or_be_a_single_value()
+    {
+        var settings = Imported.SettingsOf([new("Db.json", """{"a":[{"x":1,"X":2}],"b":{"c":1},"b:c":true}"""), new("Port.json", "80 // c")]);
+        Assert.Equal(("2", "True", "80"), (settings["Db:a:0:x"], settings["Db:b:c"], settings["Port"]));
+    }
+
+    [Fact]
+    public void Arrays_of_an_environment_and_flags_among_settings_are_named()
+    {
+        const string File = "{\n\"Hosts\": [1],\n\"FeatureManagement\": {\n\"A\": true, \"B\": true } }";
+        Assert.Collection(
+            new Imported(ImportFormat.AppSettings, File, "prod/", "appsettings.Production.json").Warnings,
+            warning => Assert.StartsWith("2: an array replaces", warning),
+            warning => Assert.Matches("^4: .*--format flags", warning));
+        Assert.Single(new Imported(ImportFormat.AppSettings, File, "base/", "appsettings.json").Warnings);
+    }
+
+    [Fact]
+    public void Keys_of_app_configuration_give_the_settings_of_its_provider()
+    {
+        const string Json = "application/json";
+        var imported = new Imported(ImportFormat.KvSet, KvSet(
+            ("Routes:/api", "one", null, null), ("Routes:a__b", "two", null, null), ("Files:list.json", "plain text", null, null),
+            ("Files", """{"Max":null}""", null, Json), ("prod/x", "no label", null, null), ("Routes:/api", "three", "prod", null),
+            ("On", "true", null, "application/json+x"), ("Comma", "[1,]", null, Json), ("/app/db", """{"Port":1}""", null, Json)));
+        Assert.Equal(
+            ["/app/db:Port=1", "Comma=[1,]", "Files:Max=", "Files:list.json=plain text", "On=True", "Routes:/api=three", "Routes:a__b=two", "prod/x=no label"],
+            imported.Settings("", "prod/").AsEnumerable().Where(pair => pair.Value is not null).Select(pair => $"{pair.Key}={pair.Value}")
+                .Order(StringComparer.Ordinal));
+        Assert.Equal(["2", "3", "4", "6", "10", "7"], imported.Warnings.Select(warning => warning.Split(':')[0]));
+        Assert.Empty(imported.Problems);
+    }
+
+    [Fact]
+    public void What_app_configuration_read_differently_is_named_with_its_line()
+    {
+        const string Json = "application/json";
+        var imported = new Imported(ImportFormat.KvSet, KvSet(
+            ("Db", """{"Host":"hidden","Port":1}""", null, Json), ("Db", """{"Host":"hidden"}""", "prod", Json),
+            ("Db", """{"Host":"hidden","port":2}""", "test", Json), ("List", "[]", null, Json), ("LIST", "hidden", null, null),
+            ("Vault", "hidden", null, "application/vnd.microsoft.appconfig.keyvaultref+json;charset=utf-8")));
+        Assert.Collection(
+            imported.Warnings,
+            warning => Assert.StartsWith("3: 'prod/Db' lacks members that line 2 has", warning),
+            warning => Assert.StartsWith("5: 'List' has an empty array", warning),
+            warning => Assert.StartsWith("6: 'LIST' is also set in line 5", warning));
+        Assert.StartsWith("7: 'Vault' is a reference", Assert.Single(imported.Problems));
+        Assert.DoesNotContain("hidden", string.Concat([.. imported.Warnings, .. imported.Problems]));
+    }
+
+    [Theory]
+    [InlineData("a-1.b/c:d=5$ # note ", "a-1.b/c:d=5$", null)]
+    [InlineData("\"a  \nb # c\"", "a  \nb # c", null)]
+    [InlineData("'$B \\n'", "$B \\n", null)]
+    [InlineData("\"C:\\dir\"", "C:\\dir", null)]
+    [InlineData("${B}", "${B}", "python-dotenv expands")]
+    [InlineData("\"pa$$w\"", "pa$$w", "Docker Compose and shells expand")]
+    [InlineData("'${B}'", "${B}", "python-dotenv expands")]
+    [InlineData("#fff", "#fff", "npm's dotenv starts a comment")]
+    [InlineData(" #fff", "", "Docker Compose")]
+    [InlineData("a;b", "a;b", "A shell")]
+    [InlineData("a b", "a b", "A shell")]
+    [InlineData("\"a\\nb\"", "a\nb", "A shell keeps")]
+    [InlineData("\"a\\tb\"", "a\tb", "npm's dotenv and shells")]
+    [InlineData("\"a\\\\nb\"", "a\\nb", "npm's dotenv keeps")]
+    [InlineData("\"\\$B\"", "$B", "python-dotenv and npm's dotenv keep")]
+    [InlineData("\"C:\\app\"", "C:\\app", "python-dotenv")]
+    [InlineData("'a\\\\b'", "a\\\\b", "python-dotenv")]
+    public void Env_value_that_common_readers_read_differently_is_named(string written, string value, string? warning)
+    {
+        var imported = new Imported(ImportFormat.Env, $"# first\nB=\"x\ny\"\nA={written}\n");
+        Assert.Equal(value, imported.Keys["A"]);
+        Assert.Equal(warning is null ? 0 : 1, imported.Warnings.Length);
+        Assert.All(imported.Warnings, said => Assert.Matches($"^4: .*{warning}", said));
+    }
+
+    [Fact]
+    public void Flags_of_a_consul_key_are_named() => Assert.StartsWith(
+        "2: the number in 'flags'",
+        Assert.Single(new Imported(ImportFormat.Consul, """[{"key":"a","flags":0,"value":""},{"key":"b","flags":42,"value":""}]""").Warnings));
+
+    /// <summary>The first item is in line 2.</summary>
+    internal static string KvSet(params (string Key, string Value, string? Label, string? Type)[] items) => "{\"items\":[\n" + string.Join(
+        ",\n", items.Select(item => JsonSerializer.Serialize(new { key = item.Key, value = item.Value, label = item.Label, content_type = item.Type })))
+        + "]}";
+}

@@ -1,0 +1,54 @@
+using System.Text;
+using Microsoft.Extensions.Configuration;
+using Quicksilver.Cli.Import;
+
+namespace Quicksilver.Configuration.Tests;
+
+/// <summary>A file as qs import reads it, and the settings that the provider makes of those keys. No node is between them.</summary>
+internal sealed class Imported
+{
+    private readonly List<ReadRecord> _records;
+
+    public Imported(ImportFormat format, string text, string into = "", string fileName = "")
+    {
+        using var file = new MemoryStream(Encoding.UTF8.GetBytes(text));
+        _records = [.. RecordReader.ReadAsync(file, format, new(into, fileName), default).ToBlockingEnumerable()
+            .Select(read => RecordReader.Below(Encoding.UTF8.GetBytes(into), read))];
+        foreach (var record in _records.Select(read => read.Record).OfType<Cli.Ndjson.ImportRecord>())
+        {
+            Keys[record.Key.ToString()] = TextOf(record.Value);
+        }
+    }
+
+    public SortedDictionary<string, string> Keys { get; } = new(ByteOrder.Instance);
+
+    public string[] Warnings => [.. _records.SelectMany(read => read.Warnings).Select(warning => $"{warning.Number}: {warning.Text}")];
+
+    public string[] Problems => [.. _records.Where(read => read.Problem is not null).Select(read => $"{read.Number}: {read.Problem}")];
+
+    public static IConfigurationRoot ByMicrosoft(string json) =>
+        new ConfigurationBuilder().AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(json))).Build();
+
+    public static IConfigurationRoot SettingsOf(IEnumerable<KeyValuePair<string, string>> keys, params string[] prefixes)
+    {
+        var options = new QuicksilverConfigurationOptions { ConnectionString = "http://127.0.0.1:1" };
+        Array.ForEach(prefixes, options.Prefixes.Add);
+        var plan = SourcePlan.Of("imported", options, new ConfigurationBuilder());
+        return new ConfigurationRoot([new Provider(SettingsMap.Of(plan, [.. keys.Select(key => new Row(key.Key, key.Value, 1))], 0, []))]);
+    }
+
+    public IConfigurationRoot Settings(params string[] prefixes) => SettingsOf(Keys, prefixes);
+
+    /// <summary>As the provider decodes it. Both the package and the model have the type <c>TextFile</c>, so a test cannot name it.</summary>
+    private static string TextOf(byte[] value) =>
+        (string)typeof(Row).Assembly.GetType("Quicksilver.Model.TextFile")!.GetMethod("TextOf")!.Invoke(null, [value])!;
+
+    /// <summary>The two calls that <see cref="SettingsProvider"/> forwards, without its watch.</summary>
+    private sealed class Provider(SettingsMap map) : ConfigurationProvider
+    {
+        public override bool TryGet(string key, out string? value) => map.TryGet(key, out value, out _);
+
+        public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) =>
+            map.GetChildKeys(earlierKeys, parentPath);
+    }
+}
