@@ -81,7 +81,7 @@ public sealed class FlagImportTests
         var imported = new Imported(ImportFormat.Flags, """{ "a": "on", "b": false, "c": { "enabled": true } }""");
         Assert.Equal(["on", "false", """{"enabled":true}"""], imported.Keys.Values);
         var error = Assert.Throws<FormatException>(() => new Imported(ImportFormat.Flags, "{ \"a\": true,\n\"Title\": \"hidden\" }"));
-        Assert.EndsWith("'Title' in line 2 is not a flag.", error.Message);
+        Assert.Matches("'Title' is not a flag.* line 2", error.Message);
     }
 
     private static async Task<string> BeforeAsync(string file, string name)

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Cli.Import;
 
@@ -14,10 +15,11 @@ internal sealed class Imported
         using var file = new MemoryStream(Encoding.UTF8.GetBytes(text));
         _records = [.. RecordReader.ReadAsync(file, format, new(into, fileName), default).ToBlockingEnumerable()
             .Select(read => RecordReader.Below(Encoding.UTF8.GetBytes(into), read))];
-        foreach (var record in _records.Select(read => read.Record).OfType<Cli.Ndjson.ImportRecord>())
-        {
-            Keys[record.Key.ToString()] = TextOf(record.Value);
-        }
+        var rows = new RowSet();
+        rows.Apply(JsonSerializer.SerializeToElement(
+            from read in _records where read.Record is not null
+            select new { put = read.Record!.Key.ToString(), value = Encoding.UTF8.GetString(read.Record.Value), revision = 1 }));
+        Array.ForEach(rows.ToArray(), row => Keys[row.Key] = row.Text!);
     }
 
     public SortedDictionary<string, string> Keys { get; } = new(ByteOrder.Instance);
@@ -38,10 +40,6 @@ internal sealed class Imported
     }
 
     public IConfigurationRoot Settings(params string[] prefixes) => SettingsOf(Keys, prefixes);
-
-    /// <summary>As the provider decodes it. Both the package and the model have the type <c>TextFile</c>, so a test cannot name it.</summary>
-    private static string TextOf(byte[] value) =>
-        (string)typeof(Row).Assembly.GetType("Quicksilver.Model.TextFile")!.GetMethod("TextOf")!.Invoke(null, [value])!;
 
     /// <summary>The two calls that <see cref="SettingsProvider"/> forwards, without its watch.</summary>
     private sealed class Provider(SettingsMap map) : ConfigurationProvider

@@ -24,8 +24,17 @@ internal static class FlagsFile
         {
             foreach (var member in file.Root.EnumerateObject())
             {
-                Add(Named(new(member.Name, file.LineOf(member.Value), [member.Value], file)));
+                var flag = Named(new(member.Name, file.LineOf(member.Value), [member.Value], file));
+                if (!flags.TryAdd(flag.Key, flag))
+                {
+                    throw new FormatException($"it has the flag '{flag.Key}' twice, once in line {flag.Line}. Names of flags ignore case.");
+                }
             }
+        }
+
+        if (root[NewSection] is { } section && section["feature_flags"] is null)
+        {
+            throw new FormatException($"the section {NewSection} in line {section.Line} has no array feature_flags.");
         }
 
         // In this order: the newer schema wins, and in it the last flag with an id.
@@ -65,7 +74,8 @@ internal static class FlagsFile
 
         return flag["enabled"] is not null
             ? new(flag.Name, flag.Json, flag.Line)
-            : throw new FormatException($"it has no section {NewSection} or {OldSection}, and '{flag.Name}' in line {flag.Line} is not a flag.");
+            : throw new FormatException($"it has no section {NewSection} or {OldSection}, and '{flag.Name}' is not a flag. "
+                + $"Write on, off, true, false, or an object with the field enabled in line {flag.Line}.");
     }
 
     private static ParsedKey OfOldSchema(Section flag)
