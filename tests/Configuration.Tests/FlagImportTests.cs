@@ -1,7 +1,8 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
-using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Cli.Import;
+using Quicksilver.Flags;
 
 namespace Quicksilver.Configuration.Tests;
 
@@ -31,7 +32,9 @@ public sealed class FlagImportTests
           "feature_management": { "feature_flags": [
             {{HalfFlag}},
             { "id": "Twice", "enabled": true },
-            { "id": "twice", "enabled": false } ] }
+            { "id": "twice", "enabled": false },
+            { "id": "Split", "enabled": true, "variants": [ { "name": "No", "status_override": "Disabled" } ],
+              "allocation": { "percentile": [ { "variant": "No", "from": 0, "to": 50 } ] } } ] }
         }
         """;
 
@@ -42,7 +45,7 @@ public sealed class FlagImportTests
     {
         var imported = new Imported(ImportFormat.Flags, AppSettings, "prod/");
         Assert.Equal(
-            "All Bare Flat Half Nested None Off Old On Word twice", string.Join(' ', imported.Keys.Keys.Select(key => key["prod/".Length..])));
+            "All Bare Flat Half Nested None Off Old On Split Word twice", string.Join(' ', imported.Keys.Keys.Select(key => key["prod/".Length..])));
         foreach (var (key, value) in imported.Keys)
         {
             Assert.Equal((key, await BeforeAsync(AppSettings, key["prod/".Length..])), (key, await AfterAsync(key, value)));
@@ -84,6 +87,18 @@ public sealed class FlagImportTests
         Assert.Matches("'Title' is not a flag.* line 2", error.Message);
     }
 
+    [Fact]
+    public void Problems_and_warnings_of_a_flag_are_named_with_its_line_and_without_values() => Assert.Collection(
+        new Imported(ImportFormat.Flags, """
+            { "FeatureManagement": {
+              "Sale": { "EnabledFor": [ { "Name": "TimeWindow", "Parameters": { "Start": "2031-05-01 09:00" } } ] },
+              "Many": { "EnabledFor": [ { "Name": "Targeting", "Parameters": { "Audience": { "DefaultRolloutPercentage": 4711 } } } ] },
+              "Own": { "EnabledFor": [ { "Name": "Browser" } ] } } }
+            """).Warnings.Where(warning => !warning.Contains("2031") && !warning.Contains("4711")),
+        warning => Assert.Matches("^2: flag 'Sale': .*no offset", warning),
+        warning => Assert.StartsWith("3: the flag 'Many' is invalid: ", warning),
+        warning => Assert.Matches("^4: flag 'Own': .*'Browser'", warning));
+
     private static async Task<string> BeforeAsync(string file, string name)
     {
         var services = new ServiceCollection().AddSingleton<Microsoft.Extensions.Configuration.IConfiguration>(Imported.ByMicrosoft(file));
@@ -99,11 +114,15 @@ public sealed class FlagImportTests
     }
 
     /// <summary>For a reader without a prefix, whose name for the flag is the whole key.</summary>
-    private static Task<string> AfterAsync(string key, string value)
+    private static async Task<string> AfterAsync(string key, string value)
     {
-        var flag = System.Text.Json.Nodes.JsonNode.Parse(value)!;
-        var name = (string?)flag["rollout_seed"] ?? key;
-        flag["id"] = name;
-        return BeforeAsync($$"""{"feature_management":{"feature_flags":[{{flag}}] } }""", name);
+        var (flag, users) = (Flag.Read(key, value), "");
+        Assert.Null(flag.Problem);
+        foreach (var user in Users)
+        {
+            users += (await flag.EvaluateAsync(user, [], TimeProvider.System)).IsEnabled ? '1' : '0';
+        }
+
+        return users;
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Quicksilver.Flags;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;
@@ -6,8 +7,6 @@ namespace Quicksilver.Cli.Import;
 /// <summary>Makes the record of a flag, whatever file it comes from.</summary>
 internal static class ImportedFlag
 {
-    private const string Seed = "rollout_seed";
-
     /// <param name="into">What will be put before the key.</param>
     /// <param name="id">The name that applications hashed to select the users of a percentage.</param>
     public static ReadRecord Of(long line, string into, string key, string id, string value, IEnumerable<string> warnings)
@@ -18,7 +17,22 @@ internal static class ImportedFlag
             value = WithSeed(JsonElement.Parse(value), id);
         }
 
-        return RecordReader.Of(line, key, value, warnings);
+        return RecordReader.Of(line, key, value, warnings.Concat(Check(key, value)));
+    }
+
+    /// <summary>An invalid flag is imported too. Left out, it would be off in silence; so it shows as invalid, and can be corrected in place.</summary>
+    private static IEnumerable<string> Check(string key, string value)
+    {
+        var flag = Flag.Read(key, value);
+        if ((flag.Fault?.WithoutValues ?? flag.Problem) is { } problem)
+        {
+            yield return $"the flag '{key}' is invalid: {problem}";
+        }
+
+        foreach (var warning in flag.Warnings)
+        {
+            yield return $"flag '{key}': {warning.TrimEnd('.')}";
+        }
     }
 
     private static string WithSeed(JsonElement flag, string id) => AppSettingsFile.Write(json =>
@@ -29,9 +43,9 @@ internal static class ImportedFlag
             member.WriteTo(json);
         }
 
-        if (!flag.TryGetProperty(Seed, out _))
+        if (!flag.TryGetProperty(FlagDocument.SeedField, out _))
         {
-            json.WriteString(Seed, id);
+            json.WriteString(FlagDocument.SeedField, id);
         }
 
         json.WriteEndObject();
