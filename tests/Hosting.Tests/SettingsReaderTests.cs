@@ -58,6 +58,8 @@ public sealed class SettingsReaderTests
     public void Origins_of_flags_are_read_as_browsers_send_them()
     {
         Assert.Equal(["https://shop.example", "http://localhost:3000"], Node(Replica, ("Flags:AllowedOrigins", "https://Shop.example:443/, http://localhost:3000")).FlagOrigins);
+        Assert.Equal("shop", Node(Replica, ("Flags:Keyspace", "shop")).FlagKeyspace.Value);
+        AssertRefused("Flags:Keyspace", Hub, ("Flags:Keyspace", "No name"));
         Assert.All(Read(null, [], ("Development:AllowedOrigins", "http://localhost:3000")).Nodes, node => Assert.Equal(["http://localhost:3000"], node.FlagOrigins));
         foreach (var wrong in new[] { "*", "shop.example", "localhost:3000", "https://shop.example/cart", "https://*.example" })
         {

@@ -81,6 +81,11 @@ public sealed record NodeSettings
     /// <summary>Origins whose pages may evaluate flags, such as <c>https://shop.example</c>. Default none.</summary>
     public IReadOnlyList<string> FlagOrigins { get; init; } = [];
 
+    /// <summary>The keyspace of OFREP requests that name none. Default <c>flags</c>.</summary>
+    public KeyspaceName FlagKeyspace { get; init; } = DefaultFlagKeyspace;
+
+    internal static KeyspaceName DefaultFlagKeyspace => KeyspaceName.Parse("flags");
+
     /// <summary>Replica: the keyspaces to hold. Default all.</summary>
     public Subscription Keyspaces { get; init; } = Subscription.All;
 

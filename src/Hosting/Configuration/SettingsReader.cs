@@ -35,7 +35,7 @@ public static class SettingsReader
         "Hub:Members", "Hub:RaftLog", "Upstreams", "Membership:Directory", "Membership:Redis", "Membership:RedisFile", "Membership:PostgreSql", "Membership:PostgreSqlFile", "Membership:AzureTable", "Membership:AzureTableFile", "Limits:BlockCacheBytes", "Limits:HotRows", "Limits:MaxQueuedCommands", "Limits:MaxWaiters", "Limits:MaxValueBytes", "Limits:MinFreeDiskBytes",
         "Keyspaces", "Replication:Relays", "Replication:StaleSourceAfter", "Replication:ReturnAfter", "Replication:MaxLag", "Replication:ServeWhenDiverged",
         "Scrub:BytesPerSecond", "Scrub:Every", "Retention:MaxAge", "Retention:MaxBytes", "Retention:MaxHoldBytes", "Retention:Period",
-        "Flags:AllowedOrigins", "Cache:MaxBytes",
+        "Flags:AllowedOrigins", "Flags:Keyspace", "Cache:MaxBytes",
     };
 
     private static readonly HashSet<string> ListKeys = new(StringComparer.OrdinalIgnoreCase) { "Hub:Members", "Upstreams", "Keyspaces", "Flags:AllowedOrigins" };
@@ -167,6 +167,7 @@ public static class SettingsReader
             Membership = Membership(section),
             Keyspaces = role == NodeRole.Replica ? Keyspaces(section) : NotAllowed<Subscription>(section, "Keyspaces", "a hub node replicates all keyspaces. Remove it.").FirstOrDefault(Subscription.All),
             FlagOrigins = Origins(section, "Flags:AllowedOrigins"),
+            FlagKeyspace = FlagKeyspace(section),
             Relays = (int)Number(section, "Replication:Relays", 1, 1, 64),
             Sources = new()
             {
@@ -373,6 +374,13 @@ public static class SettingsReader
             : Subscription.TryCreate(patterns, out var subscription, out var problem) ? subscription
             : throw new ConfigurationException($"{SectionName}:Keyspaces", string.Join(", ", patterns), $"{problem}.");
     }
+
+    private static KeyspaceName FlagKeyspace(IConfigurationSection section) => section["Flags:Keyspace"] switch
+    {
+        null => NodeSettings.DefaultFlagKeyspace,
+        var text when KeyspaceName.TryParse(text, out var name) => name,
+        var text => throw new ConfigurationException($"{SectionName}:Flags:Keyspace", text, "use the name of a keyspace, such as 'flags'."),
+    };
 
     /// <summary>As browsers send them: without a default port or a slash.</summary>
     private static string[] Origins(IConfigurationSection section, string key) =>
