@@ -53,7 +53,7 @@ public static class ApiEndpoints
             provider.GetRequiredService<TClients>(), provider.GetRequiredService<HttpApi>(), provider.GetRequiredService<FlagCache>(), provider.GetRequiredService<FlagEvents>(),
             provider.GetRequiredService<AnswerMemory>()));
 
-    /// <summary>HTTP below <c>/v1</c>, OFREP below <c>/flags</c>, gRPC, and a page to try it.</summary>
+    /// <summary>HTTP below <c>/v1</c>, OFREP below <c>/flags</c> and <c>/ofrep</c>, gRPC, and a page to try it.</summary>
     public static void MapQuicksilverApi(this WebApplication app)
     {
         var node = app.Services.GetRequiredService<IApiNode>();
@@ -88,7 +88,7 @@ public static class ApiEndpoints
         // The path has lost its dot segments, which are part of a key.
         var isOfApi = RequestTarget.IsOfApi(raw);
         var isForMonitoring = !isOfApi && HttpRules.IsForMonitoring(request.Path);
-        if (FlagApi.IsFor(raw))
+        if (FlagApi.IsForNode(raw))
         {
             await (BrowserGuard.ProblemOfHost(request, node.IsLocal) is { } host ? http.RefuseAsync(context, host) : flags.HandleAtNodeAsync(context, raw)).ConfigureAwait(false);
         }

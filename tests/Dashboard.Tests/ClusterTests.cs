@@ -52,7 +52,9 @@ public sealed class ClusterTests(SharedCluster shared)
         await client.Keyspace("board-ofrep").PutAsync("sale", "on", cancellation: Stop);
         await using var site = await Site.EnterAsync([Cluster.Gateway("hub")]);
         using var answer = await site.SendAsync(HttpMethod.Post, Flag, """{"context":{"targetingKey":"ada"}}""");
-        Assert.Equal("{\"key\":\"sale\",\"reason\":\"STATIC\",\"value\":true}\n", await answer.Content.ReadAsStringAsync(Stop));
+        Assert.Equal(
+            "{\"key\":\"sale\",\"reason\":\"STATIC\",\"value\":true,\"variant\":\"on\"}\n",
+            await answer.Content.ReadAsStringAsync(Stop));
         using var foreign = await site.SendAsync(HttpMethod.Post, Flag, "{}", ("Origin", "https://shop.example"));
         await using var locked = await Site.StartAsync([Cluster.Gateway("hub")]);
         using var stranger = await locked.SendAsync(HttpMethod.Post, Flag, "{}");

@@ -1,20 +1,17 @@
 using System.Buffers;
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Client;
-using Quicksilver.Flags;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Api;
 
-/// <summary>OpenFeature's Remote Evaluation Protocol (OFREP) 0.3.0, with <c>/flags/KEYSPACE</c> as its base URL.</summary>
+/// <summary>OpenFeature's Remote Evaluation Protocol (OFREP) 0.3.0, with the base URLs of <see cref="FlagRoute"/>.</summary>
 internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache, FlagEvents events, AnswerMemory memory)
 {
-    private const string Root = "/flags";
-
     // Of one bulk evaluation.
     private const int MaxFlags = 10_000;
     private const int MaxDefinitionBytes = 4 << 20;
@@ -25,10 +22,11 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
     /// <summary>A node reads its own state, so that the policies which it checks afterwards are not older. The dashboard reads with all rights.</summary>
     private readonly ReadOptions _read = (clients is IFlagAccess ? ReadOptions.Eventual : ReadOptions.Session) with { WithLargeValues = false };
 
-    private static ReadOnlySpan<byte> Evaluate => "ofrep/v1/evaluate/flags"u8;
-
     /// <param name="raw">Path and query as the client sent them.</param>
-    public static bool IsFor(string raw) => RequestTarget.IsBelow(raw, Root);
+    public static bool IsFor(string raw) => RequestTarget.IsBelow(raw, FlagRoute.Root);
+
+    /// <summary>As <see cref="IsFor"/>, at the port of a node.</summary>
+    public static bool IsForNode(string raw) => IsFor(raw) || RequestTarget.IsBelow(raw, FlagRoute.BareRoot);
 
     /// <summary>Answers a request of a node's port, also from pages of the allowed origins.</summary>
     public Task HandleAtNodeAsync(HttpContext context, string raw)
@@ -56,59 +54,73 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
     }
 
     /// <summary>For <see cref="HttpApi.AnswerAsync"/>, which writes the errors that OFREP has no form for.</summary>
-    public Task RouteAsync(HttpContext context, string raw)
+    public async Task RouteAsync(HttpContext context, string raw)
     {
         HttpRules.ThrowIfTooLong(raw);
-        var target = RequestTarget.Parse(raw, Root);
-        var parameters = new Parameters(context, target.Query);
-        if (target is { Keyspace: { } watched, Key: null } && clients is IFlagAccess && parameters.Flag("watch"))
+        try
         {
-            return HttpRules.IsRead(context.Request) ? StreamAsync(context, parameters, watched) : HttpRules.AnswerOtherMethodAsync(context, "GET, HEAD");
-        }
+            var (route, parameters) = FlagRoute.Parse(context, raw, clients as IFlagAccess);
+            if (route.IsStream ? !HttpRules.IsRead(context.Request) : !HttpMethods.IsPost(context.Request.Method))
+            {
+                await HttpRules.AnswerOtherMethodAsync(context, route.IsStream ? "GET, HEAD" : "POST").ConfigureAwait(false);
+                return;
+            }
 
-        // Providers do not remove a slash at the end of their base URL.
-        var path = target.Key.AsSpan().TrimStart((byte)'/');
-        if (target.Keyspace is not { } keyspace || !path.StartsWith(Evaluate) || path[Evaluate.Length..] is not ([] or [(byte)'/', _, ..]))
+            await (route.IsStream ? StreamAsync(context, parameters, route) : EvaluateAsync(context, parameters, route))
+                .ConfigureAwait(false);
+        }
+        catch (Exception e) when (IsOfDotnetProvider(context.Request) && ApiError.Of(e) is { Http: StatusCodes.Status400BadRequest } error)
         {
-            throw new BadRequestException(
-                "There is nothing at this path. Keys are at /v1/KEYSPACE/KEY, and flags are evaluated with POST /flags/KEYSPACE/ofrep/v1/evaluate/flags[/KEY].",
-                StatusCodes.Status404NotFound);
+            await FailAsync(context, StatusCodes.Status200OK, null, "GENERAL", error.Message).ConfigureAwait(false);
         }
-
-        return HttpMethods.IsPost(context.Request.Method)
-            ? EvaluateAsync(context, parameters, keyspace, path.Length == Evaluate.Length ? default(Key?) : Key.From(path[(Evaluate.Length + 1)..]))
-            : HttpRules.AnswerOtherMethodAsync(context, "POST");
     }
 
-    private async Task StreamAsync(HttpContext context, Parameters parameters, string keyspace)
+    /// <summary>
+    /// After a 400 that provider returns false or 0, and not the code's default: a typo in a definition would switch a feature off. It
+    /// reads an error with the status 200 correctly. It is known by its path, and by sending no User-Agent.
+    /// </summary>
+    private static bool IsOfDotnetProvider(HttpRequest request) => request.Headers.UserAgent.Count == 0
+        && request.Path.StartsWithSegments($"{FlagRoute.BareRoot}/v1/evaluate/flags", out var name) && name.HasValue;
+
+    private static int StatusOfInvalid(HttpContext context) =>
+        IsOfDotnetProvider(context.Request) ? StatusCodes.Status200OK : StatusCodes.Status400BadRequest;
+
+    private async Task StreamAsync(HttpContext context, Parameters parameters, FlagRoute route)
     {
         var ticket = parameters.Text("ticket");
         parameters.ThrowIfUnknown();
-        var caller = await AdmitAsync(context, keyspace, isStream: true, ticket).ConfigureAwait(false);
+        var caller = await AdmitAsync(context, route, ticket).ConfigureAwait(false);
         await RequestBody.ThrowIfAnyAsync(context).ConfigureAwait(false);
-        await events.RunAsync(context, caller, keyspace).ConfigureAwait(false);
+        await events.RunAsync(context, caller, route).ConfigureAwait(false);
     }
 
-    /// <summary>Throws for a caller who may evaluate no flag of the keyspace.</summary>
-    private async ValueTask<FlagCaller> AdmitAsync(HttpContext context, string keyspace, bool isStream, string? ticket)
+    /// <summary>Throws for a caller who may evaluate no flag of the keyspace, or of one of its prefixes.</summary>
+    private async ValueTask<FlagCaller> AdmitAsync(HttpContext context, FlagRoute route, string? ticket)
     {
         var caller = clients is IFlagAccess node
-            ? await node.AdmitAsync(context, keyspace, isStream, ticket).ConfigureAwait(false)
+            ? await node.AdmitAsync(context, route.Keyspace, route.IsStream, ticket).ConfigureAwait(false)
             : new(await clients.OpenAsync(context, null, writes: 0).ConfigureAwait(false), static () => new(FlagRights.All));
-        _ = await caller.FindRightsAsync().ConfigureAwait(false);
-        return caller;
+        var rights = await caller.FindRightsAsync().ConfigureAwait(false);
+        return new FlagLayers(route.Prefixes, rights.Evaluates).Closed is { } prefix
+            ? throw Denied($"the flags below '{Names.Shown(prefix)}'", route)
+            : caller;
     }
 
-    /// <param name="key">Null for all flags.</param>
-    private async Task EvaluateAsync(HttpContext context, Parameters parameters, string keyspace, Key? key)
+    private static QuicksilverException Denied(string what, FlagRoute route) => new(
+        QuicksilverErrorCode.AccessDenied,
+        $"The caller may not evaluate {what} of keyspace '{route.Keyspace}'. "
+        + $"Give it the right with 'qs access grant NAME --evaluate {route.Keyspace}/PREFIX', for each prefix that it uses.");
+
+    private async Task EvaluateAsync(HttpContext context, Parameters parameters, FlagRoute route)
     {
+        var (keyspace, key) = (route.Keyspace, route.Name);
         var session = parameters.Session() ?? (SessionToken.TryParse(parameters.Text("flagConfigEtag"), out var ofEvent) ? ofEvent : null);
         _ = parameters.Text("flagConfigLastModified");
         var known = parameters.Header("If-None-Match") ?? "";
         parameters.ThrowIfUnknown();
         try
         {
-            var caller = await AdmitAsync(context, keyspace, isStream: false, ticket: null).ConfigureAwait(false);
+            var caller = await AdmitAsync(context, route, ticket: null).ConfigureAwait(false);
             var body = await RequestBody.ReadJsonAsync(context, FlagContext.MaxBodyBytes).ConfigureAwait(false);
             FlagContext who;
             try
@@ -117,12 +129,14 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
             }
             catch (BadRequestException e)
             {
-                await FailAsync(context, StatusCodes.Status400BadRequest, key, "INVALID_CONTEXT", e.Message).ConfigureAwait(false);
+                await FailAsync(context, StatusOfInvalid(context), key, "INVALID_CONTEXT", e.Message).ConfigureAwait(false);
                 return;
             }
 
             await CatchUpAsync(caller.Client, keyspace, session, context.RequestAborted).ConfigureAwait(false);
-            await (key is { } one ? EvaluateOneAsync(context, caller, keyspace, one, who) : EvaluateAllAsync(context, caller, keyspace, who, known)).ConfigureAwait(false);
+            await (key is { } one
+                ? EvaluateOneAsync(context, caller, route, one, who)
+                : EvaluateAllAsync(context, caller, route, who, known)).ConfigureAwait(false);
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound)
         {
@@ -153,35 +167,41 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
         }
     }
 
-    private async Task EvaluateOneAsync(HttpContext context, FlagCaller caller, string keyspace, Key key, FlagContext who)
+    private async Task EvaluateOneAsync(HttpContext context, FlagCaller caller, FlagRoute route, Key name, FlagContext who)
     {
-        var entry = await caller.Client.Keyspace(keyspace).GetAsync(key, _read, context.RequestAborted).ConfigureAwait(false);
+        var visible = (await caller.FindRightsAsync().ConfigureAwait(false)).Evaluates;
+        var finder = new FlagFinder(caller.Client.Keyspace(route.Keyspace), route.Prefixes, _read, key => visible.Include(key.Span));
+        var flag = Utf8.IsValid(name.Span)
+            ? await finder.FindAsync(Encoding.UTF8.GetString(name.Span), context.RequestAborted).ConfigureAwait(false)
+            : null;
         var rights = await caller.FindRightsAsync().ConfigureAwait(false);
-        if (!rights.Evaluates.Include(key.Span))
+        var layers = new FlagLayers(route.Prefixes, rights.Evaluates);
+        if (flag is null ? !layers.MayMiss(name.Span) : !layers.MayEvaluate(flag))
         {
-            throw new QuicksilverException(
-                QuicksilverErrorCode.AccessDenied,
-                $"The caller may not evaluate this flag of keyspace '{keyspace}'. Give it the right with 'qs access grant NAME --evaluate {keyspace}/PREFIX'.");
+            throw Denied("this flag", route);
         }
 
-        if (entry is null || !Utf8.IsValid(key.Span))
+        if (flag is null)
         {
-            await FailAsync(context, StatusCodes.Status404NotFound, key, "FLAG_NOT_FOUND", "The flag does not exist.").ConfigureAwait(false);
+            await FailAsync(context, StatusCodes.Status404NotFound, name, "FLAG_NOT_FOUND", "The flag does not exist.")
+                .ConfigureAwait(false);
             return;
         }
 
-        var result = await EvaluateAsync(keyspace, new(key, entry), who, context.RequestAborted).ConfigureAwait(false);
-        context.Response.StatusCode = result.Problem is null ? StatusCodes.Status200OK : StatusCodes.Status400BadRequest;
-        await HttpApi.WriteJsonAsync(context, HttpApi.Json, json => result.Write(json, rights.Reads.Include(key.Span))).ConfigureAwait(false);
+        var result = await cache.EvaluateAsync(route.Keyspace, flag, who.User, who.Groups).ConfigureAwait(false);
+        context.Response.StatusCode = result.Problem is null ? StatusCodes.Status200OK : StatusOfInvalid(context);
+        var mayRead = rights.Reads.Include(flag.Key.Span);
+        await HttpApi.WriteJsonAsync(context, HttpApi.Json, json => result.Write(json, mayRead)).ConfigureAwait(false);
     }
 
     /// <param name="known">The tags of <c>If-None-Match</c>.</param>
-    private async Task EvaluateAllAsync(HttpContext context, FlagCaller caller, string keyspace, FlagContext who, string known)
+    private async Task EvaluateAllAsync(HttpContext context, FlagCaller caller, FlagRoute route, FlagContext who, string known)
     {
-        var scope = (await caller.FindRightsAsync().ConfigureAwait(false)).Evaluates;
-        if (await ReadAllAsync(context, caller.Client.Keyspace(keyspace), scope).ConfigureAwait(false) is not { } rows)
+        var ranges = new FlagLayers(route.Prefixes, (await caller.FindRightsAsync().ConfigureAwait(false)).Evaluates).Ranges();
+        if (await ReadAllAsync(context, caller.Client.Keyspace(route.Keyspace), ranges).ConfigureAwait(false) is not { } rows)
         {
-            var why = $"There are more than {MaxFlags} flags or {MaxDefinitionBytes} bytes of definitions. Evaluate them one by one, or use several keyspaces.";
+            var why = $"There are more than {MaxFlags} flags or {MaxDefinitionBytes} bytes of definitions. "
+                + "Evaluate them one by one, or use prefixes or several keyspaces.";
             await FailAsync(context, StatusCodes.Status400BadRequest, null, "GENERAL", why).ConfigureAwait(false);
             return;
         }
@@ -192,16 +212,17 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
         {
             json.WriteStartObject();
             json.WriteStartArray("flags");
-            foreach (var row in rows.Where(row => rights.Evaluates.Include(row.Key.Span) && Utf8.IsValid(row.Key.Span)))
+            foreach (var (name, flag) in new FlagLayers(route.Prefixes, rights.Evaluates).Resolve(rows))
             {
-                var result = await EvaluateAsync(keyspace, row, who, context.RequestAborted).ConfigureAwait(false);
+                context.RequestAborted.ThrowIfCancellationRequested();
+                var result = await cache.EvaluateAsync(route.Keyspace, flag, who.User, who.Groups).ConfigureAwait(false);
                 json.WriteStartObject();
-                result.Write(json, rights.Reads.Include(row.Key.Span));
+                (result with { Name = name }).Write(json, rights.Reads.Include(flag.Key.Span));
                 json.WriteEndObject();
             }
 
             json.WriteEndArray();
-            WriteEventStreams(json, caller, keyspace);
+            WriteEventStreams(json, caller, route);
             json.WriteEndObject();
         }
 
@@ -224,10 +245,10 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
     }
 
     /// <summary>Null if there are too many.</summary>
-    private async Task<List<Row>?> ReadAllAsync(HttpContext context, IKeyspace keyspace, AccessScope scope)
+    private async Task<List<Row>?> ReadAllAsync(HttpContext context, IKeyspace keyspace, List<ReadOnlyMemory<byte>> ranges)
     {
         var (rows, bytes) = (new List<Row>(), 0L);
-        foreach (var prefix in scope.Disjoint())
+        foreach (var prefix in ranges)
         {
             await foreach (var row in keyspace.ScanAsync(new() { Prefix = prefix, PageSize = Limits.MaxScanRows, Read = _read }, context.RequestAborted).ConfigureAwait(false))
             {
@@ -244,13 +265,7 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
         return rows;
     }
 
-    private ValueTask<FlagResult> EvaluateAsync(string keyspace, Row row, FlagContext who, CancellationToken cancellation)
-    {
-        cancellation.ThrowIfCancellationRequested();
-        return cache.EvaluateAsync(keyspace, new(row.Key, row.Key.ToString(), row.Entry), who.User, who.Groups);
-    }
-
-    private static void WriteEventStreams(Utf8JsonWriter json, FlagCaller caller, string keyspace)
+    private static void WriteEventStreams(Utf8JsonWriter json, FlagCaller caller, FlagRoute route)
     {
         if (!caller.HasEvents)
         {
@@ -260,8 +275,9 @@ internal sealed class FlagApi(IApiClients clients, HttpApi http, FlagCache cache
         json.WriteStartArray("eventStreams");
         json.WriteStartObject();
         json.WriteString("type", "sse");
+        json.WriteNumber("inactivityDelaySec", FlagEvents.HiddenTabSeconds);
         json.WriteStartObject("endpoint");
-        json.WriteString("requestUri", $"{Root}/{keyspace}?watch{(caller.Ticket is null ? "" : $"&ticket={caller.Ticket}")}");
+        json.WriteString("requestUri", caller.Ticket is null ? route.StreamUri : $"{route.StreamUri}&ticket={caller.Ticket}");
         json.WriteEndObject();
         json.WriteEndObject();
         json.WriteEndArray();

@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Client;
@@ -12,11 +13,21 @@ internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider tim
     /// <summary>A provider with a stream does not poll, and a time window opens without a write.</summary>
     private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(1);
 
-    public async Task RunAsync(HttpContext context, FlagCaller caller, string keyspace)
+    /// <summary>How long a provider keeps the stream of a hidden tab. Over HTTP/1.1 it takes one of six connections.</summary>
+    public const int HiddenTabSeconds = 5;
+
+    /// <summary>After a stream that could not stay open, the browser connects again, and so polls.</summary>
+    private const int PollMilliseconds = 3_000;
+
+    private readonly BrowserStreams _browsers = new();
+
+    public async Task RunAsync(HttpContext context, FlagCaller caller, FlagRoute route)
     {
+        var layers = route.Prefixes.Count == 0 ? AccessScope.All : new([.. route.Prefixes.Select(Encoding.UTF8.GetBytes)]);
+        var isKept = _browsers.TryKeep(context);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.ApplicationStopping);
         var response = context.Response;
-        var watch = caller.Client.Keyspace(keyspace).WatchAsync(new() { WithLargeValues = false }, stop.Token);
+        var watch = caller.Client.Keyspace(route.Keyspace).WatchAsync(new() { WithLargeValues = false }, stop.Token);
         long? told = null;
         try
         {
@@ -34,11 +45,16 @@ internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider tim
                 }
 
                 // The first one covers what changed between the provider's evaluation and this request, or while it was disconnected.
-                var isDue = told is not { } last || time.GetElapsedTime(last) >= MaxSilence || Affects(next, rights.Evaluates);
+                var isDue = told is not { } last || time.GetElapsedTime(last) >= MaxSilence || Affects(next, rights.Evaluates, layers);
                 told = isDue && (next is not null || told is not null) ? time.GetTimestamp() : told;
 
                 // The provider sends the tag with its evaluation, which may reach a node that lags.
                 await response.WriteAsync(isDue ? $"data: {{\"type\":\"refetchEvaluation\",\"etag\":\"{caller.Client.Session}\"}}\n\n" : ":\n\n", stop.Token).ConfigureAwait(false);
+                if (!isKept)
+                {
+                    await response.WriteAsync($"retry: {PollMilliseconds}\n\n", stop.Token).ConfigureAwait(false);
+                    return;
+                }
             }
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -50,14 +66,14 @@ internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider tim
         }
     }
 
-    private static bool Affects(WatchEvent? next, AccessScope scope) => next switch
+    private static bool Affects(WatchEvent? next, AccessScope scope, AccessScope layers) => next switch
     {
         null or WatchEvent.Progress => false,
         WatchEvent.Changed changed => changed.Changes.Any(change => change switch
         {
-            Change.Put put => scope.Include(put.Key.Span),
-            Change.Deleted deleted => scope.Include(deleted.Key.Span),
-            Change.PrefixDeleted deleted => scope.Overlaps(deleted.Prefix.Span),
+            Change.Put put => scope.Include(put.Key.Span) && layers.Include(put.Key.Span),
+            Change.Deleted deleted => scope.Include(deleted.Key.Span) && layers.Include(deleted.Key.Span),
+            Change.PrefixDeleted deleted => scope.Overlaps(deleted.Prefix.Span) && layers.Overlaps(deleted.Prefix.Span),
             _ => true,
         }),
         _ => true,

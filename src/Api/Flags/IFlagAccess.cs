@@ -11,6 +11,9 @@ internal interface IFlagAccess
     /// <summary>Origins whose pages may evaluate flags, as browsers send them.</summary>
     IReadOnlyList<string> AllowedOrigins { get; }
 
+    /// <summary>For a request that names none.</summary>
+    string DefaultKeyspace { get; }
+
     /// <summary>Authenticates a request and counts it until it ends. Throws <see cref="QuicksilverException"/> as <see cref="IApiClients.OpenAsync"/>.</summary>
     /// <param name="isStream">Streams are counted apart: open pages must not use up the limit of evaluations.</param>
     /// <param name="ticket">For a stream: <see cref="FlagCaller.Ticket"/> instead of credentials.</param>

@@ -3,9 +3,11 @@ using Quicksilver.Flags;
 
 namespace Quicksilver.Api;
 
-/// <summary>A result in the form of OFREP.</summary>
+/// <summary>A result in the form of OFREP, such that each of OpenFeature's providers reads it as it is meant.</summary>
 internal static class OfrepAnswer
 {
+    private const string Disabled = "DISABLED";
+
     /// <summary>Writes the fields of OFREP's result.</summary>
     /// <param name="mayRead">Whether the caller may read the definition.</param>
     public static void Write(this FlagResult result, Utf8JsonWriter json, bool mayRead)
@@ -14,30 +16,59 @@ internal static class OfrepAnswer
         if (result.Problem is not null)
         {
             json.WriteString("errorCode", "PARSE_ERROR");
-            json.WriteString("errorDetails", mayRead ? $"The flag is invalid: {result.Problem}." : "The flag is invalid. With the right to read it, qs flag eval shows why.");
+            json.WriteString("errorDetails", mayRead
+                ? $"The flag is invalid: {result.Problem}."
+                : "The flag is invalid. With the right to read it, qs flag eval shows why.");
             return;
         }
 
-        json.WriteString("reason", result.Reason);
+        json.WriteString("reason", ReasonOf(result));
         if (!result.HasVariants)
         {
             json.WriteBoolean("value", result.IsEnabled);
-            return;
         }
-
-        if (result.Value is not null)
+        else if (result.Value is not null)
         {
             json.WritePropertyName("value");
             json.WriteRawValue(result.Value, skipInputValidation: true);
         }
 
-        if (result.Variant is not null)
+        // Python's provider fails without this field.
+        var state = result.IsEnabled ? "on" : "off";
+        json.WriteString("variant", result.HasVariants ? result.Variant ?? "" : state);
+        WriteMetadata(json, result);
+    }
+
+    /// <summary>
+    /// Go's provider returns the code's default exactly for <see cref="Disabled"/>: with that reason it discards a value, and with
+    /// another one it turns a missing value into an error, or into nil.
+    /// </summary>
+    private static string? ReasonOf(FlagResult result) => result switch
+    {
+        { HasVariants: true, Value: null } => Disabled,
+        { Reason: Disabled } => "STATIC",
+        { NeedsUser: true } => "UNKNOWN",
+        _ => result.Reason,
+    };
+
+    private static void WriteMetadata(Utf8JsonWriter json, FlagResult result)
+    {
+        if (!result.HasVariants && !result.NeedsUser)
         {
-            json.WriteString("variant", result.Variant);
+            return;
         }
 
         json.WriteStartObject("metadata");
-        json.WriteBoolean("enabled", result.IsEnabled);
+        if (result.HasVariants)
+        {
+            json.WriteBoolean("enabled", result.IsEnabled);
+        }
+
+        if (result.NeedsUser)
+        {
+            json.WriteBoolean("needsTargetingKey", true);
+        }
+
         json.WriteEndObject();
     }
 }

@@ -24,6 +24,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     private readonly GatewayHello _self;
     private readonly LocalLink _link;
     private readonly TokenReader _tokens;
+    private readonly FlagTickets _tickets;
     private readonly RefusalLog _audit;
     private readonly PrincipalLimits _limits;
     private readonly AccessGate _access;
@@ -42,6 +43,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
         _access = new(engines.Node);
         _audit = new(time, loggers);
         _tokens = new(_access, time);
+        _tickets = new(time);
         _limits = new(time);
     }
 
@@ -137,11 +139,14 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     public IReadOnlyList<string> AllowedOrigins => _settings.FlagOrigins;
 
     /// <inheritdoc/>
+    public string DefaultKeyspace => _settings.FlagKeyspace.Value;
+
+    /// <inheritdoc/>
     async ValueTask<FlagCaller> IFlagAccess.AdmitAsync(HttpContext request, string keyspace, bool isStream, string? ticket)
     {
         async ValueTask<string?> ReadPrincipalAsync() => ticket is null
             ? (await AuthenticateAsync(request).ConfigureAwait(false))?.Principal
-            : FlagTickets.FindPrincipal(ticket, keyspace, _access.Current(), request.Request.IsHttps);
+            : _tickets.FindPrincipal(ticket, keyspace, _access.Current(), request.Request.IsHttps);
 
         var principal = await ReadPrincipalAsync().ConfigureAwait(false);
         if (principal is not null)
@@ -150,11 +155,25 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
         }
 
         ThrowIfCannotRead();
-        var secret = StaticSecret.KeyOf(request.Request.Headers.Authorization.ToString().Split(' ')[^1]);
+        var next = principal is null || isStream ? null : await CreateTicketAsync(request, principal, keyspace).ConfigureAwait(false);
         return new(new QuicksilverClient(_link, _options, _time), async () => FindFlagRights(await ReadPrincipalAsync().ConfigureAwait(false), keyspace))
         {
-            HasEvents = principal is null || secret is not null, Ticket = principal is null || secret is null ? null : FlagTickets.Create(principal, secret, keyspace),
+            HasEvents = principal is null || next is not null, Ticket = next,
         };
+    }
+
+    private async ValueTask<string?> CreateTicketAsync(HttpContext request, string principal, string keyspace)
+    {
+        var bearer = request.Request.Headers.Authorization.ToString()["Bearer ".Length..].Trim();
+        if (StaticSecret.KeyOf(bearer) is { } secret)
+        {
+            return FlagTickets.Create(principal, secret, keyspace);
+        }
+
+        // The ticket of a token differs by node and token, and the ETag with it. Only browsers need one; other callers keep their 304.
+        return request.Request.Headers.ContainsKey("Sec-Fetch-Mode") && await AuthenticateAsync(request).ConfigureAwait(false) is { } caller
+            ? _tickets.Create(caller, bearer, keyspace)
+            : null;
     }
 
     private FlagRights FindFlagRights(string? principal, string keyspace)

@@ -1,6 +1,8 @@
 using System.Buffers.Text;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using Microsoft.IdentityModel.JsonWebTokens;
 using Quicksilver.Model;
 using Quicksilver.Policies;
 
@@ -9,23 +11,55 @@ namespace Quicksilver.Hosting;
 /// <summary>
 /// Opens the stream of changes of one keyspace's flags for an <c>EventSource</c>, which cannot send a header. A ticket is derived from the hash of a static
 /// secret: every node can check it, it ends with the secret, and a URL in a log does not reveal the secret.
+/// Nodes share no secret for a caller with a token, so only this process accepts that ticket; after a refusal a provider evaluates
+/// again, and gets a new one.
 /// </summary>
-internal static class FlagTickets
+internal sealed class FlagTickets(TimeProvider time)
 {
     private const char Separator = '~';
+
+    private readonly string _ownKey = RandomNumberGenerator.GetHexString(64);
 
     /// <param name="key">As <see cref="StaticSecret.KeyOf"/>. A public key would not do: anyone could derive the ticket.</param>
     public static string Create(string principal, string key, string keyspace) =>
         $"{principal}{Separator}{Base64Url.EncodeToString(HMACSHA256.HashData(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes($"flag events\n{keyspace}")))}";
 
-    /// <summary>Throws <see cref="QuicksilverException"/> (CredentialsNeeded) for a ticket that is not valid now.</summary>
-    public static string FindPrincipal(string ticket, string keyspace, AccessPolicy? policy, bool isTls)
+    /// <summary>A ticket that ends with the token, or with the key that signed it.</summary>
+    /// <param name="token">Verified.</param>
+    public string Create(Authenticated caller, string token, string keyspace)
     {
-        var principal = ticket.Split(Separator)[0];
-        var isValid = isTls && (policy?.FindRule(principal)?.Keys ?? []).Any(key => StaticSecret.IdOf(key) is not null
-            && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(Create(principal, key, keyspace)), Encoding.UTF8.GetBytes(ticket)));
+        var expires = new DateTimeOffset(new JsonWebToken(token).ValidTo, TimeSpan.Zero).ToUnixTimeSeconds();
+        return Create(caller, expires, keyspace);
+    }
+
+    /// <summary>Throws <see cref="QuicksilverException"/> (CredentialsNeeded) for a ticket that is not valid now.</summary>
+    public string FindPrincipal(string ticket, string keyspace, AccessPolicy? policy, bool isTls)
+    {
+        var parts = ticket.Split(Separator);
+        var principal = parts[0];
+        var keys = policy?.FindRule(principal)?.Keys ?? [];
+        bool isValid;
+        if (parts is [_, _, var end] && long.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out var expires))
+        {
+            isValid = time.GetUtcNow().ToUnixTimeSeconds() < expires
+                && keys.Any(key => Is(ticket, Create(new(principal, CredentialId.Of(key)), expires, keyspace)));
+        }
+        else
+        {
+            isValid = isTls && keys.Any(key => StaticSecret.IdOf(key) is not null && Is(ticket, Create(principal, key, keyspace)));
+        }
+
         return isValid
             ? principal
-            : throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "The ticket is refused: its secret was removed, or it is for another keyspace. Evaluate the flags again, over HTTPS.");
+            : throw new QuicksilverException(
+                QuicksilverErrorCode.CredentialsNeeded,
+                "The ticket is refused: its secret or token has ended, or it is for another keyspace or node. "
+                + "Evaluate the flags again, over HTTPS.");
     }
+
+    private static bool Is(string ticket, string valid) =>
+        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(ticket), Encoding.UTF8.GetBytes(valid));
+
+    private string Create(Authenticated caller, long expires, string keyspace) =>
+        $"{Create(caller.Principal, _ownKey, $"{keyspace}\n{caller.Principal}\n{caller.Credential}\n{expires}")}{Separator}{expires}";
 }

@@ -1,4 +1,9 @@
+using System.Text;
+using Microsoft.Extensions.Time.Testing;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Grains.Tests.Scenarios;
@@ -38,6 +43,29 @@ public sealed class FlagAccessTests : IDisposable
     }
 
     [Fact]
+    public void The_ticket_of_a_token_ends_with_the_token_or_its_key_and_opens_nothing_else()
+    {
+        static AccessPolicy PolicyWith(string key)
+        {
+            var rule = Encoding.UTF8.GetBytes(new AccessRule { Keys = [key] }.ToString());
+            return AccessPolicy.Empty.WithPut("principal/web"u8, rule);
+        }
+
+        var time = new FakeTimeProvider();
+        var (tickets, key) = (new FlagTickets(time), StaticSecret.KeyOf(StaticSecret.Create())!);
+        var token = new JsonWebTokenHandler().CreateToken($$"""{"exp":{{time.GetUtcNow().ToUnixTimeSeconds() + 60}} }""");
+        var ticket = tickets.Create(new("web", CredentialId.Of(key)), token, "flags");
+        var policy = PolicyWith(key);
+        Assert.Equal("web", tickets.FindPrincipal(ticket, "flags", policy, isTls: true));
+        Assert.Throws<QuicksilverException>(() => tickets.FindPrincipal(ticket, "other", policy, isTls: true));
+        Assert.Throws<QuicksilverException>(() => new FlagTickets(time).FindPrincipal(ticket, "flags", policy, isTls: true));
+        var replaced = PolicyWith(StaticSecret.KeyOf(StaticSecret.Create())!);
+        Assert.Throws<QuicksilverException>(() => tickets.FindPrincipal(ticket, "flags", replaced, isTls: true));
+        time.Advance(TimeSpan.FromSeconds(60));
+        Assert.Throws<QuicksilverException>(() => tickets.FindPrincipal(ticket, "flags", policy, isTls: true));
+    }
+
+    [Fact]
     public async Task The_right_to_evaluate_reads_no_definition_and_ends_at_once()
     {
         var authority = CertificateAuthority.Create(_directory.Sub("ca"), "prod", TimeProvider.System);
@@ -71,8 +99,24 @@ public sealed class FlagAccessTests : IDisposable
             (await Ofrep.SendAsync(http, HttpMethod.Get, $"/v1/flags{read}", null, web)).AssertIs(403, "AccessDenied");
         }
 
+        // Rights are those of the stored key, and a key outside of them is as absent: 'Shop/pay' is on.
+        await AdminAsync("put flags Shop/pay on");
+        (await Ofrep.PostAsync(http, "flags", "Shop/pay", "{}", web)).AssertIs(200, "\"value\":false");
+        (await Ofrep.PostAsync(http, "flags", "INTERNAL", "{}", web)).AssertIs(403, "--evaluate");
+        (await Ofrep.PostAsync(http, "flags/shop", "PAY", "{}", web)).AssertIs(200, "\"value\":false");
+        (await Ofrep.PostAsync(http, "flags", null, "{}", web, ("Quicksilver-Prefixes", "shop/, Shop/"))).AssertIs(403, "below 'Shop/'");
+
+        // The caller may not see whether a key 'shopay' overrides 'shop/pay'.
+        var layers = ("Quicksilver-Prefixes", "shop/, sho");
+        (await Ofrep.PostAsync(http, "flags", "pay", "{}", web, layers)).AssertIs(403, "this flag");
+        Assert.Equal("", (await Ofrep.PostAsync(http, "flags", null, "{}", web, layers)).Keys);
+
         // An EventSource cannot send a token, and a ticket opens only this stream.
-        Assert.Null((await Ofrep.PostAsync(http, "flags", null, "{}", ("Authorization", $"Bearer {credentials.CreateToken(TimeProvider.System.GetUtcNow())}"))).Events);
+        var token = ("Authorization", $"Bearer {credentials.CreateToken(TimeProvider.System.GetUtcNow())}");
+        Assert.Null((await Ofrep.PostAsync(http, "flags", null, "{}", token)).Events);
+        var ofToken = (await Ofrep.PostAsync(http, "flags", null, "{}", token, ("Sec-Fetch-Mode", "cors"))).Events!;
+        Assert.Equal(200, (await Ofrep.SendAsync(http, HttpMethod.Head, ofToken)).Status);
+        (await Ofrep.SendAsync(http, HttpMethod.Get, $"{ofToken}0")).AssertIs(401, "ticket");
         var stream = all.Events!;
         Assert.DoesNotContain(secret, stream, StringComparison.Ordinal);
         (await Ofrep.SendAsync(http, HttpMethod.Get, "/flags/flags?watch")).AssertIs(401, "needs credentials");
@@ -102,6 +146,7 @@ public sealed class FlagAccessTests : IDisposable
         await QsAsync(cluster, "backup", _directory.Sub("backup"));
         var before = await QsAsync(cluster, "put", "flags", "sale", "on");
 
+        (await Ofrep.SendAsync(http, HttpMethod.Post, "/ofrep/v1/evaluate/flags/sale")).AssertIs(200, "\"value\":true");
         var origin = ("Origin", Shop);
         var preflight = await Ofrep.SendAsync(http, HttpMethod.Options, "/flags/flags/ofrep/v1/evaluate/flags", null, origin, ("Access-Control-Request-Headers", "authorization"));
         Assert.Equal((204, Shop, "authorization"), (preflight.Status, preflight.Headers["Access-Control-Allow-Origin"], preflight.Headers["Access-Control-Allow-Headers"]));

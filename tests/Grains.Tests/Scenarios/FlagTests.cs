@@ -41,15 +41,17 @@ public sealed class FlagTests(AgedCluster aged) : IAsyncDisposable
         const string Variants = """ "variants":[{"name":"a","configuration_value":5},{"name":"b","configuration_value":{"x":[true]},"status_override":"Disabled"}]}""";
         (string Name, string Value, string Expected)[] cases =
         [
-            ("a/plain:1", "\uFEFFON\r\n", """ "reason":"STATIC","value":true}"""),
-            ("b", "false", """ "reason":"DISABLED","value":false}"""),
-            ("c", Staff, """ "reason":"TARGETING_MATCH","value":true}"""),
-            ("d", Filter("TimeWindow", """{"End":"Mon, 01 Jan 2001 00:00:00 GMT"}"""), """ "reason":"TARGETING_MATCH","value":false}"""),
+            ("a/plain:1", "\uFEFFON\r\n", """ "reason":"STATIC","value":true,"variant":"on"}"""),
+            ("b", "false", """ "reason":"STATIC","value":false,"variant":"off"}"""),
+            ("c", Staff, """ "reason":"TARGETING_MATCH","value":true,"variant":"on"}"""),
+            ("d", Filter("TimeWindow", """{"End":"Mon, 01 Jan 2001 00:00:00 GMT"}"""),
+                """ "reason":"TARGETING_MATCH","value":false,"variant":"off"}"""),
             ("e", """{"enabled":true,"allocation":{"percentile":[{"variant":"a","from":0,"to":100}]},""" + Variants, """ "reason":"SPLIT","value":5,"variant":"a","metadata":{"enabled":true}}"""),
             ("f", """{"enabled":true,"allocation":{"user":[{"variant":"b","users":["ada"]}]},""" + Variants,
                 """ "reason":"TARGETING_MATCH","value":{"x":[true]},"variant":"b","metadata":{"enabled":false}}"""),
-            ("g", """{"enabled":true,""" + Variants, """ "reason":"STATIC","metadata":{"enabled":true}}"""),
-            ("h", """{"enabled":false,"allocation":{"default_when_disabled":"a"},""" + Variants, """ "reason":"DISABLED","value":5,"variant":"a","metadata":{"enabled":false}}"""),
+            ("g", """{"enabled":true,""" + Variants, """ "reason":"DISABLED","variant":"","metadata":{"enabled":true}}"""),
+            ("h", """{"enabled":false,"allocation":{"default_when_disabled":"a"},""" + Variants,
+                """ "reason":"STATIC","value":5,"variant":"a","metadata":{"enabled":false}}"""),
             ("x1", "maybe", "it must be on, off"),
             ("x2", """{"enabled":""", "not valid JSON"),
             ("x3", """{"enabled":"perhaps"}""", "must be true or false, not 'perhaps'"),
@@ -127,7 +129,7 @@ public sealed class FlagTests(AgedCluster aged) : IAsyncDisposable
         var tag = (await Ofrep.NextEventAsync(events))?.GetProperty("etag").GetString();
         Assert.True(SessionToken.TryParse(tag, out var session) && session.Position.Revision >= changed.Revision, tag);
         var again = await Ofrep.SendAsync(_http, HttpMethod.Post, $"/flags/flag-live/ofrep/v1/evaluate/flags?flagConfigEtag={tag}", Ofrep.Context("bob"), known);
-        again.AssertIs(200, """{"key":"sale","reason":"STATIC","value":true}""");
+        again.AssertIs(200, """{"key":"sale","reason":"STATIC","value":true,"variant":"on"}""");
     }
 
     private async Task<QsRun> QsAsync(string line, int exitCode = 0)
