@@ -183,6 +183,9 @@ public sealed class CommandTests
     public void Every_block_says_what_it_is()
     {
         var known = new HashSet<string> { "csharp", "sh", "text", "json", "xml", "yaml", "ini", "sql", "promql", "dockerfile", "python", "nginx", "mermaid" };
+
+        // For OpenFeature's providers, which are not dependencies: unlike csharp, a cs block is not part of a test.
+        known.UnionWith(["go", "java", "js", "cs"]);
         var unknown = Document.All.SelectMany(document => document.Blocks()).Where(block => !known.Contains(block.Language))
             .Select(block => $"{block.Place} says '{block.Language}'; it must say one of {string.Join(", ", known)}").ToList();
         Assert.True(unknown.Count == 0, string.Join('\n', unknown));
