@@ -57,7 +57,7 @@ internal sealed partial class GatewayConnection(
         // Empty: no configuration files, no watchers, no signal handlers beside those of the process.
         var builder = Host.CreateEmptyApplicationBuilder(new() { DisableDefaults = true });
         builder.Services.Replace(ServiceDescriptor.Singleton<IHostLifetime, OwnedHostLifetime>());
-        builder.Services.AddSingleton(loggers);
+        builder.Services.AddSingleton<ILoggerFactory>(new NestedHostLoggers(loggers));
         builder.Services.TryAddSingleton(time);
 
         // What the gateway calls itself, where it says so; the connection goes where the answer came from.

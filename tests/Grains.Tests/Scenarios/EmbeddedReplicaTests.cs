@@ -1,6 +1,8 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Hosting;
@@ -25,7 +27,8 @@ public sealed class EmbeddedReplicaTests(SharedCluster shared) : IDisposable
 
     private LiveCluster Cluster => shared.Cluster;
 
-    private async Task<QuicksilverReplica> StartAsync(string name, string upstream, Action<QuicksilverReplicaOptions>? change = null)
+    private async Task<QuicksilverReplica> StartAsync(
+        string name, string upstream, Action<QuicksilverReplicaOptions>? change = null, ILoggerFactory? loggers = null)
     {
         var options = new QuicksilverReplicaOptions
         {
@@ -33,7 +36,7 @@ public sealed class EmbeddedReplicaTests(SharedCluster shared) : IDisposable
         };
         options.Upstreams.Add(upstream);
         change?.Invoke(options);
-        var replica = new QuicksilverReplica(options, TimeProvider.System, NullLoggerFactory.Instance);
+        var replica = new QuicksilverReplica(options, TimeProvider.System, loggers ?? NullLoggerFactory.Instance);
         try
         {
             await replica.StartAsync(Stop);
@@ -59,6 +62,37 @@ public sealed class EmbeddedReplicaTests(SharedCluster shared) : IDisposable
         () => replica.Status!.Position.Covers(seen!.Value.Position), $"a replica at {seen}", Stop);
 
     private static QuicksilverErrorCode Refused(ILocalKeyspace keyspace, string key) => Assert.Throws<QuicksilverException>(() => TryGet(keyspace, key)).Code;
+
+    private sealed class LogText : ILoggerProvider, ILogger
+    {
+        public ConcurrentQueue<string> Messages { get; } = new();
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            Messages.Enqueue(formatter(state, exception));
+
+        public void Dispose()
+        {
+            // It holds nothing.
+        }
+    }
+
+    [Fact]
+    public async Task A_replica_logs_a_few_lines_at_its_start()
+    {
+        using var log = new LogText();
+        using var loggers = LoggerFactory.Create(logging => logging.AddProvider(log).SetMinimumLevel(LogLevel.Information));
+        await using var replica = await StartAsync("quiet", Cluster.Gateway("hub"), loggers: loggers);
+        var text = string.Join('\n', log.Messages);
+        Assert.True(text.Split('\n').Length is > 1 and <= 10, text);
+    }
 
     [Fact]
     public async Task A_replica_in_a_directory_that_is_not_ascii_reads_from_it()
