@@ -14,6 +14,9 @@ namespace Quicksilver.Cli.Blobs;
 /// <param name="prefix">Of the keys of its objects: empty, or with a slash at its end.</param>
 internal sealed class S3Backup(IAmazonS3 client, string bucket, string prefix, BlobCalls calls) : IBackupPlace
 {
+    /// <summary>Amazon's tools have this switch only in their profile, where the library does not read it.</summary>
+    public const string StyleVariable = "QUICKSILVER_S3_ADDRESSING_STYLE";
+
     /// <summary>Source: the limit of an upload.</summary>
     private const int MaxParts = 10_000;
 
@@ -22,6 +25,9 @@ internal sealed class S3Backup(IAmazonS3 client, string bucket, string prefix, B
 
     /// <summary>The storage joins the parts before it answers.</summary>
     private static readonly TimeSpan CompletionPerPart = TimeSpan.FromSeconds(1);
+
+    /// <summary>Alibaba OSS and Tencent COS reject a bucket in the path.</summary>
+    private static readonly string[] VirtualHostDomains = [".aliyuncs.com", ".myqcloud.com"];
 
     public string Name => $"s3://{bucket}/{prefix}";
 
@@ -47,7 +53,8 @@ internal sealed class S3Backup(IAmazonS3 client, string bucket, string prefix, B
                 AWSConfigs.AWSRegion = region;
             }
 
-            return new(new AmazonS3Client(ConfigurationOf(endpoint, region)), bucket, prefix.Length > 0 ? $"{prefix}/" : "", calls);
+            var configuration = ConfigurationOf(endpoint, region, Variables.Find(StyleVariable));
+            return new(new AmazonS3Client(configuration), bucket, prefix.Length > 0 ? $"{prefix}/" : "", calls);
         }
         catch (AmazonClientException e)
         {
@@ -56,14 +63,23 @@ internal sealed class S3Backup(IAmazonS3 client, string bucket, string prefix, B
     }
 
     /// <param name="endpoint">Null for that of the profile, or Amazon's.</param>
-    internal static AmazonS3Config ConfigurationOf(string? endpoint, string? region)
+    /// <param name="style">The value of <see cref="StyleVariable"/>; null to decide by the endpoint.</param>
+    internal static AmazonS3Config ConfigurationOf(string? endpoint, string? region, string? style = null)
     {
         // The library corrects a wrong clock in a retry of its own. All others are those of BlobCalls.
         var configuration = new AmazonS3Config { MaxErrorRetry = 1 };
         if (endpoint is not null)
         {
-            (configuration.ServiceURL, configuration.AuthenticationRegion, configuration.ForcePathStyle) = (endpoint, region ?? "us-east-1", true);
+            (configuration.ServiceURL, configuration.AuthenticationRegion) = (endpoint, region ?? "us-east-1");
         }
+
+        configuration.ForcePathStyle = style?.ToUpperInvariant() switch
+        {
+            null => endpoint is not null && !Array.Exists(VirtualHostDomains, domain => IsIn(endpoint, domain)),
+            "PATH" => true,
+            "VIRTUAL" => false,
+            _ => throw new FormatException($"{StyleVariable} is '{style}'. Use path (HOST/BUCKET) or virtual (BUCKET.HOST)."),
+        };
 
         if (!string.IsNullOrEmpty(configuration.ServiceURL))
         {
@@ -75,8 +91,10 @@ internal sealed class S3Backup(IAmazonS3 client, string bucket, string prefix, B
         return configuration;
     }
 
-    internal static int? FixedPartBytesAt(string? endpoint) =>
-        Uri.TryCreate(endpoint, UriKind.Absolute, out var uri) && uri.Host.EndsWith(".r2.cloudflarestorage.com", StringComparison.Ordinal) ? R2PartBytes : null;
+    internal static int? FixedPartBytesAt(string? endpoint) => IsIn(endpoint, ".r2.cloudflarestorage.com") ? R2PartBytes : null;
+
+    private static bool IsIn(string? endpoint, string domain) =>
+        Uri.TryCreate(endpoint, UriKind.Absolute, out var uri) && uri.Host.EndsWith(domain, StringComparison.Ordinal);
 
     public string NameOf(string file) => Name + file;
 
@@ -196,6 +214,8 @@ internal sealed class S3Backup(IAmazonS3 client, string bucket, string prefix, B
     {
         AmazonS3Exception { ErrorCode: "NoSuchBucket" } => $"there is no bucket '{bucket}'. Create it, or correct the name.",
         AmazonS3Exception { ErrorCode: "AuthorizationHeaderMalformed" or "PermanentRedirect" } => "the bucket is in another region. Set AWS_REGION to it.",
+        AmazonS3Exception { ErrorCode: "SecondLevelDomainForbidden" or "PathStyleDomainForbidden" } =>
+            $"the storage needs the bucket in the host name. Set {StyleVariable} to virtual.",
         AmazonS3Exception { StatusCode: HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden } refused =>
             $"the storage refuses the credentials ({refused.ErrorCode}). They must allow to {verb} the objects of the bucket.",
         AmazonS3Exception { StatusCode: HttpStatusCode.PreconditionFailed } => "it was replaced meanwhile. Run the command again.",

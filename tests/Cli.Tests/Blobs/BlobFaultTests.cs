@@ -4,6 +4,7 @@ using Amazon.S3;
 using Quicksilver.Cli.Blobs;
 using Quicksilver.Cli.Tests.Live;
 using Quicksilver.Client;
+using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Cli.Tests.Blobs;
@@ -162,6 +163,36 @@ public sealed class BlobFaultTests : IAsyncLifetime
         Assert.Matches(how == "refused" ? "AKIABASE/[0-9]+/eu-north-1/sts/" : $"{FakeStorage.RoleKey}/[0-9]+/eu-north-1/s3/", signatures.Last());
         Assert.Contains(how == "refused" ? Role : "has no backup", qs.Errors, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void A_storage_that_needs_the_bucket_in_the_host_name_works_with_the_switch_that_its_error_names()
+    {
+        var port = new Uri(_storage.Url).Port;
+        _storage.FaultOf = request => request.Host.Host == "backups.localhost" ? Fault.None : Fault.WrongStyle;
+        IReadOnlyList<BackupFile> List(string? style)
+        {
+            // The storage is also the proxy, so that no name is resolved.
+            var configuration = S3Backup.ConfigurationOf($"http://localhost:{port}", region: null, style);
+            (configuration.ProxyHost, configuration.ProxyPort) = ("127.0.0.1", port);
+            using var client = new AmazonS3Client("key", "secret", configuration);
+            return new S3Backup(client, "backups", "prod/", new(TimeSpan.FromSeconds(10), _storage.Time)).List(Stop);
+        }
+
+        _storage.Blobs[$"prod/{State}"] = [1];
+        Assert.Contains(
+            $"Set {S3Backup.StyleVariable} to virtual", Assert.Throws<IOException>(() => List(null)).Message, StringComparison.Ordinal);
+        Assert.Single(List("virtual"));
+        Assert.Contains(S3Backup.StyleVariable, Assert.Throws<FormatException>(() => List("dns")).Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Only the settings: no client is created.</summary>
+    [Theory]
+    [InlineData("https://oss-cn-hangzhou.aliyuncs.com", null, false)]
+    [InlineData("https://cos.ap-beijing.myqcloud.com", null, false)]
+    [InlineData("https://cos.ap-beijing.myqcloud.com", "Path", true)]
+    [InlineData("https://minio.example", null, true)]
+    public void The_addressing_style_follows_the_endpoint_unless_it_is_set(string endpoint, string? style, bool isPath) =>
+        Assert.Equal(isPath, S3Backup.ConfigurationOf(endpoint, "region", style).ForcePathStyle);
 
     [Theory]
     [InlineData("AWSSDK.SSO")]

@@ -22,6 +22,9 @@ internal enum Fault
     Busy,
     Denied,
     Archived,
+
+    /// <summary>As Alibaba OSS rejects a bucket in the path.</summary>
+    WrongStyle,
 }
 
 /// <summary>
@@ -71,10 +74,11 @@ internal sealed class FakeStorage : IAsyncDisposable
         {
             Fault.Busy => RefuseAsync(response, 503, "SlowDown"),
             Fault.Denied => RefuseAsync(response, 403, "AccessDenied"),
+            Fault.WrongStyle => RefuseAsync(response, 403, "SecondLevelDomainForbidden"),
             Fault.Archived => isAzure ? RefuseAsync(response, 409, "BlobArchived") : RefuseAsync(response, 403, "InvalidObjectState"),
             _ when isDownload => DownloadAsync(context, Blobs[key], fault),
             Fault.Stall or Fault.Cut => BreakAsync(context, fault),
-            _ when request.Path == "/" => AssumeRoleAsync(response, body.ToArray()),
+            _ when request.Path == "/" && request.Method == "POST" => AssumeRoleAsync(response, body.ToArray()),
             _ when request.Method == "GET" => ListAsync(response, request.Query["prefix"].ToString(), isAzure),
             _ => ChangeAsync(request, response, key, body.ToArray(), isAzure),
         });
