@@ -200,7 +200,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         });
 
         var app = builder.Build();
-        settings.Consul?.Map(app, time);
+        settings.Consul?.Map(app, engines, time);
         app.MapQuicksilverApi();
 
         // After the API, whose requests need no route. By default it would come first.

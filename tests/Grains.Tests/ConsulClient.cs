@@ -5,7 +5,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Grains.Tests;
 
 /// <summary>A response of a Consul port; <paramref name="Index"/> is 0 if it has none.</summary>
-internal sealed record ConsulAnswer(HttpStatusCode Status, string Body, ulong Index);
+internal sealed record ConsulAnswer(HttpStatusCode Status, string Body, ulong Index, bool IsFiltered = false);
 
 /// <summary>Asks a Consul port on this machine.</summary>
 internal sealed class ConsulClient(HttpClient http, string address) : IDisposable
@@ -25,7 +25,8 @@ internal sealed class ConsulClient(HttpClient http, string address) : IDisposabl
         Array.ForEach(headers, header => request.Headers.Add(header.Name, header.Value));
         using var response = await http.SendAsync(request, stop);
         var index = response.Headers.TryGetValues("X-Consul-Index", out var values) ? ulong.Parse(values.Single(), CultureInfo.InvariantCulture) : 0;
-        return new(response.StatusCode, await response.Content.ReadAsStringAsync(stop), index);
+        var isFiltered = response.Headers.Contains("X-Consul-Results-Filtered-By-ACLs");
+        return new(response.StatusCode, await response.Content.ReadAsStringAsync(stop), index, isFiltered);
     }
 
     /// <summary>Repeats a blocking query as Consul's clients do: they ignore errors, and a response with the index that they sent.</summary>

@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Api;
 using Quicksilver.Client;
@@ -29,6 +30,29 @@ public sealed class ConsulPortTests
     [InlineData("Consul:Port=8500 Consul:Keyspace=routes Consul:Reads=stale", "Reads")]
     public void A_missing_or_invalid_setting_is_named(string consul, string key) =>
         Assert.Equal($"Quicksilver:Consul:{key}", Assert.Throws<ConfigurationException>(() => Read(consul)).Key);
+
+    [Fact]
+    public async Task The_health_check_fails_at_a_node_that_is_not_ready()
+    {
+        var refused = await Assert.ThrowsAsync<QuicksilverException>(
+            () => ConsulHealth.AnswerAsync(new DefaultHttpContext(), isReady: false));
+        Assert.Equal(QuicksilverErrorCode.Unavailable, refused.Code);
+    }
+
+    [Fact]
+    public void The_cache_of_indexes_keeps_those_in_use_and_proves_nothing_for_evicted_ones()
+    {
+        var cache = new ConsulIndexCache(maxEntries: 2);
+        cache.NoteUnchanged(default, new(1), new(50));
+        cache.NoteUnchanged(default, new(2), new(50));
+        for (var other = 3; other < 9; other++)
+        {
+            cache.NoteUnchanged(default, new(other), new(50));
+            Assert.Equal(new(50), cache.UnchangedUntil(default, new(1)));
+        }
+
+        Assert.Equal(new(2), cache.UnchangedUntil(default, new(2)));
+    }
 
     [Fact]
     public void An_answer_ends_at_its_limits_of_bytes_keys_and_memory()

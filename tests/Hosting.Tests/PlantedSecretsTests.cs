@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
@@ -34,10 +35,13 @@ public sealed class PlantedSecretsTests : ILoggerProvider
         {
             Role = NodeRole.Hub, NodeId = NodeId.Parse("hub-0"), Region = RegionName.Parse("hub"), DataDirectory = directory.Sub("data"),
             Ports = new(Ports.Free(), Ports.Free(), Ports.Free()), HubMembers = [new(NodeId.Parse("hub-0"), new(IPAddress.Loopback, Ports.Free()))], HotRows = 1_000,
+            Consul = new(Ports.Free(), KeyspaceName.Parse("flags")),
         };
         using var loggers = LoggerFactory.Create(logging => logging.AddProvider(this).SetMinimumLevel(LogLevel.Information));
         var messages = new List<string>();
-        await using (var node = await NodeHost.StartAsync(settings, TimeProvider.System, logging => logging.AddProvider(this).SetMinimumLevel(LogLevel.Information), Stop))
+        void Log(ILoggingBuilder logging) =>
+            logging.AddProvider(this).SetMinimumLevel(LogLevel.Information).AddFilter("Microsoft.AspNetCore", LogLevel.Trace);
+        await using (var node = await NodeHost.StartAsync(settings, TimeProvider.System, Log, Stop))
         {
             var options = new QuicksilverClientOptions { Deadline = TimeSpan.FromSeconds(30) };
             options.Gateways.Add(settings.GatewayText);
@@ -59,11 +63,23 @@ public sealed class PlantedSecretsTests : ILoggerProvider
                 messages.Add((await Assert.ThrowsAnyAsync<Exception>(wrong)).Message);
             }
 
+            // A Consul token in the URL, also of a request line that the web server cannot parse.
+            foreach (var rest in new[] { " HTTP/1.1", "%zz&index=x HTTP/1.1", " and a space HTTP/1.1" })
+            {
+                using var socket = new TcpClient();
+                await socket.ConnectAsync(IPAddress.Loopback, settings.Consul.Port, Stop);
+                var request = $"GET /v1/kv/a?recurse&token=qss_{Planted}{rest}\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+                using var answer = new StreamReader(socket.GetStream());
+                await answer.BaseStream.WriteAsync(System.Text.Encoding.ASCII.GetBytes(request), Stop);
+                messages.Add(await answer.ReadToEndAsync(Stop));
+            }
+
             using var http = new HttpClient();
             messages.Add(await http.GetStringAsync(new Uri($"http://127.0.0.1:{settings.Ports.Http}/metrics"), Stop));
         }
 
         Assert.True(_log.Lines.Length > 10, string.Join('\n', _log.Lines));
         Assert.All(messages.Concat(_log.Lines), line => Assert.DoesNotContain(Planted, line, StringComparison.Ordinal));
+        Assert.Contains(_log.Lines, line => line.Contains("/v1/kv/a?recurse&token=REDACTED", StringComparison.Ordinal));
     }
 }

@@ -10,23 +10,24 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Api;
 
-/// <summary>Consul's KV reads for one keyspace. Invariant: only a key or prefix that does not exist gets 404, because clients then drop what they have.</summary>
+/// <summary>
+/// Consul's KV reads for one keyspace. Invariant: only a missing key, or a list without keys that the caller may read, gets 404,
+/// because clients then drop what they have.
+/// </summary>
 /// <param name="isLinearizable">Whether the hub answers queries without <c>stale</c>. Otherwise this node answers all, also those with <c>consistent</c>.</param>
-internal sealed class ConsulApi(string keyspace, bool isLinearizable, IApiNode node, HttpApi http, AnswerMemory memory, IHostApplicationLifetime host, TimeProvider time)
+internal sealed class ConsulApi(
+    string keyspace, bool isLinearizable, IApiNode node, IConsulNode state, HttpApi http,
+    AnswerMemory memory, IHostApplicationLifetime host, TimeProvider time)
 {
     private const string TokenHeader = "X-Consul-Token";
-
-    /// <summary>
-    /// A query that times out gets its own index back, so that its client does not reload. After this many revisions it gets the current one, because each
-    /// query reads the change log from its index on.
-    /// </summary>
-    private const ulong MaxIndexAge = 10_000;
 
     /// <summary>JSON goes out in pieces of at least this size.</summary>
     private const int PieceBytes = 64 * 1024;
 
     /// <summary>Before an early answer with nothing new: clients ask again at once.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    private readonly ConsulIndexCache _indexes = new();
 
     /// <summary>Answers a request; errors are plain text, which clients show.</summary>
     public Task HandleAsync(HttpContext context) => http.AnswerAsync(context, async () =>
@@ -48,37 +49,55 @@ internal sealed class ConsulApi(string keyspace, bool isLinearizable, IApiNode n
             throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, problem);
         }
 
-        var query = ConsulQuery.Parse(context, context.Features.Get<IHttpRequestFeature>()!.RawTarget);
-        var client = await OpenAsync(context).ConfigureAwait(false);
+        var raw = context.Features.Get<IHttpRequestFeature>()!.RawTarget;
+        var answering = ConsulHealth.IsFor(context.Request, raw)
+            ? ConsulHealth.AnswerAsync(context, state.IsReady)
+            : AnswerAsync(context, ConsulQuery.Parse(context, raw));
+        await answering.ConfigureAwait(false);
+    }
+
+    private async Task AnswerAsync(HttpContext context, ConsulQuery query)
+    {
+        var client = await OpenAsync(context, query).ConfigureAwait(false);
         await RequestBody.ThrowIfAnyAsync(context).ConfigureAwait(false);
+        var principal = query.IsList ? (await node.FindCallerAsync(context).ConfigureAwait(false))?.Principal : null;
+        ConsulScope FindScope() => ConsulScope.Of(query, principal is null ? null : state.FindRights(principal, keyspace));
+
         var read = (isLinearizable && !query.AllowsStale ? ReadOptions.Linearizable : ReadOptions.Eventual) with { WithLargeValues = false };
         var reader = new ConsulReader(client, keyspace, query, read, time);
-        var mayDiffer = true;
+        var indexer = new ConsulIndexer(reader, query, _indexes, time);
+        var mayDiffer = false;
         if (query.Index is { } waited)
         {
             node.OnWatch(context);
             using var limit = new CancellationTokenSource(query.Wait, time);
             using var over = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, context.RequestAborted, host.ApplicationStopping);
-            mayDiffer = await reader.WaitAsync(waited, over.Token, context.RequestAborted).ConfigureAwait(false);
+            mayDiffer = await indexer.WaitAsync(waited, FindScope, over.Token, context.RequestAborted).ConfigureAwait(false);
 
             // The secret may have been removed during the wait.
             await node.CheckAsync(context).ConfigureAwait(false);
         }
 
+        var scope = FindScope();
         var shares = new List<IDisposable>();
         try
         {
             var rows = new ConsulRows(bytes => shares.Add(memory.Take(bytes)));
-            var position = await reader.ReadAsync(rows, context.RequestAborted).ConfigureAwait(false);
-            var index = ConsulIndex.Of(position);
+            var position = await reader.ReadAsync(scope, rows, context.RequestAborted).ConfigureAwait(false);
+            var index = await indexer.SelectAsync(scope, position, mayDiffer, context.RequestAborted).ConfigureAwait(false);
             if (mayDiffer && index == query.Index)
             {
                 await Task.Delay(query.Wait < Pause ? query.Wait : Pause, time, context.RequestAborted).ConfigureAwait(false);
             }
 
-            // An index that is older than the rows loses nothing: the next query finds the changes after it.
-            var isKept = !mayDiffer && query.Index is { } seen && seen.Value <= index.Value && index.Value - seen.Value <= MaxIndexAge;
-            await WriteAsync(context, query, rows, position, isKept ? query.Index!.Value : index).ConfigureAwait(false);
+            SetHeaders(context.Response, index);
+            await WriteAsync(context, query, scope, rows, position).ConfigureAwait(false);
+        }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied && !FindScope().IsSameAs(scope))
+        {
+            // Not 403: the caller may still read a part of the list.
+            throw new QuicksilverException(
+                QuicksilverErrorCode.Unavailable, "The rights of the caller changed while the keys were read. Try again.");
         }
         finally
         {
@@ -86,14 +105,17 @@ internal sealed class ConsulApi(string keyspace, bool isLinearizable, IApiNode n
         }
     }
 
-    private async ValueTask<IQuicksilverClient> OpenAsync(HttpContext context)
+    private async ValueTask<IQuicksilverClient> OpenAsync(HttpContext context, ConsulQuery query)
     {
+        // As in Consul, the token in the URL wins.
         var headers = context.Request.Headers;
-        if (headers[TokenHeader].ToString().Trim() is { Length: > 0 } token)
+        var token = query.Token.Length > 0 ? query.Token : headers[TokenHeader].ToString().Trim();
+        if (token.Length > 0)
         {
             headers.Authorization = StaticSecret.IsMeant(token) ? $"Bearer {token}" : throw new QuicksilverException(
                 QuicksilverErrorCode.CredentialsNeeded,
-                $"{TokenHeader} is not a static secret of Quicksilver. Make one with qs access secret add; send no token to a node without TLS.");
+                $"The token ({TokenHeader}, or in the URL) is not a static secret of Quicksilver. "
+                + "Make one with qs access secret add; send no token to a node without TLS.");
         }
 
         try
@@ -106,13 +128,22 @@ internal sealed class ConsulApi(string keyspace, bool isLinearizable, IApiNode n
         }
     }
 
-    private static async Task WriteAsync(HttpContext context, ConsulQuery query, ConsulRows rows, LogPosition position, ConsulIndex index)
+    /// <summary>Consul's Go client fails without these.</summary>
+    public static void SetHeaders(HttpResponse response, ConsulIndex index)
     {
-        // Consul's Go client fails without these.
-        var response = context.Response;
         response.Headers["X-Consul-Index"] = index.Value.ToString(CultureInfo.InvariantCulture);
         response.Headers["X-Consul-KnownLeader"] = "true";
         response.Headers["X-Consul-LastContact"] = "0";
+    }
+
+    private static async Task WriteAsync(HttpContext context, ConsulQuery query, ConsulScope scope, ConsulRows rows, LogPosition position)
+    {
+        var response = context.Response;
+        if (scope.IsFiltered)
+        {
+            response.Headers["X-Consul-Results-Filtered-By-ACLs"] = "true";
+        }
+
         if (rows.All.Count == 0 && !(query.IsKeysOnly && query.Path.Length == 0))
         {
             response.StatusCode = StatusCodes.Status404NotFound;
@@ -136,7 +167,7 @@ internal sealed class ConsulApi(string keyspace, bool isLinearizable, IApiNode n
         {
             if (entry is not null)
             {
-                Write(json, key, entry, ConsulIndex.Of(position with { Revision = entry.Revision }));
+                Write(json, key, entry, ConsulIndex.Of(position with { Revision = entry.Revision }, scope));
             }
             else if (NameOf(key, query) is var name && name != previous)
             {

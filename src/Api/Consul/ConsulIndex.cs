@@ -3,8 +3,9 @@ using Quicksilver.Model;
 namespace Quicksilver.Api;
 
 /// <summary>
-/// Consul's index: a revision, with a mark of its history in the upper bits. A restored hub gives out revisions again, and a client that got the same number
-/// for other data would keep its old data. The mark is 0 until the first restore.
+/// Consul's index: a revision, with a mark of its history in the upper bits. A restored hub gives out revisions again, and a
+/// client that got the same number for other data would keep its old data. The mark is 0 until the first restore. That of a
+/// filtered list also depends on the rights, which can change without a revision: by expiry, or at a paused node.
 /// </summary>
 internal readonly record struct ConsulIndex(ulong Value)
 {
@@ -19,9 +20,14 @@ internal readonly record struct ConsulIndex(ulong Value)
     /// <summary>True for a number above every index of every history.</summary>
     public bool IsBeyondAll => Value >> RevisionBits > MaxMark;
 
-    public static ConsulIndex Of(LogPosition position) => new((MarkOf(position.History) << RevisionBits) + (ulong)position.Revision.Value);
+    public static ConsulIndex Of(LogPosition position, ConsulScope scope) =>
+        new((MarkOf(position.History, scope) << RevisionBits) + (ulong)position.Revision.Value);
 
-    public bool IsOf(HistoryId history) => Value >> RevisionBits == MarkOf(history);
+    public bool IsOf(HistoryId history, ConsulScope scope) => Value >> RevisionBits == MarkOf(history, scope);
+
+    /// <summary>A filtered list never has the mark of the whole list.</summary>
+    private static ulong MarkOf(HistoryId history, ConsulScope scope) =>
+        scope.IsFiltered ? (MarkOf(history) + 1 + (ulong)(scope.Id % MaxMark)) & MaxMark : MarkOf(history);
 
     private static ulong MarkOf(HistoryId history) => history.IsRestored ? 1 + (history.RestoredAt % MaxMark) : 0;
 }

@@ -30,6 +30,9 @@ internal sealed partial record ConsulQuery(byte[] Path)
 
     public TimeSpan Wait { get; private init; }
 
+    /// <summary>The secret in the URL; empty for none. Internal, so that <see cref="ToString"/> leaves it out.</summary>
+    internal string Token { get; private init; } = "";
+
     /// <summary>Throws <see cref="BadRequestException"/> for every other request.</summary>
     /// <param name="raw">Path and query as the client sent them.</param>
     public static ConsulQuery Parse(HttpContext context, string raw)
@@ -55,11 +58,6 @@ internal sealed partial record ConsulQuery(byte[] Path)
         var target = RequestTarget.Parse(raw);
         byte[]? Find(string name) => target.Query.FirstOrDefault(parameter => parameter.Name == name).Value;
         string Text(string name) => Encoding.UTF8.GetString(Find(name) ?? []);
-        if (Find("token") is { Length: > 0 })
-        {
-            throw new BadRequestException("A secret in the URL gets into logs. Send it in the header X-Consul-Token.");
-        }
-
         var isList = (Find("keys") ?? Find("recurse")) is not null;
         var path = target.Key ?? [];
         if (path.Length > Limits.MaxKeyBytes || (path.Length == 0 && !isList))
@@ -72,6 +70,7 @@ internal sealed partial record ConsulQuery(byte[] Path)
         {
             IsList = isList, IsKeysOnly = Find("keys") is not null, IsRaw = !isList && Find("raw") is not null, AllowsStale = Find("stale") is not null,
             Separator = Find("separator") ?? [], Index = ReadIndex(Text("index")), Wait = ReadWait(Text("wait")),
+            Token = Text("token").Trim(),
         };
     }
 

@@ -4,7 +4,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Api;
 
-/// <summary>One query, with the rights of its sender: waits for a change, and reads the rows of one revision.</summary>
+/// <summary>One query, with the rights of its sender: reads the rows of one revision, and their changes.</summary>
 internal sealed class ConsulReader(IQuicksilverClient client, string name, ConsulQuery query, ReadOptions read, TimeProvider time)
 {
     /// <summary>Longest time for the pages of a list to be brought to one revision.</summary>
@@ -12,72 +12,55 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
 
     private readonly IKeyspace _keyspace = client.Keyspace(name);
 
-    /// <summary>
-    /// Waits until the answer may differ from that at <paramref name="seen"/>. Returns false if nothing changed before <paramref name="over"/>. If the change log
-    /// cannot tell, because it is truncated or of another history, it returns true at once.
-    /// </summary>
-    public async Task<bool> WaitAsync(ConsulIndex seen, CancellationToken over, CancellationToken cancellation)
+    /// <summary>The current position. Throws if the caller may not make the query.</summary>
+    public async Task<LogPosition> ProbeAsync(ConsulScope scope, CancellationToken cancellation)
     {
-        // A caller without the right is refused before it waits.
-        var now = (await _keyspace.ScanKeysPageAsync(new() { Prefix = query.Path, PageSize = 1, Read = read }, default, cancellation).ConfigureAwait(false)).Position;
-        if (seen.IsBeyondAll)
-        {
-            await Task.Delay(Timeout.InfiniteTimeSpan, time, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return false;
-        }
-
-        // The log of a keyspace that was created again does not have the deletion of the old keys.
-        var keyspace = await client.Catalog.FindAsync(name, read, cancellation).ConfigureAwait(false);
-        if (!seen.IsOf(now.History) || keyspace is null || keyspace.CreatedAt > seen.Revision)
-        {
-            return true;
-        }
-
-        try
-        {
-            await foreach (var told in WatchAsync(keyspace, now with { Revision = seen.Revision }, over).ConfigureAwait(false))
-            {
-                if (told is WatchEvent.Changed changed ? changed.Changes.Any(query.IsAffectedBy) : told is not WatchEvent.Progress)
-                {
-                    break;
-                }
-            }
-        }
-        catch (OperationCanceledException) when (over.IsCancellationRequested)
-        {
-            return false;
-        }
-        catch (QuicksilverException e) when (e.Code != QuicksilverErrorCode.Overloaded)
-        {
-            // The hub was restored, or only an unreachable hub has that part of the log. If the cause stops reads too, the read reports it.
-        }
-
-        return true;
+        var options = OptionsOf(scope.Probe) with { PageSize = 1 };
+        return (await _keyspace.ScanKeysPageAsync(options, default, cancellation).ConfigureAwait(false)).Position;
     }
 
-    /// <summary>Fills <paramref name="rows"/>, and returns the position that all of them are from.</summary>
-    public async Task<LogPosition> ReadAsync(ConsulRows rows, CancellationToken cancellation)
-    {
-        // Also for one key: a get does not return its position. The range then ends behind that key, so that no other value is fetched.
-        byte[] end = query.IsList || query.Path.Length >= Limits.MaxKeyBytes ? [] : [.. query.Path, 0];
-        var options = new ScanOptions { Prefix = query.Path, End = end, PageSize = query.IsList ? Limits.MaxScanRows : 1, Read = read };
-        LogPosition? first = null;
-        var (cursor, last, isComplete) = (ReadOnlyMemory<byte>.Empty, LogPosition.None, false);
-        while (!isComplete)
-        {
-            var page = await ReadPageAsync(options, cursor, cancellation).ConfigureAwait(false);
-            foreach (var (key, entry) in page.Rows)
-            {
-                rows.Put(key, entry);
-            }
+    public async Task<KeyspaceInfo?> FindKeyspaceAsync(CancellationToken cancellation) =>
+        await client.Catalog.FindAsync(name, read, cancellation).ConfigureAwait(false);
 
-            (cursor, last, isComplete) = (page.Cursor, page.Position, page.Cursor.IsEmpty);
-            first ??= last;
+    /// <summary>Fills <paramref name="rows"/>, and returns the position that all of them are from.</summary>
+    public async Task<LogPosition> ReadAsync(ConsulScope scope, ConsulRows rows, CancellationToken cancellation)
+    {
+        if (scope.Prefixes.Count == 0)
+        {
+            return await ProbeAsync(scope, cancellation).ConfigureAwait(false);
         }
 
-        var position = first == last ? last : await CatchUpAsync(rows, first!.Value, last, cancellation).ConfigureAwait(false);
+        LogPosition? first = null;
+        var last = LogPosition.None;
+        foreach (var prefix in scope.Prefixes)
+        {
+            var cursor = ReadOnlyMemory<byte>.Empty;
+            do
+            {
+                var page = await ReadPageAsync(OptionsOf(prefix), cursor, cancellation).ConfigureAwait(false);
+                foreach (var (key, entry) in page.Rows)
+                {
+                    rows.Put(key, entry);
+                }
+
+                (cursor, last) = (page.Cursor, page.Position);
+                first ??= last;
+            }
+            while (!cursor.IsEmpty);
+        }
+
+        var position = first == last ? last : await CatchUpAsync(scope, rows, first!.Value, last, cancellation).ConfigureAwait(false);
         await rows.LoadAsync(cancellation).ConfigureAwait(false);
         return position;
+    }
+
+    /// <summary>
+    /// Also for one key: a get does not return its position. The range then ends behind that key, so that no other value is fetched.
+    /// </summary>
+    private ScanOptions OptionsOf(Key prefix)
+    {
+        byte[] end = query.IsList || query.Path.Length >= Limits.MaxKeyBytes ? [] : [.. query.Path, 0];
+        return new() { Prefix = prefix.Memory, End = end, PageSize = query.IsList ? Limits.MaxScanRows : 1, Read = read };
     }
 
     private async Task<ScanPage<(Key Key, Entry? Entry)>> ReadPageAsync(ScanOptions options, ReadOnlyMemory<byte> cursor, CancellationToken cancellation)
@@ -93,15 +76,17 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
     }
 
     /// <summary>Applies the changes that were made between the first page and the last, so that the client never sees a part of a transaction.</summary>
-    private async Task<LogPosition> CatchUpAsync(ConsulRows rows, LogPosition first, LogPosition last, CancellationToken cancellation)
+    private async Task<LogPosition> CatchUpAsync(
+        ConsulScope scope, ConsulRows rows, LogPosition first, LogPosition last, CancellationToken cancellation)
     {
         using var limit = new CancellationTokenSource(MaxCatchUp, time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
         try
         {
-            if (last.Covers(first) && await client.Catalog.FindAsync(name, read, stop.Token).ConfigureAwait(false) is { } keyspace && keyspace.CreatedAt <= first.Revision)
+            if (last.Covers(first) && await FindKeyspaceAsync(stop.Token).ConfigureAwait(false) is { } keyspace
+                && keyspace.CreatedAt <= first.Revision)
             {
-                await foreach (var told in WatchAsync(keyspace, first, stop.Token).ConfigureAwait(false))
+                await foreach (var told in WatchAsync(scope, keyspace, first, stop.Token).ConfigureAwait(false))
                 {
                     foreach (var change in (told as WatchEvent.Changed)?.Changes.Where(query.IsAffectedBy) ?? [])
                     {
@@ -124,13 +109,14 @@ internal sealed class ConsulReader(IQuicksilverClient client, string name, Consu
     }
 
     /// <summary>Unlike other watches, it throws its first error and does not retry.</summary>
-    private async IAsyncEnumerable<WatchEvent> WatchAsync(KeyspaceInfo keyspace, LogPosition after, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<WatchEvent> WatchAsync(
+        ConsulScope scope, KeyspaceInfo keyspace, LogPosition after, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         QuicksilverException? trouble = null;
         var options = new WatchOptions
         {
-            Prefix = query.Path, From = new(client.Session!.Value.Cluster, keyspace.Id, after), WithLargeValues = false,
+            Prefixes = scope.Prefixes, From = new(client.Session!.Value.Cluster, keyspace.Id, after), WithLargeValues = false,
             Trouble = problem =>
             {
                 trouble = problem;

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Api;
+using Quicksilver.Grains;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -40,16 +41,36 @@ internal sealed record ConsulPort(int Port, KeyspaceName Keyspace, bool IsLinear
     }
 
     /// <summary>Opens the port, secured as the HTTP port is.</summary>
-    public void Listen(WebApplicationBuilder server, NodeSettings settings, TimeProvider time) => server.WebHost.ConfigureKestrel(
-        kestrel => kestrel.Listen(settings.Listening, Port, listener => NodeSecurity.SecureHttp(listener, settings, time, "Consul")));
+    public void Listen(WebApplicationBuilder server, NodeSettings settings, TimeProvider time)
+    {
+        TokenRedaction.AddTo(server.Services);
+        server.WebHost.ConfigureKestrel(
+            kestrel => kestrel.Listen(settings.Listening, Port, listener => NodeSecurity.SecureHttp(listener, settings, time, "Consul")));
+    }
 
     /// <summary>Takes all requests of the port. Must come before the other routes, which are not for it.</summary>
-    public void Map(WebApplication app, TimeProvider time)
+    public void Map(WebApplication app, NodeEngines engines, TimeProvider time)
     {
         var services = app.Services;
         var api = new ConsulApi(
-            Keyspace.Value, IsLinearizable, services.GetRequiredService<IApiNode>(), services.GetRequiredService<HttpApi>(), services.GetRequiredService<AnswerMemory>(),
+            Keyspace.Value, IsLinearizable, services.GetRequiredService<IApiNode>(), new Node(engines),
+            services.GetRequiredService<HttpApi>(), services.GetRequiredService<AnswerMemory>(),
             services.GetRequiredService<IHostApplicationLifetime>(), time);
         app.Use(next => context => context.Connection.LocalPort == Port ? api.HandleAsync(context) : next(context));
+    }
+
+    private sealed class Node(NodeEngines engines) : IConsulNode
+    {
+        private readonly AccessGate _access = new(engines.Node);
+
+        public bool IsReady => engines.Monitor.NotReady is null;
+
+        public ConsulRights? FindRights(string principal, string keyspace)
+        {
+            using var view = engines.Node.Store.AcquireView();
+            return _access.Admit(view, principal, out var who) is null
+                ? new(principal, who.For(AccessRight.Read, keyspace), _access.UnchangedSince(view, principal))
+                : null;
+        }
     }
 }

@@ -8,7 +8,10 @@ using Quicksilver.Testing;
 
 namespace Quicksilver.Grains.Tests.Scenarios;
 
-/// <summary>A cluster with certificates for the tests of one class, with the application <c>admin</c>, and what its nodes log of refusals.</summary>
+/// <summary>
+/// A cluster with certificates for the tests of one class or collection, with the application <c>admin</c>, and what its nodes log of
+/// refusals.
+/// </summary>
 public sealed class AuditedCluster : IAsyncLifetime
 {
     private readonly TempDirectory _directory = new();
@@ -74,4 +77,10 @@ public sealed class AuditedCluster : IAsyncLifetime
             // Shared by the nodes.
         }
     }
+}
+
+[CollectionDefinition(Name)]
+public sealed class Audited : ICollectionFixture<AuditedCluster>
+{
+    public const string Name = "audited cluster";
 }

@@ -51,7 +51,7 @@ public sealed partial class ConsulClientsTests
         }
 
         await QsAsync("keyspace create routes");
-        await QsAsync("access add traefik --read routes/traefik");
+        await QsAsync("access add traefik --read routes/traefik/");
         var (secret, web) = (await QsAsync("access secret add traefik"), Ports.Free());
         await AddRouteAsync("first");
         await secured.Cluster.LevelAsync("eu", Stop);

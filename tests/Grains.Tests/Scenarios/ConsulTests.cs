@@ -141,7 +141,9 @@ public sealed class ConsulTests(AgedCluster aged) : IAsyncDisposable
         [
             ("PUT", "/v1/kv/a", 405, "only reads"), ("DELETE", "/v1/kv/?recurse", 405, "only reads"), ("PUT", "/v1/session/create", 501, "no sessions"),
             ("GET", $"/v1/{AgedCluster.OfConsul}/shop/database", 501, "only Consul's"), ("GET", "/metrics", 501, "only Consul's"), ("GET", "/v1/kv/", 400, "Missing key name"),
-            ("GET", "/v1/kv/a?index=-1", 400, "Invalid index"), ("GET", "/v1/kv/a?index=1&wait=10", 400, "Invalid wait"), ("GET", "/v1/kv/a?token=x", 400, "X-Consul-Token"),
+            ("GET", "/v1/kv/a?index=-1", 400, "Invalid index"), ("GET", "/v1/kv/a?index=1&wait=10", 400, "Invalid wait"),
+            ("GET", "/v1/kv/a?token=x", 403, "X-Consul-Token"),
+            ("GET", "/v1/catalog/services?index=1", 501, "only Consul's"), ("GET", "/v1/catalog/service/web", 501, "only Consul's"),
             ("GET", $"/v1/kv/{new string('k', 1_025)}", 400, "limit is 1024"), ("GET", $"/v1/kv/{new string('k', 9_000)}", 414, "limit is 8192"),
         ];
         foreach (var (method, target, status, reason) in cases)

@@ -11,7 +11,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Grains.Tests.Scenarios;
 
 /// <summary>Goal: people and tools work without a certificate, and what they do has a name. Method: <c>qs</c> and HTTP against one secured cluster.</summary>
-public sealed class LeastPrivilegeTests(AuditedCluster secured) : IClassFixture<AuditedCluster>
+[Collection(Audited.Name)]
+public sealed class LeastPrivilegeTests(AuditedCluster secured)
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -128,6 +129,7 @@ public sealed class LeastPrivilegeTests(AuditedCluster secured) : IClassFixture<
         await AdminAsync("put routes a later");
         Assert.Equal(HttpStatusCode.Forbidden, (await both.Single(query => query != first)).Status);
         Assert.DoesNotContain(secured.Refusals, line => line.Contains(secret[13..], StringComparison.Ordinal));
+        await AdminAsync("keyspace delete routes");
     }
 
     [Fact]
