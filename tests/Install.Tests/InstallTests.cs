@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Quicksilver.Testing;
@@ -16,6 +17,8 @@ public sealed partial class InstallTests(Installation installation)
         "Api", "Aspire", "Client", "Configuration", "Contracts", "Dashboard", "FeatureManagement", "Flags", "Grains", "Hosting", "Model", "Policies", "Replica", "Replication",
         "Sequencing", "Storage", "Testing",
     ];
+
+    private const string Raft = "DotNext.Net.Cluster";
 
     /// <summary>What an application with a replica must not get: a web server, a silo, Raft, and the stores of memberships.</summary>
     private static readonly string[] ServerAssemblies = ["Orleans.Runtime", "DotNext", "Npgsql", "StackExchange.Redis", "OpenTelemetry", "Microsoft.AspNetCore.Hosting"];
@@ -59,7 +62,12 @@ public sealed partial class InstallTests(Installation installation)
                         && Libraries.Contains(dependency.Id["Quicksilver.Orleans.".Length..]), $"{name} needs {dependency}"));
 
             // An exact version would keep the application from updating what it shares with this package.
-            Assert.DoesNotContain(isSibling[false], dependency => dependency.Version.Contains('[', StringComparison.Ordinal));
+            // DotNext is the exception: the hub uses its private fields.
+            Assert.All(
+                isSibling[false],
+                dependency => Assert.Equal((dependency, dependency.Id == Raft), (dependency, dependency.Version.StartsWith('['))));
+            Assert.True(
+                library != "Sequencing" || dependencies.Exists(dependency => dependency.Id == Raft), $"{name} does not need {Raft}");
         }
     }
 
@@ -70,6 +78,13 @@ public sealed partial class InstallTests(Installation installation)
         using var http = new HttpClient { BaseAddress = installation.Http };
         await Eventually.TrueAsync(
             async () => (await http.GetAsync(new Uri("/healthz/ready", UriKind.Relative), Stop)).IsSuccessStatusCode, "a ready region", Stop);
+    }
+
+    [Fact]
+    public void Node_starts_on_a_later_major_version_of_the_runtime()
+    {
+        var settings = JsonNode.Parse(File.ReadAllText(Path.Combine(installation.Node, "Quicksilver.Orleans.Silo.runtimeconfig.json")))!;
+        Assert.Equal("Major", (string?)settings["runtimeOptions"]!["rollForward"]);
     }
 
     [Fact]
