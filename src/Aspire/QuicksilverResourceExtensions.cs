@@ -18,7 +18,8 @@ public static class QuicksilverResourceExtensions
     /// <summary>
     /// Adds a hub of one node that is empty at each start of the app host. It runs the tool <c>Quicksilver.Orleans.Node</c> in the version of this package,
     /// from the NuGet sources of the app host's directory; <c>WithCommand</c> names another executable.
-    /// When the app host is published, a secret parameter of the same name takes its place: the connection string of a cluster that you run.
+    /// When the app host is published, a secret parameter of the same name takes its place: the connection string of a cluster that
+    /// you run.
     /// </summary>
     /// <param name="port">Of the HTTP API; null for a free one.</param>
     /// <param name="gatewayPort">For the .NET client and <c>qs</c>; null for a free one.</param>
@@ -74,8 +75,8 @@ public static class QuicksilverResourceExtensions
 
     /// <summary>Creates a keyspace, and sets its first keys before the resources start that wait for the hub. Call it again for another file.</summary>
     /// <param name="seedFile">
-    /// An appsettings.json, a .env file or a JSON object of flags only, relative to the app host's directory. It is read now, unless the app host is
-    /// being published.
+    /// An appsettings.json, a .env file or a JSON object of flags only, relative to the app host's directory. It is read now,
+    /// unless the app host is being published.
     /// </param>
     /// <param name="prefix">Is put before each key of the file, for example <c>base/</c>.</param>
     /// <exception cref="FormatException">The file is not valid.</exception>
@@ -94,7 +95,8 @@ public static class QuicksilverResourceExtensions
     }
 
     private static IResourceBuilder<QuicksilverResource> Seed(
-        IResourceBuilder<QuicksilverResource> builder, string name, string? seedFile, string prefix, Func<string, List<KeyValuePair<string, string>>> read)
+        IResourceBuilder<QuicksilverResource> builder, string name, string? seedFile, string prefix,
+        Func<string, List<KeyValuePair<string, string>>> read)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(name);

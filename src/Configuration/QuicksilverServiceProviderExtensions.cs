@@ -3,16 +3,16 @@ using Quicksilver.Configuration;
 namespace Microsoft.Extensions.DependencyInjection;
 
 /// <summary>
-/// Lets a test wait until its application has the settings and flags that were written. Each call loads all keyspaces of the application again, so it
-/// is not meant for the path of a request. Do not block on it in a change callback.
+/// Lets a test wait until its application has the settings and flags that were written. Each call loads all keyspaces of the
+/// application again, so it is not meant for the path of a request. Do not block on it in a change callback.
 /// </summary>
 public static class QuicksilverServiceProviderExtensions
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Returns when the settings and flags are at least as new as they were at the application's node at the call, and the change callbacks have run.
-    /// It also returns if the application has rejected a value as invalid.
+    /// Returns when the settings and flags are at least as new as they were at the application's node at the call, and the change
+    /// callbacks have run. It also returns if the application has rejected a value as invalid.
     /// </summary>
     /// <exception cref="TimeoutException">A keyspace could not be loaded within 30 s. The message has the cause.</exception>
     /// <exception cref="InvalidOperationException">The application has neither settings nor flags of Quicksilver.</exception>
@@ -20,7 +20,9 @@ public static class QuicksilverServiceProviderExtensions
         services.WaitForQuicksilverAsync(0, cancellation);
 
     /// <inheritdoc cref="WaitForQuicksilverAsync(IServiceProvider, CancellationToken)"/>
-    /// <param name="revision">Also waits for this revision. Pass that of a write if the application's node is a replica, which may not have it yet.</param>
+    /// <param name="revision">
+    /// Also waits for this revision. Pass that of a write if the application's node is a replica, which may not have it yet.
+    /// </param>
     public static Task WaitForQuicksilverAsync(this IServiceProvider services, long revision, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -29,7 +31,8 @@ public static class QuicksilverServiceProviderExtensions
         if (followers.Count == 0)
         {
             throw new InvalidOperationException(
-                "These services have no keyspace to wait for. Pass those of a host with AddQuicksilverConfiguration or AddQuicksilverFeatureManagement.");
+                "These services have no keyspace to wait for. Pass those of a host with "
+                + "AddQuicksilverConfiguration or AddQuicksilverFeatureManagement.");
         }
 
         return Task.WhenAll(followers.Select(follower => follower.CatchUpAsync(revision, s_timeout, cancellation)));

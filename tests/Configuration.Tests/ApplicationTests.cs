@@ -24,8 +24,8 @@ namespace Quicksilver.Configuration.Tests;
 using Program = shop::Program;
 
 /// <summary>
-/// Goal: the packages fit into an application with users and tests. Method: the sample Shop under <c>WebApplicationFactory</c>, and the application of
-/// getting started, at one test server.
+/// Goal: the packages fit into an application with users and tests. Method: the sample Shop under <c>WebApplicationFactory</c>, and
+/// the application of getting started, at one test server.
 /// </summary>
 public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<ApplicationTests.Hub>
 {
@@ -45,7 +45,8 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
             await Server.SeedFileAsync("shop", Repository.PathOf("samples", "Shop", "settings.json"));
             using var files = new TempDirectory();
             var button = await File.ReadAllTextAsync(Repository.PathOf("samples", "Shop", "button.json"));
-            await File.WriteAllTextAsync(files.Sub("appsettings.json"), $$"""{ "feature_management": { "feature_flags": [{{button}}] } }""");
+            await File.WriteAllTextAsync(
+                files.Sub("appsettings.json"), $$"""{ "feature_management": { "feature_flags": [{{button}}] } }""");
             await Server.SeedFlagsAsync("shop-flags", files.Sub("appsettings.json"));
 
             // As after the import of an appsettings.json. It is not valid, so a source that takes it fails.
@@ -106,8 +107,9 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
         Assert.Contains("UseSetting", Assert.Throws<InvalidOperationException>(() => factory.CreateClient()).Message);
 
         using var app = new App(
-            server.ConnectionString, builder => builder.AddQuicksilverConfiguration("shop", Patient).Configuration.AddJsonStream(new MemoryStream(json)));
-        Assert.Contains("added later is ignored", app.Log);
+            server.ConnectionString,
+            builder => builder.AddQuicksilverConfiguration("shop", Patient).Configuration.AddJsonStream(new MemoryStream(json)));
+        Assert.Contains("later connection string is ignored", app.Log);
     }
 
     [Fact]
@@ -159,11 +161,13 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
     {
         var time = new FakeTimeProvider();
         using var app = new App(
-            server.ConnectionString, "absent", options => (options.Time, options.Optional, options.StartTimeout) = (time, true, TimeSpan.Zero));
+            server.ConnectionString, "absent",
+            options => (options.Time, options.Optional, options.StartTimeout) = (time, true, TimeSpan.Zero));
         await app.UntilAsync(() => app.Log.Contains("404"));
         var wait = app.Get<IServiceProvider>().WaitForQuicksilverAsync(Stop);
         time.Advance(TimeSpan.FromSeconds(30));
-        Assert.Contains($"'absent' is not loaded. {server.ConnectionString}", (await Assert.ThrowsAsync<TimeoutException>(() => wait)).Message);
+        var error = await Assert.ThrowsAsync<TimeoutException>(() => wait);
+        Assert.Contains($"'absent' is not loaded. {server.ConnectionString}", error.Message);
 
         // It does not sit out the pause between attempts: this clock stands still.
         await server.SeedAsync("absent", [new("k", "v")], Stop);

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Quicksilver.Testing.Tests;
 
 /// <summary>
-/// Goal: an Aspire app host can be published, and seeds flags whole. Method: app hosts in this process, without the orchestrator. They are in this
-/// project because it has no node, whose packages conflict with Aspire's.
+/// Goal: an Aspire app host can be published, and seeds flags whole. Method: app hosts in this process, without the orchestrator.
+/// They are in this project because it has no node, whose packages conflict with Aspire's.
 /// </summary>
 public sealed class AppHostTests : IDisposable
 {
@@ -21,19 +21,21 @@ public sealed class AppHostTests : IDisposable
     {
         var builder = Builder("--operation", "publish", "--publisher", "manifest", "--output-path", _directory.Sub("manifest.json"));
         builder.Services.AddLogging(logging => logging.ClearProviders());
-        var quicksilver = builder.AddQuicksilver("qs").WithKeyspace("shop", "only-on-the-machines-of-developers.json").WithFlags("flags", "also.json");
+        var quicksilver = builder.AddQuicksilver("qs").WithKeyspace("shop", "absent.json").WithFlags("flags", "absent.json");
         builder.AddContainer("web", "web").WithReference(quicksilver).WaitFor(quicksilver);
         await using var app = builder.Build();
         await app.RunAsync(TestContext.Current.CancellationToken);
 
-        var resources = JsonNode.Parse(await File.ReadAllTextAsync(_directory.Sub("manifest.json"), TestContext.Current.CancellationToken))!["resources"]!;
+        var manifest = await File.ReadAllTextAsync(_directory.Sub("manifest.json"), TestContext.Current.CancellationToken);
+        var resources = JsonNode.Parse(manifest)!["resources"]!;
         Assert.Equal("{qs.connectionString}", (string?)resources["web"]!["env"]!["ConnectionStrings__quicksilver"]);
         Assert.Equal("parameter.v0", (string?)resources["qs"]?["type"]);
         Assert.Equal("{qs.value}", (string?)resources["qs"]!["connectionString"]);
         Assert.True((bool)resources["qs"]!["inputs"]!["value"]!["secret"]!);
 
         // Publishers for Compose, Kubernetes and Azure do not use the manifest; they follow the expression.
-        var parameter = Assert.IsAssignableFrom<ParameterResource>(Assert.Single(quicksilver.Resource.ConnectionStringExpression.ValueProviders));
+        var parameter = Assert.IsAssignableFrom<ParameterResource>(
+            Assert.Single(quicksilver.Resource.ConnectionStringExpression.ValueProviders));
         Assert.Contains(parameter, builder.Resources);
         Assert.Empty(builder.Resources.OfType<ExecutableResource>());
     }
@@ -44,20 +46,24 @@ public sealed class AppHostTests : IDisposable
         var hub = Builder().AddQuicksilver("qs");
         string[] Keys(string json, bool isOfFlags)
         {
-            File.WriteAllText(_directory.Sub("seed.json"), json);
-            _ = isOfFlags ? hub.WithFlags("k", _directory.Sub("seed.json"), "p/") : hub.WithKeyspace("k", _directory.Sub("seed.json"), "p/");
+            var file = _directory.Sub("seed.json");
+            File.WriteAllText(file, json);
+            _ = isOfFlags ? hub.WithFlags("k", file, "p/") : hub.WithKeyspace("k", file, "p/");
             return [.. hub.Resource.Pending.Dequeue().Keys.Select(pair => $"{pair.Key}={pair.Value}")];
         }
 
         var byName = $$"""{ "beta": {{Beta}}, /* by hand */ "old": "off", "new": true, }""";
         Assert.Equal([$"p/beta={Beta}", "p/old=off", "p/new=true"], Keys(byName, isOfFlags: false));
         Assert.Equal([$"p/beta={Beta}", "p/old=off", "p/new=true"], Keys(byName, isOfFlags: true));
-        Assert.Equal([$"p/beta={Beta}"], Keys($$"""{ "Title": "Tea", "feature_management": { "feature_flags": [{{Beta}}] } }""", isOfFlags: true));
+        Assert.Equal(
+            [$"p/beta={Beta}"], Keys($$"""{ "Title": "Tea", "feature_management": { "feature_flags": [{{Beta}}] } }""", isOfFlags: true));
 
         Assert.Equal(["p/Cache/Enabled=True"], Keys("""{ "Cache": { "Enabled": true } }""", isOfFlags: false));
-        Assert.Equal(["p/cache/enabled=True", "p/title=Tea"], Keys("""{ "cache": { "enabled": true }, "title": "Tea" }""", isOfFlags: false));
+        Assert.Equal(
+            ["p/cache/enabled=True", "p/title=Tea"], Keys("""{ "cache": { "enabled": true }, "title": "Tea" }""", isOfFlags: false));
 
-        Assert.Contains("'Title' is not a flag", Assert.Throws<FormatException>(() => Keys("""{ "Title": "Tea" }""", isOfFlags: true)).Message);
+        Assert.Contains(
+            "'Title' is not a flag", Assert.Throws<FormatException>(() => Keys("""{ "Title": "Tea" }""", isOfFlags: true)).Message);
         Assert.Contains("'A' twice", Assert.Throws<FormatException>(() => Keys("""{ "a": true, "A": false }""", isOfFlags: true)).Message);
     }
 

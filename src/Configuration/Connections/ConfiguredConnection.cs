@@ -3,8 +3,8 @@ using Microsoft.Extensions.Configuration;
 namespace Quicksilver.Configuration;
 
 /// <summary>
-/// The setting <c>ConnectionStrings:quicksilver</c> as it was when a source was added. Keyspaces are not asked for it: one that was imported from an
-/// appsettings.json has the address of the developer's cluster.
+/// The setting <c>ConnectionStrings:quicksilver</c> as it was when a source was added. Keyspaces are not asked for it: one that was
+/// imported from an appsettings.json has the address of the developer's cluster.
 /// </summary>
 /// <param name="isOfTestHost">The application is being started by <c>WebApplicationFactory</c>.</param>
 internal sealed class ConfiguredConnection(string? text, bool isOfTestHost)
@@ -31,7 +31,8 @@ internal sealed class ConfiguredConnection(string? text, bool isOfTestHost)
         return new(Read(test.Sources, test) ?? Read(current), isOfTestHost: true);
     }
 
-    public static string? Read(IConfiguration configuration) => configuration is IConfigurationRoot root ? Read(root.Providers) : configuration[Key];
+    public static string? Read(IConfiguration configuration) =>
+        configuration is IConfigurationRoot root ? Read(root.Providers) : configuration[Key];
 
     /// <summary>Loads the sources for this alone. A stream can be read only once, so it is skipped.</summary>
     public static string? Read(IEnumerable<IConfigurationSource> sources, IConfigurationBuilder builder)
@@ -46,7 +47,8 @@ internal sealed class ConfiguredConnection(string? text, bool isOfTestHost)
         finally
         {
             // A chained provider would dispose of a configuration that is still in use.
-            providers.Where(provider => provider is not ChainedConfigurationProvider).OfType<IDisposable>().ToList().ForEach(own => own.Dispose());
+            providers.RemoveAll(provider => provider is ChainedConfigurationProvider);
+            providers.ForEach(provider => (provider as IDisposable)?.Dispose());
         }
     }
 

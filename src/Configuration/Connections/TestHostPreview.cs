@@ -7,9 +7,10 @@ using Microsoft.Extensions.Hosting;
 namespace Quicksilver.Configuration;
 
 /// <summary>
-/// Finds the configuration that a test will add. <c>WebApplicationFactory</c> holds its callbacks back until the application calls <c>Build</c>, when
-/// the keyspaces are long loaded. It then applies them to the builder that the diagnostic event <c>HostBuilding</c> carries. This raises the event
-/// early, with a builder that only records. See docs/internals/design/test-hosts.md.
+/// Finds the configuration that a test will add. <c>WebApplicationFactory</c> holds its callbacks back until the application calls
+/// <c>Build</c>, when the keyspaces are already loaded. It then applies them to the builder that the diagnostic event
+/// <c>HostBuilding</c> carries. This raises the event early, with a builder that only records. See
+/// docs/internals/design/test-hosts.md.
 /// </summary>
 internal sealed class TestHostPreview : IHostBuilder
 {
@@ -55,7 +56,8 @@ internal sealed class TestHostPreview : IHostBuilder
         // For callbacks that read the configuration so far.
         var soFar = new ChainedConfigurationSource { Configuration = current };
         sources.Add(soFar);
-        var context = new HostBuilderContext(Properties) { Configuration = current, HostingEnvironment = new PreviewEnvironment(current, properties) };
+        var environment = new PreviewEnvironment(current, properties);
+        var context = new HostBuilderContext(Properties) { Configuration = current, HostingEnvironment = environment };
         foreach (var configure in _ofHost.Concat(_ofApplication))
         {
             try
@@ -64,7 +66,8 @@ internal sealed class TestHostPreview : IHostBuilder
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                // Build calls it again and reports its failure. If it works there and changes the connection string, the host does not start.
+                // Build calls it again and reports its failure. If it works there and changes the connection string, the host does
+                // not start.
             }
         }
 
@@ -91,7 +94,8 @@ internal sealed class TestHostPreview : IHostBuilder
     public IHostBuilder UseServiceProviderFactory<TContainerBuilder>(IServiceProviderFactory<TContainerBuilder> factory)
         where TContainerBuilder : notnull => this;
 
-    public IHostBuilder UseServiceProviderFactory<TContainerBuilder>(Func<HostBuilderContext, IServiceProviderFactory<TContainerBuilder>> factory)
+    public IHostBuilder UseServiceProviderFactory<TContainerBuilder>(
+        Func<HostBuilderContext, IServiceProviderFactory<TContainerBuilder>> factory)
         where TContainerBuilder : notnull => this;
 
     public IHost Build() => throw new NotSupportedException("This builder only records the configuration of a test.");
@@ -102,8 +106,10 @@ internal sealed class TestHostPreview : IHostBuilder
 
         public string ApplicationName { get; set; } = current[HostDefaults.ApplicationKey] ?? "";
 
-        public string ContentRootPath { get; set; } = Path.GetFullPath(current[HostDefaults.ContentRootKey] ?? ".", AppContext.BaseDirectory);
+        public string ContentRootPath { get; set; } =
+            Path.GetFullPath(current[HostDefaults.ContentRootKey] ?? ".", AppContext.BaseDirectory);
 
-        public IFileProvider ContentRootFileProvider { get; set; } = properties.Values.OfType<IFileProvider>().FirstOrDefault() ?? new NullFileProvider();
+        public IFileProvider ContentRootFileProvider { get; set; } =
+            properties.Values.OfType<IFileProvider>().FirstOrDefault() ?? new NullFileProvider();
     }
 }

@@ -3,8 +3,9 @@ using System.Diagnostics.CodeAnalysis;
 namespace Quicksilver.Configuration;
 
 /// <summary>
-/// Callers that wait until a follower has what its node had at their call. A stream cannot tell whether changes are still in flight, so each request
-/// interrupts it, and is completed by a stream that started later. Any thread may add; the other members are for the loop of the follower.
+/// Callers that wait until a follower has what its node had at their call. A stream cannot tell whether changes are still in
+/// flight, so each request interrupts it, and is completed by a stream that started later. Any thread may add; the other members
+/// are for the loop of the follower.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer or links holds no resources.")]
 internal sealed class CatchUpRequests

@@ -6,7 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Quicksilver.Configuration;
 
 /// <summary>A source in a host: it gets the host's logging, has a health check, and stops when the host is disposed.</summary>
-internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan plan, IConfiguration configuration) : IHostedService, IDisposable
+internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan plan, IConfiguration configuration)
+    : IHostedService, IDisposable
 {
     /// <summary>Two sources of one application would overwrite each other's file.</summary>
     public static void ClaimCacheFile(IHostApplicationBuilder builder, SourcePlan plan)
@@ -54,8 +55,8 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
         if (used.IsOfTestHost)
         {
             throw new InvalidOperationException(
-                $"Keyspace '{plan.Keyspace}' was loaded before ConnectionStrings:{ConnectionSettings.Name} got its final value, so the test "
-                + $"would use another cluster. Set it with UseSetting(\"ConnectionStrings:{ConnectionSettings.Name}\", ...).");
+                $"Keyspace '{plan.Keyspace}' was loaded before ConnectionStrings:{ConnectionSettings.Name} got its final value, "
+                + "so the test would use another cluster. Set it with UseSetting.");
         }
 
         plan.Logger.ConnectionStringIgnored(plan.Keyspace, string.Join<Uri>(", ", plan.Connection.Endpoints));

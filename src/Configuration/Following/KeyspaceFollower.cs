@@ -109,7 +109,9 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         return new(cause.Length == 0 ? HealthStatus.Healthy : HealthStatus.Degraded, $"{text}. {cause}".TrimEnd(), data: data);
     }
 
-    /// <summary>Waits until the consumer has been given, or has rejected, what the node has now. Returns at once if this is disposed.</summary>
+    /// <summary>
+    /// Waits until the consumer has been given, or has rejected, what the node has now. Returns at once if this is disposed.
+    /// </summary>
     /// <param name="revision">The state must also be at least this new.</param>
     public async Task CatchUpAsync(long revision, TimeSpan timeout, CancellationToken cancellation)
     {
@@ -123,7 +125,8 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         catch (TimeoutException)
         {
             var goal = revision > 0 ? $"revision {revision}" : "its node";
-            throw new TimeoutException($"The application has not caught up with {goal} within {timeout.TotalSeconds} s. {Health().Description}");
+            throw new TimeoutException(
+                $"The application has not caught up with {goal} within {timeout.TotalSeconds} s. {Health().Description}");
         }
     }
 

@@ -43,6 +43,6 @@ internal static partial class Log
         12, LogLevel.Warning, "The feature flags of keyspace '{Keyspace}' are not used. Register {Provider} before AddQuicksilverFeatureManagement")]
     public static partial void FlagsReplaced(this ILogger logger, string keyspace, string provider);
 
-    [LoggerMessage(20, LogLevel.Warning, "Keyspace '{Keyspace}' is read from {Endpoints}; a connection string that was added later is ignored")]
+    [LoggerMessage(20, LogLevel.Warning, "Keyspace '{Keyspace}' is read from {Endpoints}; a later connection string is ignored")]
     public static partial void ConnectionStringIgnored(this ILogger logger, string keyspace, string endpoints);
 }

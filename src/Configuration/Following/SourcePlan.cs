@@ -29,7 +29,8 @@ internal sealed record SourcePlan(
 
         var configured = options.ConnectionString is null ? ConfiguredConnection.Of(earlier) : null;
         return new(
-            keyspace, options.Prefixes.Count == 0 ? [""] : [.. options.Prefixes], ConnectionSettings.Parse(options.ConnectionString ?? configured!.Text),
+            keyspace, options.Prefixes.Count == 0 ? [""] : [.. options.Prefixes],
+            ConnectionSettings.Parse(options.ConnectionString ?? configured!.Text),
             options.StartTimeout, options.Optional, string.IsNullOrEmpty(options.CacheFile) ? null : Path.GetFullPath(options.CacheFile), options.Time,
             options.LoggerFactory?.CreateLogger(LogCategory) ?? new DeferredLogger())
         {

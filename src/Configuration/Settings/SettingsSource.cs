@@ -16,7 +16,9 @@ internal sealed class SettingsSource(SourcePlan plan, SectionCheck[] checks) : I
         return provider;
     }
 
-    /// <summary>With a <c>Startup</c> class or <c>IHostBuilder</c>, the sources of a test are behind this one in the same builder.</summary>
+    /// <summary>
+    /// With a <c>Startup</c> class or <c>IHostBuilder</c>, the sources of a test are behind this one in the same builder.
+    /// </summary>
     private SourcePlan PlanIn(IConfigurationBuilder builder)
     {
         if (plan.Configured is null || builder is IConfiguration || !TestHostPreview.IsFactoryLoaded)

@@ -8,7 +8,7 @@ internal static class SeedFile
     private static readonly string[] s_fields =
         ["id", "enabled", "description", "display_name", "conditions", "variants", "allocation", "telemetry", "rollout_seed"];
 
-    /// <summary>An appsettings.json, a file of flags only, or a .env file if a part of its name says so. Throws as <see cref="TextFile.Parse"/>.</summary>
+    /// <summary>An appsettings.json, flags only, or a .env file if its name says so. Throws as <see cref="TextFile.Parse"/>.</summary>
     public static List<KeyValuePair<string, string>> Read(string path)
     {
         var parts = Path.GetFileName(path).ToUpperInvariant().Split('.');
@@ -29,12 +29,14 @@ internal static class SeedFile
     private static bool HasOnlyFlags(string text)
     {
         using var document = JsonDocument.Parse(text, TextFile.JsonOptions);
-        return document.RootElement.ValueKind == JsonValueKind.Object && document.RootElement.EnumerateObject().Any(member => IsDefinition(member.Value))
-            && document.RootElement.EnumerateObject().All(member => IsDefinition(member.Value) || IsSwitch(member.Value));
+        var root = document.RootElement;
+        return root.ValueKind == JsonValueKind.Object && root.EnumerateObject().Any(member => IsDefinition(member.Value))
+            && root.EnumerateObject().All(member => IsDefinition(member.Value) || IsSwitch(member.Value));
     }
 
     private static bool IsDefinition(JsonElement value) =>
-        value.ValueKind == JsonValueKind.Object && value.TryGetProperty("enabled", out _) && value.EnumerateObject().All(field => s_fields.Contains(field.Name));
+        value.ValueKind == JsonValueKind.Object && value.TryGetProperty("enabled", out _)
+        && value.EnumerateObject().All(field => s_fields.Contains(field.Name));
 
     private static bool IsSwitch(JsonElement value) => value.ValueKind is JsonValueKind.True or JsonValueKind.False
         || (value.ValueKind == JsonValueKind.String && value.GetString()!.ToUpperInvariant() is "ON" or "OFF" or "TRUE" or "FALSE");
