@@ -72,7 +72,10 @@ public sealed class StrayReplicaTests : IDisposable
         await Task.WhenAll(down.Select(node => cluster.StartAsync(node, Stop)));
         await shop.PutAsync("price", "again", cancellation: Stop);
         await Task.WhenAll(cluster.Hubs.Append("us").Select(node => cluster.LevelAsync(node, Stop)));
-        Assert.Single(Directory.GetDirectories(cluster["us"].Settings.DataDirectory, "quarantined-*"));
+
+        // The old database is moved aside when its last reader has left, which can be after the new one serves.
+        var data = cluster["us"].Settings.DataDirectory;
+        await Eventually.TrueAsync(() => Directory.GetDirectories(data, "quarantined-*").Length == 1, "the old database of us", Stop);
 
         // Sessions of the dismissed history return, by a read or by a write.
         Assert.Equal("again", (await misled.Keyspace("shop").GetAsync("price", cancellation: Stop))!.Text);
