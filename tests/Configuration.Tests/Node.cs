@@ -23,6 +23,8 @@ public class Node : IAsyncLifetime
 
     public string Url => $"http://127.0.0.1:{Port}";
 
+    public string Gateway => _settings.GatewayText;
+
     protected virtual bool IsSecured => false;
 
     public string PathOf(string file) => _directory.Sub(file);
@@ -76,12 +78,18 @@ public class Node : IAsyncLifetime
 
     public async Task<string> QsAsync(params string[] args)
     {
+        var (code, output, errors) = await RunQsAsync(args);
+        Assert.True(code == 0, errors);
+        return output;
+    }
+
+    public async Task<(int ExitCode, string Output, string Errors)> RunQsAsync(params string[] args)
+    {
         using var output = new MemoryStream();
         await using var errors = new StringWriter();
         string[] at = args[0] == "restore" ? [] : ["--gateway", _settings.GatewayText, "--timeout", "60"];
         var code = await QsCommand.RunAsync([.. args, .. at, .. IsSecured ? ["--certificate", PathOf("ca/admin.pem")] : (string[])[]], output, errors);
-        Assert.True(code == 0, errors.ToString());
-        return Encoding.UTF8.GetString(output.ToArray());
+        return (code, Encoding.UTF8.GetString(output.ToArray()), errors.ToString());
     }
 
     public async ValueTask DisposeAsync()

@@ -70,6 +70,9 @@ public sealed class ReleasedBuild : IDisposable
     /// <summary>Whether its data also has a sharded region, replaced values, and the static secret <c>checkout.secret</c>.</summary>
     public static bool HasShards(string name) => string.CompareOrdinal(name, Version01) > 0;
 
+    /// <summary>Whether it has the packages for settings and flags, and OFREP.</summary>
+    public static bool HasFlags(string name) => HasShards(name);
+
     /// <summary>
     /// A file that belongs to its data if it <see cref="HasFeatures"/>: <c>checkout.key</c>, <c>large.bin</c> or <c>backup</c>.
     /// </summary>

@@ -29,6 +29,7 @@ public sealed class UpgradeTests
         // People upgrade in any order: programs may be newer than all nodes.
         var gateway = mixed.Cluster.Nodes["eu-0"].Gateway;
         Assert.Equal(CompatibilityTests.Seen, (await Application.RunAsync(gateway, "todays-client", Stop)).TrimEnd());
+        using var flags = ReleasedBuild.HasFlags(build) ? await FlagApplications.StartAsync(old, mixed.Cluster.Nodes["eu-0"].Http) : null;
         await using var load = await mixed.LoadAsync(Stop);
 
         // What the nodes do not know yet is said at once, and not tried until the deadline.
@@ -47,6 +48,7 @@ public sealed class UpgradeTests
             await mixed.ReplaceAsync(node, null, load, Stop);
         }
 
+        await (flags?.CheckAsync("after") ?? Task.CompletedTask);
         await mixed.FinishAsync(load, Stop);
         await mixed.EndAsync(load, Stop);
     }

@@ -106,6 +106,7 @@ public abstract class RestoreScenarios(bool withStore) : HostTest(withStore)
         await followed;
         foreach (var replica in replicas)
         {
+            await Eventually.TrueAsync(() => Directory.GetDirectories(replica.Data, "quarantined-*").Length > 0, "the old database", Stop);
             var kept = Directory.GetDirectories(replica.Data, "quarantined-*");
             run.Expect(
                 kept.Length == 1, "A region keeps the dropped writes in quarantined-*", $"{kept.Length} such directories at {replica}");
