@@ -67,8 +67,7 @@ internal sealed record FlagRoute(string Keyspace, IReadOnlyList<string> Prefixes
     {
         // Some providers remove a slash at the end of their base URL, and others add a second one.
         path = path.Trim((byte)'/');
-        var header = (parameters.Header(PrefixesHeader) ?? "")
-            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var header = Split(parameters.Header(PrefixesHeader) ?? "");
         if (new[] { !path.IsEmpty, header.Length > 0, prefixes.Count > 0 }.Count(isUsed => isUsed) > 1)
         {
             throw new BadRequestException($"Prefixes are given twice. Put one into the URL, or all into the header {PrefixesHeader}.");
@@ -83,6 +82,13 @@ internal sealed record FlagRoute(string Keyspace, IReadOnlyList<string> Prefixes
         return prefixes.Exists(prefix => Encoding.UTF8.GetByteCount(prefix) >= Limits.MaxKeyBytes)
             ? throw new BadRequestException($"A prefix must be shorter than a key, whose limit is {Limits.MaxKeyBytes} bytes.")
             : prefixes;
+    }
+
+    /// <summary>A comma at the start stands for the empty prefix, which has the keys of no other layer.</summary>
+    private static string[] Split(string header)
+    {
+        var listed = header.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        return header.TrimStart().StartsWith(',') ? ["", .. listed] : listed;
     }
 
     private static string TextOf(ReadOnlySpan<byte> prefix) =>
