@@ -35,12 +35,10 @@ internal static partial class Log
     [LoggerMessage(10, LogLevel.Error, "A feature flag of keyspace '{Keyspace}' is not applied. {Cause}")]
     public static partial void FlagRejected(this ILogger logger, string keyspace, string cause);
 
-    [LoggerMessage(
-        11, LogLevel.Warning, "The feature flag '{Flag}' depends on the user, but was evaluated without one. Use WithTargeting, or pass a TargetingContext")]
+    [LoggerMessage(11, LogLevel.Warning, "The feature flag '{Flag}' depends on the user, but was evaluated without one. If users sign in, check WithTargeting")]
     public static partial void FlagLacksUser(this ILogger logger, string flag);
 
-    [LoggerMessage(
-        12, LogLevel.Warning, "The feature flags of keyspace '{Keyspace}' are not used. Register {Provider} before AddQuicksilverFeatureManagement")]
+    [LoggerMessage(12, LogLevel.Warning, "The feature flags of keyspace '{Keyspace}' are not used. Register {Provider} before AddQuicksilverFeatureManagement")]
     public static partial void FlagsReplaced(this ILogger logger, string keyspace, string provider);
 
     [LoggerMessage(20, LogLevel.Warning, "Keyspace '{Keyspace}' is read from {Endpoints}; a later connection string is ignored")]

@@ -72,6 +72,12 @@ internal static class FilterEdits
         parameters.Set("End", end is { } until ? FlagTimes.Format(until) : null);
     }
 
+    public static void SetRequirement(FlagDocument flag, bool requiresAll)
+    {
+        ThrowIfFiltersAreOverridden(flag);
+        flag.Json.Child("conditions")["requirement_type"] = requiresAll ? "All" : "Any";
+    }
+
     /// <summary>Of the first targeting filter, which is added if there is none.</summary>
     public static JsonObject Audience(FlagDocument flag, double shareIfNew)
     {

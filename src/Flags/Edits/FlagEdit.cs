@@ -66,7 +66,7 @@ internal abstract record FlagEdit
     /// <summary>Whether all filters must match, or one is enough.</summary>
     public sealed record RequireAll(bool All = true) : FlagEdit
     {
-        public override void Apply(FlagDocument flag) => flag.Json.Child("conditions")["requirement_type"] = All ? "All" : "Any";
+        public override void Apply(FlagDocument flag) => FilterEdits.SetRequirement(flag, All);
     }
 
     /// <summary>Adds a variant if it is new. What is null stays as it is; users and groups are added.</summary>

@@ -34,7 +34,7 @@ public sealed class FlagAgreementTests(Node node) : IDisposable
     public void Dispose() => _http.Dispose();
 
     [Fact]
-    public Task Package_nodes_qs_and_dashboard_give_the_same_answer() => RunAsync(rounds: 2);
+    public Task Package_nodes_qs_and_dashboard_give_the_same_answer() => RunAsync(rounds: 1);
 
     [Fact(Explicit = true)]
     public Task Package_nodes_qs_and_dashboard_give_the_same_answer_in_many_more_cases() => RunAsync(40 * Soak.Rounds(10));

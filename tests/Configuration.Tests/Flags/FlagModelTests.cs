@@ -135,6 +135,8 @@ public sealed class FlagModelTests
         Assert.False(await IsOnAsync(sale, new("ada", []), Now));
         Assert.True(await IsOnAsync(sale, new("ada", []), Now.AddYears(70)));
         var two = With(Window("""{"Start":"2099-01-02T00:00:00Z"}"""), Window("""{"End":"2001-01-02T00:00:00Z"}"""));
+        var inverted = """{"enabled":true,"variants":[{"name":"a","status_override":"Enabled"}],"allocation":{"default_when_disabled":"a"}}""";
+        Assert.Throws<ArgumentException>(() => FlagEditor.Apply("f", inverted, new FlagEdit.RequireAll()));
         Assert.Contains("for more users", Assert.Throws<ArgumentException>(() => FlagEditor.Apply("f", two, new FlagEdit.Percent(5))).Message);
     }
 
