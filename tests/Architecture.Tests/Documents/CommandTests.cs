@@ -69,6 +69,7 @@ public sealed class CommandTests
         ["flag target"] = "Qs_edits_flags_keeps_unknown_fields_and_evaluates_as_a_node",
         ["flag variant"] = "Qs_edits_flags_keeps_unknown_fields_and_evaluates_as_a_node",
         ["flag eval"] = "Qs_edits_flags_keeps_unknown_fields_and_evaluates_as_a_node",
+        ["flag schedule"] = "A_schedule_a_percentage_and_an_exclusion_limit_each_other",
         ["hub upgrade"] = "Nodes_are_upgraded_one_by_one_and_no_call_fails",
         ["keyspace create"] = "Outcomes_are_json_and_exit_codes",
         ["keyspace delete"] = "Outcomes_are_json_and_exit_codes",
