@@ -69,6 +69,19 @@ public sealed class ImportTests
         Assert.DoesNotContain("hidden", string.Concat([.. imported.Warnings, .. imported.Problems]));
     }
 
+    [Fact]
+    public void Key_that_a_prefix_selects_is_not_renamed_out_of_it()
+    {
+        var file = KvSet(
+            ("shop/db", "1", null, null), ("shop/a.json", "text", null, null),
+            (".appconfig.featureflag/shop/Beta", """{"id":"Beta","enabled":true}""", null, null));
+        var settings = new Imported(ImportFormat.KvSet, file, prefix: "shop/");
+        Assert.Equal(["shop/db"], settings.Keys.Keys);
+        Assert.StartsWith("2: a setting keeps its key", Assert.Single(settings.Warnings));
+        Assert.StartsWith("3: 'shop/a.json' would be read as JSON", Assert.Single(settings.Problems));
+        Assert.Contains("\"rollout_seed\":\"Beta\"", new Imported(ImportFormat.KvSetFlags, file, prefix: "shop/").Keys["shop/Beta"]);
+    }
+
     [Theory]
     [InlineData("a-1.b/c:d=5$ # note ", "a-1.b/c:d=5$", null)]
     [InlineData("\"a  \nb # c\"", "a  \nb # c", null)]

@@ -10,10 +10,10 @@ internal sealed class Imported
 {
     private readonly List<ReadRecord> _records;
 
-    public Imported(ImportFormat format, string text, string into = "", string fileName = "")
+    public Imported(ImportFormat format, string text, string into = "", string fileName = "", string prefix = "")
     {
         using var file = new MemoryStream(Encoding.UTF8.GetBytes(text));
-        _records = [.. RecordReader.ReadAsync(file, format, new(into, fileName), default).ToBlockingEnumerable()
+        _records = [.. RecordReader.ReadAsync(file, format, new(into, fileName, prefix), default).ToBlockingEnumerable()
             .Select(read => RecordReader.Below(Encoding.UTF8.GetBytes(into), read))];
         var rows = new RowSet();
         rows.Apply(JsonSerializer.SerializeToElement(

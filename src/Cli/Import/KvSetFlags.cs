@@ -16,8 +16,7 @@ internal static class KvSetFlags
 
     private sealed record Named(KvSetItem Item, string Id, string Json, List<string> Warnings);
 
-    /// <param name="into">What will be put before each key.</param>
-    public static IEnumerable<ReadRecord> Read(List<KvSetItem> items, string into)
+    public static IEnumerable<ReadRecord> Read(List<KvSetItem> items, ImportContext context)
     {
         var flags = new List<Named>();
         foreach (var item in items)
@@ -40,10 +39,12 @@ internal static class KvSetFlags
         foreach (var (item, id, json, warnings) in flags)
         {
             var isShared = shared.Contains(item.Prefix + id);
-            var key = item.Prefix + (isShared ? item.FlagKey : id);
-            if (isShared)
+            var keepsKey = isShared || context.Loses(item.Prefix + item.FlagKey, item.Prefix + id);
+            var key = item.Prefix + (keepsKey ? item.FlagKey : id);
+            if (keepsKey)
             {
-                warnings.Add($"several flags have the id '{id}', so this one keeps its key '{key}'. "
+                var cause = isShared ? $"several flags have the id '{id}'" : $"the id '{id}' is outside of --prefix";
+                warnings.Add($"{cause}, so the flag keeps its key '{key}'. "
                     + "Its application must ask for that name, or read with the prefix before the id");
             }
             else if (item.FlagKey != id)
@@ -52,7 +53,7 @@ internal static class KvSetFlags
             }
 
             yield return lines.TryAdd(key, item.Line)
-                ? ImportedFlag.Of(item.Line, into, key, id, json, warnings)
+                ? ImportedFlag.Of(item.Line, context.Into, key, id, json, warnings)
                 : new(item.Line, null, $"the flag '{key}' is already in line {lines[key]}");
         }
     }

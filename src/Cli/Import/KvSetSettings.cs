@@ -4,7 +4,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Cli.Import;
 
 /// <summary>Turns the settings of a KVSet into keys from which our provider makes what App Configuration's provider for .NET made.</summary>
-internal sealed class KvSetSettings
+internal sealed class KvSetSettings(ImportContext context)
 {
     // That provider allows comments, but no trailing commas.
     private static readonly JsonDocumentOptions Options = new() { CommentHandling = JsonCommentHandling.Skip };
@@ -17,9 +17,9 @@ internal sealed class KvSetSettings
     /// <summary>A setting that no key can express.</summary>
     private sealed record Member(long Line, string Name, string Json, List<string> Warnings);
 
-    public static IEnumerable<ReadRecord> Read(List<KvSetItem> items)
+    public static IEnumerable<ReadRecord> Read(List<KvSetItem> items, ImportContext context)
     {
-        var settings = new KvSetSettings();
+        var settings = new KvSetSettings(context);
         foreach (var item in items)
         {
             if (item.Prefix.Length == 0)
@@ -90,13 +90,23 @@ internal sealed class KvSetSettings
             warnings.Add($"'{name}' has an empty array or object. App Configuration's provider ignored it; now it can be bound as empty");
         }
 
+        var own = isSection ? name + AppSettingsFile.JsonSuffix : name;
         if (AppSettingsFile.FitsKey(item.Key) && AppSettingsFile.FitsValue(value))
         {
-            return RecordReader.Of(item.Line, isSection ? name + AppSettingsFile.JsonSuffix : name, value, warnings);
+            return RecordReader.Of(item.Line, own, value, warnings);
         }
 
         var section = SectionOf(item);
         var key = item.Prefix + section + AppSettingsFile.JsonSuffix;
+        if (context.Loses(own, key))
+        {
+            // Text under such a key would make the provider reject all settings.
+            var outside = $"its section '{key}' is outside of --prefix";
+            return !isSection && own.EndsWith(AppSettingsFile.JsonSuffix, StringComparison.OrdinalIgnoreCase)
+                ? new(item.Line, null, $"'{name}' would be read as JSON, and {outside}; use a shorter prefix")
+                : RecordReader.Of(item.Line, own, value, [.. warnings, $"a setting keeps its key, as {outside}. .NET gets ':' for '/' and '__'"]);
+        }
+
         var member = section.Length == 0 ? item.Key : item.Key[(section.Length + 1)..];
         _wrapped.TryAdd(key, []);
         _wrapped[key].Add(new(item.Line, member, isSection ? value : AppSettingsFile.Write(writer => writer.WriteStringValue(value)), warnings));

@@ -6,7 +6,13 @@ namespace Quicksilver.Cli.Import;
 
 /// <summary>What an import knows beside the text of its file.</summary>
 /// <param name="Into">What will be put before each key.</param>
-internal sealed record ImportContext(string Into = "", string FileName = "");
+/// <param name="Prefix">Only keys with it are imported. It is compared before <paramref name="Into"/> is added.</param>
+internal sealed record ImportContext(string Into = "", string FileName = "", string Prefix = "")
+{
+    /// <summary>Whether a selected key would be skipped under another name, and so be lost with <c>--delete-missing</c>.</summary>
+    public bool Loses(string key, string renamed) =>
+        key.StartsWith(Prefix, StringComparison.Ordinal) && !renamed.StartsWith(Prefix, StringComparison.Ordinal);
+}
 
 /// <summary>
 /// Reads the formats of settings and flags; their records are numbered by line. Such a file is parsed before its first key is written: half of
@@ -114,6 +120,6 @@ internal static class SettingsFiles
             }
         }
 
-        return others.Concat(wantsFlags ? KvSetFlags.Read(items, context.Into) : KvSetSettings.Read(items));
+        return others.Concat(wantsFlags ? KvSetFlags.Read(items, context) : KvSetSettings.Read(items, context));
     }
 }
