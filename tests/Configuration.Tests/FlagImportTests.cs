@@ -7,13 +7,14 @@ using Quicksilver.Flags;
 namespace Quicksilver.Configuration.Tests;
 
 /// <summary>
-/// Goal: an imported flag has the name and the users that it had. Method: files through the reader of qs import; each flag is compared, user by
-/// user, with what Microsoft.FeatureManagement makes of the file.
+/// Goal: an imported flag has the name and the users that it had. Method: files through the reader of qs import; each flag
+/// is compared, user by user, with what Microsoft.FeatureManagement makes of the file.
 /// </summary>
 public sealed class FlagImportTests
 {
     private const string Half = """{"Audience":{"Users":[],"DefaultRolloutPercentage":50}}""";
-    private const string HalfFlag = $$"""{"id":"Half","enabled":true,"conditions":{"client_filters":[{"name":"Targeting","parameters":{{Half}} }] } }""";
+    private const string HalfFlag =
+        $$"""{"id":"Half","enabled":true,"conditions":{"client_filters":[{"name":"Targeting","parameters":{{Half}} }] } }""";
     private const string Marker = ".appconfig.featureflag/";
 
     private const string AppSettings = $$"""
@@ -45,7 +46,8 @@ public sealed class FlagImportTests
     {
         var imported = new Imported(ImportFormat.Flags, AppSettings, "prod/");
         Assert.Equal(
-            "All Bare Flat Half Nested None Off Old On Split Word twice", string.Join(' ', imported.Keys.Keys.Select(key => key["prod/".Length..])));
+            "All Bare Flat Half Nested None Off Old On Split Word twice",
+                string.Join(' ', imported.Keys.Keys.Select(key => key["prod/".Length..])));
         foreach (var (key, value) in imported.Keys)
         {
             Assert.Equal((key, await BeforeAsync(AppSettings, key["prod/".Length..])), (key, await AfterAsync(key, value)));
@@ -107,7 +109,8 @@ public sealed class FlagImportTests
         var users = "";
         foreach (var user in Users)
         {
-            users += await provider.GetRequiredService<IFeatureManager>().IsEnabledAsync(name, new TargetingContext { UserId = user }) ? '1' : '0';
+            users += await provider.GetRequiredService<IFeatureManager>()
+                .IsEnabledAsync(name, new TargetingContext { UserId = user }) ? '1' : '0';
         }
 
         return users;

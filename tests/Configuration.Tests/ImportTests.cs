@@ -21,7 +21,8 @@ public sealed class ImportTests
     [Fact]
     public void Stored_json_may_have_a_name_twice_or_be_a_single_value()
     {
-        var settings = Imported.SettingsOf([new("Db.json", """{"a":[{"x":1,"X":2}],"b":{"c":1},"b:c":true}"""), new("Port.json", "80 // c")]);
+        var settings =
+            Imported.SettingsOf([new("Db.json", """{"a":[{"x":1,"X":2}],"b":{"c":1},"b:c":true}"""), new("Port.json", "80 // c")]);
         Assert.Equal(("2", "True", "80"), (settings["Db:a:0:x"], settings["Db:b:c"], settings["Port"]));
     }
 
@@ -45,7 +46,8 @@ public sealed class ImportTests
             ("Files", """{"Max":null}""", null, Json), ("prod/x", "no label", null, null), ("Routes:/api", "three", "prod", null),
             ("On", "true", null, "application/json+x"), ("Comma", "[1,]", null, Json), ("/app/db", """{"Port":1}""", null, Json)));
         Assert.Equal(
-            ["/app/db:Port=1", "Comma=[1,]", "Files:Max=", "Files:list.json=plain text", "On=True", "Routes:/api=three", "Routes:a__b=two", "prod/x=no label"],
+            ["/app/db:Port=1", "Comma=[1,]", "Files:Max=", "Files:list.json=plain text", "On=True", "Routes:/api=three",
+                "Routes:a__b=two", "prod/x=no label"],
             imported.Settings("", "prod/").AsEnumerable().Where(pair => pair.Value is not null).Select(pair => $"{pair.Key}={pair.Value}")
                 .Order(StringComparer.Ordinal));
         Assert.Equal(["2", "3", "4", "6", "10", "7"], imported.Warnings.Select(warning => warning.Split(':')[0]));
@@ -111,10 +113,12 @@ public sealed class ImportTests
     [Fact]
     public void Flags_of_a_consul_key_are_named() => Assert.StartsWith(
         "2: the number in 'flags'",
-        Assert.Single(new Imported(ImportFormat.Consul, """[{"key":"a","flags":0,"value":""},{"key":"b","flags":42,"value":""}]""").Warnings));
+        Assert.Single(
+            new Imported(ImportFormat.Consul, """[{"key":"a","flags":0,"value":""},{"key":"b","flags":42,"value":""}]""").Warnings));
 
     /// <summary>The first item is in line 2.</summary>
     internal static string KvSet(params (string Key, string Value, string? Label, string? Type)[] items) => "{\"items\":[\n" + string.Join(
-        ",\n", items.Select(item => JsonSerializer.Serialize(new { key = item.Key, value = item.Value, label = item.Label, content_type = item.Type })))
+        ",\n", items.Select(
+            item => JsonSerializer.Serialize(new { key = item.Key, value = item.Value, label = item.Label, content_type = item.Type })))
         + "]}";
 }

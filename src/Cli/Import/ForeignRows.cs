@@ -5,7 +5,10 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;
 
-/// <summary>Records from the rows of Workers KV, and the fields of such rows. Each method throws <see cref="FormatException"/> with the reason.</summary>
+/// <summary>
+/// Records from the rows of Workers KV, and the fields of such rows. Each method throws <see cref="FormatException"/> with
+/// the reason.
+/// </summary>
 internal static class ForeignRows
 {
     /// <summary>As <c>wrangler kv bulk put</c> takes it.</summary>

@@ -20,7 +20,10 @@ internal static class ImportedFlag
         return RecordReader.Of(line, key, value, warnings.Concat(Check(key, value)));
     }
 
-    /// <summary>An invalid flag is imported too. Left out, it would be off in silence; so it shows as invalid, and can be corrected in place.</summary>
+    /// <summary>
+    /// An invalid flag is imported too. Left out, it would be off in silence; so it shows as invalid, and can be corrected
+    /// in place.
+    /// </summary>
     private static IEnumerable<string> Check(string key, string value)
     {
         var flag = Flag.Read(key, value);

@@ -69,7 +69,8 @@ internal sealed class JsonValues(Stream text, int maxBytes)
                 return false;
             }
 
-            value = new(name, _buffer[(_start + start)..(_start + (int)reader.BytesConsumed)], Line + _buffer.AsSpan(_start, start).Count((byte)'\n'));
+            value = new(name, _buffer[(_start + start)..(_start + (int)reader.BytesConsumed)],
+                Line + _buffer.AsSpan(_start, start).Count((byte)'\n'));
             return true;
         }, cancellation);
 

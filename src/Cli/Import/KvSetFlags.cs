@@ -3,7 +3,10 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;
 
-/// <summary>Turns the flags of a KVSet into one key each, with the name and the fields that App Configuration's provider for .NET gave them.</summary>
+/// <summary>
+/// Turns the flags of a KVSet into one key each, with the name and the fields that App Configuration's provider for .NET
+/// gave them.
+/// </summary>
 internal static class KvSetFlags
 {
     /// <summary>The fields that this provider reads, and only in lower case.</summary>
@@ -72,7 +75,8 @@ internal static class KvSetFlags
 
         var ignored = new List<string>();
         var json = AppSettingsFile.Write(writer => Write(writer, flag, ignored));
-        return new(item, id, json, [.. ignored.Select(name => $"the field '{name}' of '{id}' is left out: applications read it only in lower case")]);
+        return new(item, id, json,
+            [.. ignored.Select(name => $"the field '{name}' of '{id}' is left out: applications read it only in lower case")]);
     }
 
     /// <summary>Without the fields that had no effect, and would have one here.</summary>

@@ -3,7 +3,9 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Import;
 
-/// <summary>Turns the settings of a KVSet into keys from which our provider makes what App Configuration's provider for .NET made.</summary>
+/// <summary>
+/// Turns the settings of a KVSet into keys from which our provider makes what App Configuration's provider for .NET made.
+/// </summary>
 internal sealed class KvSetSettings(ImportContext context)
 {
     // That provider allows comments, but no trailing commas.
@@ -53,7 +55,8 @@ internal sealed class KvSetSettings(ImportContext context)
         var name = item.Prefix + item.Key;
         if (item.IsReference)
         {
-            return new(item.Line, null, $"'{name}' is a reference to Key Vault or to a snapshot, not a value; give it to the application in another way");
+            return new(item.Line, null,
+                $"'{name}' is a reference to Key Vault or to a snapshot, not a value; give it to the application in another way");
         }
 
         try
@@ -104,12 +107,14 @@ internal sealed class KvSetSettings(ImportContext context)
             var outside = $"its section '{key}' is outside of --prefix";
             return !isSection && own.EndsWith(AppSettingsFile.JsonSuffix, StringComparison.OrdinalIgnoreCase)
                 ? new(item.Line, null, $"'{name}' would be read as JSON, and {outside}; use a shorter prefix")
-                : RecordReader.Of(item.Line, own, value, [.. warnings, $"a setting keeps its key, as {outside}. .NET gets ':' for '/' and '__'"]);
+                : RecordReader.Of(
+                    item.Line, own, value, [.. warnings, $"a setting keeps its key, as {outside}. .NET gets ':' for '/' and '__'"]);
         }
 
         var member = section.Length == 0 ? item.Key : item.Key[(section.Length + 1)..];
         _wrapped.TryAdd(key, []);
-        _wrapped[key].Add(new(item.Line, member, isSection ? value : AppSettingsFile.Write(writer => writer.WriteStringValue(value)), warnings));
+        _wrapped[key].Add(
+            new(item.Line, member, isSection ? value : AppSettingsFile.Write(writer => writer.WriteStringValue(value)), warnings));
         return null;
     }
 
@@ -141,7 +146,8 @@ internal sealed class KvSetSettings(ImportContext context)
         var moved = $"a setting is kept as a member of the key '{key}', because '/', '__' and '.json' have a meaning in keys";
         return RecordReader.Of(members[0].Line, key, value, []) with
         {
-            Warnings = [.. members.SelectMany(member => member.Warnings.Prepend(moved).Select(text => new ImportWarning(member.Line, text)))],
+            Warnings = [.. members.SelectMany(
+                member => member.Warnings.Prepend(moved).Select(text => new ImportWarning(member.Line, text)))],
         };
     }
 

@@ -35,7 +35,8 @@ internal static class RecordReader
 
     /// <summary>The record with a prefix before its key.</summary>
     public static ReadRecord Below(byte[] prefix, ReadRecord read) => prefix.Length > 0 && read.Record is { Event: not ImportEvent.Progress } record
-        ? Try(read.Number, () => record with { Key = ImportRecord.Of([.. prefix, .. record.Key.Span], []).Key }) with { Warnings = read.Warnings }
+        ? Try(read.Number, () => record with { Key = ImportRecord.Of([.. prefix, .. record.Key.Span], []).Key })
+            with { Warnings = read.Warnings }
         : read;
 
     public static ReadRecord Of(long line, string key, string value, IEnumerable<string> warnings) =>
@@ -124,7 +125,10 @@ internal static class RecordReader
         }
     }
 
-    /// <summary>The values of all arrays of a document, at its top or in its top-level object below a name; or what is wrong in place of one.</summary>
+    /// <summary>
+    /// The values of all arrays of a document, at its top or in its top-level object below a name; or what is wrong in
+    /// place of one.
+    /// </summary>
     public static async IAsyncEnumerable<(JsonValue Row, string? Problem)> RowsAsync(
         Stream text, string name, bool needsArray, [EnumeratorCancellation] CancellationToken cancellation)
     {

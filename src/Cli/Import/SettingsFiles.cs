@@ -15,8 +15,8 @@ internal sealed record ImportContext(string Into = "", string FileName = "", str
 }
 
 /// <summary>
-/// Reads the formats of settings and flags; their records are numbered by line. Such a file is parsed before its first key is written: half of
-/// a configuration is worse than none. Throws <see cref="FormatException"/> if it cannot be.
+/// Reads the formats of settings and flags; their records are numbered by line. Such a file is parsed before its first key
+/// is written: half of a configuration is worse than none. Throws <see cref="FormatException"/> if it cannot be.
 /// </summary>
 internal static class SettingsFiles
 {
@@ -93,7 +93,8 @@ internal static class SettingsFiles
     }
 
     /// <summary>Settings and flags are imported apart, because they belong in different keyspaces.</summary>
-    private static async Task<IEnumerable<ReadRecord>> KvSetAsync(Stream text, bool wantsFlags, ImportContext context, CancellationToken cancellation)
+    private static async Task<IEnumerable<ReadRecord>> KvSetAsync(
+        Stream text, bool wantsFlags, ImportContext context, CancellationToken cancellation)
     {
         var (items, others, bytes) = (new List<KvSetItem>(), new List<ReadRecord>(), 0L);
         await foreach (var (row, problem) in RecordReader.RowsAsync(text, "items", needsArray: true, cancellation))

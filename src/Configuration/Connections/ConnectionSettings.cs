@@ -76,7 +76,10 @@ internal sealed partial class ConnectionSettings
 
     private static InvalidOperationException Invalid(string problem) => new($"The connection string of Quicksilver is not valid: {problem}");
 
-    /// <summary>Gets the parts in their order. The builder alone would keep only the last endpoint, and drop an empty secret silently.</summary>
+    /// <summary>
+    /// Gets the parts in their order. The builder alone would keep only the last endpoint, and drop an empty secret
+    /// silently.
+    /// </summary>
     private sealed class PartReader : DbConnectionStringBuilder
     {
         private readonly List<(string Name, string Value)> _parts = [];

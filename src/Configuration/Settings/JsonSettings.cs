@@ -81,7 +81,9 @@ internal sealed class JsonSettings
         };
     }
 
-    /// <summary>The provider of <c>AddJsonStream</c>. Through <c>IConfiguration</c>, listing all settings would take quadratic time.</summary>
+    /// <summary>
+    /// The provider of <c>AddJsonStream</c>. Through <c>IConfiguration</c>, listing all settings would take quadratic time.
+    /// </summary>
     private sealed class Reader() : JsonStreamConfigurationProvider(new JsonStreamConfigurationSource())
     {
         public static IDictionary<string, string?> Read(string document)

@@ -29,7 +29,9 @@ internal static class AppSettingsFile
     /// <summary>As strict JSON in one line.</summary>
     public static string Compact(JsonElement value) => Write(value.WriteTo);
 
-    /// <summary>In a key, the provider takes <c>/</c> and <c>__</c> for separators and the suffix for a document, and trims colons.</summary>
+    /// <summary>
+    /// In a key, the provider takes <c>/</c> and <c>__</c> for separators and the suffix for a document, and trims colons.
+    /// </summary>
     public static bool FitsKey(string name) => name is not ([] or [':', ..] or [.., ':']) && !name.Contains('/')
         && !name.Contains("__", StringComparison.Ordinal) && !name.EndsWith(JsonSuffix, StringComparison.OrdinalIgnoreCase);
 
@@ -47,7 +49,10 @@ internal static class AppSettingsFile
         return Encoding.UTF8.GetString(bytes.ToArray());
     }
 
-    /// <summary>.NET rejects a setting that occurs twice, or lets an empty array or object erase it. Keys have no order that could express that.</summary>
+    /// <summary>
+    /// .NET rejects a setting that occurs twice, or lets an empty array or object erase it. Keys have no order that could
+    /// express that.
+    /// </summary>
     private static void ThrowIfTwice(JsonFile file, HashSet<string> seen, string? path, JsonElement value)
     {
         var isLeaf = true;
@@ -63,7 +68,8 @@ internal static class AppSettingsFile
         }
     }
 
-    private static FormatException Twice(string name, int line) => new($"it has '{name}' twice, once in line {line}. Names of settings ignore case.");
+    private static FormatException Twice(string name, int line) =>
+        new($"it has '{name}' twice, once in line {line}. Names of settings ignore case.");
 
     private static void Add(JsonFile file, List<ParsedKey> keys, OrderedDictionary<string, Rest> rests, string section, JsonElement members)
     {
@@ -75,7 +81,8 @@ internal static class AppSettingsFile
 
         foreach (var member in members.EnumerateObject())
         {
-            var (key, value, line) = (section.Length == 0 ? member.Name : $"{section}/{member.Name}", member.Value, file.LineOf(member.Value));
+            var (key, value, line) =
+                (section.Length == 0 ? member.Name : $"{section}/{member.Name}", member.Value, file.LineOf(member.Value));
             if (!FitsKey(member.Name) || value.ValueKind == JsonValueKind.Null
                 || (value.ValueKind == JsonValueKind.String && !FitsValue(value.GetString()!)))
             {

@@ -31,7 +31,8 @@ internal static class EnvDifferences
         (Of(Escaped + @"\\t"), @"\t is a tab. npm's dotenv and shells keep it as text"),
         (Of(Escaped + @"\\[""\\]"), @"\"" and \\ lose their backslash. npm's dotenv keeps it"),
         (Of(Escaped + @"\\\$"), @"\$ loses its backslash. python-dotenv and npm's dotenv keep it"),
-        (Of(Escaped + @"\\[abfv']"), @"\a, \b, \f, \v and \' are kept as text. python-dotenv, and in part Docker Compose, take them for escapes"),
+        (Of(Escaped + @"\\[abfv']"),
+            @"\a, \b, \f, \v and \' are kept as text. python-dotenv, and in part Docker Compose, take them for escapes"),
         (Of(Escaped + @"(?:`|\\`|\\\n)"), Shell),
         (Of(@"^'.*\$\{"), "${NAME} in single quotes is kept as text. python-dotenv expands it"),
         (Of(@"^'.*\\[\\']"), @"a backslash in single quotes is kept as text. python-dotenv takes \\ and \' for escapes, Docker Compose \'"),
@@ -44,7 +45,8 @@ internal static class EnvDifferences
         var warnings = Matching(Unquoted, value);
         if (!comment.IsEmpty && (string.IsNullOrWhiteSpace(value) || value[^1] != ' '))
         {
-            warnings.Add("a # after a tab or in place of the value starts a comment. Docker Compose, and in part python-dotenv, keep it as text");
+            warnings.Add(
+                "a # after a tab or in place of the value starts a comment. Docker Compose, and in part python-dotenv, keep it as text");
         }
 
         return warnings;

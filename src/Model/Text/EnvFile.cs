@@ -25,7 +25,8 @@ internal static class EnvFile
             name = name.StartsWith("export ") || name.StartsWith("export\t") ? name["export".Length..].TrimStart() : name;
             if (name.IsEmpty || !name.ToString().All(c => char.IsLetterOrDigit(c) || c is '_' or '.' or '-' or ':' or '/'))
             {
-                throw new FormatException($"line {number} is not NAME=VALUE. A comment starts with #, and a value of several lines needs quotes.");
+                throw new FormatException(
+                    $"line {number} is not NAME=VALUE. A comment starts with #, and a value of several lines needs quotes.");
             }
 
             var value = line[(equals + 1)..];

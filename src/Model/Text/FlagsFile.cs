@@ -4,7 +4,8 @@ namespace Quicksilver.Model;
 
 /// <summary>
 /// Turns the flags of a JSON file into one key each, in the FeatureFlag v2 schema. It finds them as Microsoft.FeatureManagement does, in
-/// <c>feature_management:feature_flags</c> and in the older section <c>FeatureManagement</c>. A file with neither is an object of flags by name.
+/// <c>feature_management:feature_flags</c> and in the older section <c>FeatureManagement</c>. A file with neither is an
+/// object of flags by name.
 /// </summary>
 internal static class FlagsFile
 {
@@ -17,7 +18,8 @@ internal static class FlagsFile
         var root = new Section("", file.LineOf(file.Root), [file.Root], file);
         var flags = new OrderedDictionary<string, ParsedKey>(StringComparer.OrdinalIgnoreCase);
         void Add(ParsedKey flag) => flags[flag.Key] = flags.TryGetValue(flag.Key, out var hidden)
-            ? flag with { Warnings = [.. flag.Warnings, $"the flag '{flag.Key}' replaces that of line {hidden.Line}, as in the application"] }
+            ? flag with { Warnings =
+                [.. flag.Warnings, $"the flag '{flag.Key}' replaces that of line {hidden.Line}, as in the application"] }
             : flag;
 
         if (root[OldSection] is null && root[NewSection] is null)
@@ -47,7 +49,8 @@ internal static class FlagsFile
         {
             Add(flag["id"]?.Text is { Length: > 0 } id
                 ? new(id, flag.Json, flag.Line)
-                : throw new FormatException($"the flag in line {flag.Line} has no id, so applications ignore it. Add one, or remove the flag."));
+                : throw new FormatException(
+                    $"the flag in line {flag.Line} has no id, so applications ignore it. Add one, or remove the flag."));
         }
 
         return flags.Values.ToList();
@@ -57,7 +60,8 @@ internal static class FlagsFile
     public static bool IsInSection(string key)
     {
         var section = key.Split('/', ':', '.')[0];
-        return section.Equals(OldSection, StringComparison.OrdinalIgnoreCase) || section.Equals(NewSection, StringComparison.OrdinalIgnoreCase);
+        return section.Equals(OldSection, StringComparison.OrdinalIgnoreCase)
+            || section.Equals(NewSection, StringComparison.OrdinalIgnoreCase);
     }
 
     private static ParsedKey Named(Section flag)
@@ -87,7 +91,8 @@ internal static class FlagsFile
         var warnings = new List<string>();
         if (filters.Count < listed.Count)
         {
-            warnings.Add($"EnabledFor of '{flag.Name}' has an entry that is not a filter with a Name in an array. The application ignored it too");
+            warnings.Add(
+                $"EnabledFor of '{flag.Name}' has an entry that is not a filter with a Name in an array. The application ignored it too");
         }
         else if (!isBoolean && filters.Count == 0 && (!string.IsNullOrEmpty(word) || flag["EnabledFor"] is null))
         {
@@ -135,7 +140,9 @@ internal static class FlagsFile
         json.WriteEndObject();
     }
 
-    /// <summary>A section as .NET sees it: names ignore case, a colon in one is a level, and a section that occurs twice is merged.</summary>
+    /// <summary>
+    /// A section as .NET sees it: names ignore case, a colon in one is a level, and a section that occurs twice is merged.
+    /// </summary>
     private sealed class Section(string name, int line, List<JsonElement> values, JsonFile file)
     {
         private readonly List<(string Path, JsonElement Value)> _below = [];

@@ -4,6 +4,9 @@ namespace Quicksilver.Model;
 /// <param name="Line">Where it starts in the file, from 1.</param>
 internal sealed record ParsedKey(string Key, string Value, int Line)
 {
-    /// <summary>How the readers that the file was written for read it differently. Each is a sentence without its full stop and without a value.</summary>
+    /// <summary>
+    /// How the readers that the file was written for read it differently. Each is a sentence without its full stop and
+    /// without a value.
+    /// </summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 }

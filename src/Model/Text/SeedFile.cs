@@ -23,8 +23,8 @@ internal static class SeedFile
         Pairs(HasOnlyFlags(text) ? FlagsFile.Parse(text) : AppSettingsFile.Parse(text));
 
     /// <summary>
-    /// Whether a file has nothing but flags by name, spelt exactly as in the schema. A file that has only <c>true</c> and <c>false</c> gives flags
-    /// either way.
+    /// Whether a file has nothing but flags by name, spelt exactly as in the schema. A file that has only <c>true</c> and
+    /// <c>false</c> gives flags either way.
     /// </summary>
     private static bool HasOnlyFlags(string text)
     {
@@ -41,5 +41,6 @@ internal static class SeedFile
     private static bool IsSwitch(JsonElement value) => value.ValueKind is JsonValueKind.True or JsonValueKind.False
         || (value.ValueKind == JsonValueKind.String && value.GetString()!.ToUpperInvariant() is "ON" or "OFF" or "TRUE" or "FALSE");
 
-    private static List<KeyValuePair<string, string>> Pairs(List<ParsedKey> keys) => keys.ConvertAll(key => KeyValuePair.Create(key.Key, key.Value));
+    private static List<KeyValuePair<string, string>> Pairs(List<ParsedKey> keys) =>
+        keys.ConvertAll(key => KeyValuePair.Create(key.Key, key.Value));
 }

@@ -126,9 +126,11 @@ public sealed class SettingsImportTests(LiveNode node) : IDisposable
     public async Task Differences_are_warnings_with_their_lines_and_without_values()
     {
         var keyspace = await node.KeyspaceAsync();
-        var run = await ImportAsync(keyspace, "A=${secret}\nB=\"x\ny\"\nA2=$secret\nOTHER=a#b", "--format", "env", "--into", "p/", "--prefix", "A");
+        var run = await ImportAsync(
+            keyspace, "A=${secret}\nB=\"x\ny\"\nA2=$secret\nOTHER=a#b", "--format", "env", "--into", "p/", "--prefix", "A");
         Assert.Equal((ExitCodes.Ok, "p/A=${secret}|p/A2=$secret"), (run.Code, await KeysAsync(keyspace)));
-        Assert.StartsWith("qs: warning: lines 1, 4: a $ is kept as text.", Assert.Single(run.Errors.Trim().Split('\n')), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "qs: warning: lines 1, 4: a $ is kept as text.", Assert.Single(run.Errors.Trim().Split('\n')), StringComparison.Ordinal);
         Assert.DoesNotContain("secret", run.Errors, StringComparison.Ordinal);
     }
 
