@@ -17,16 +17,19 @@ public sealed class PageQueryTests(SharedCluster shared)
     [Fact]
     public async Task A_search_finds_any_part_of_a_name_in_any_case_page_by_page()
     {
-        await using var site = await StartAsync("board-find", ("a/Café", "1"), ("a/tea", "2"), ("a/x/CAFÉS", new('v', 1_000)), ("café", "4"));
+        await using var site = await StartAsync(
+            "board-find", ("a/Café", "1"), ("a/tea", "2"), ("a/x/CAFÉS", new('v', 1_000)), ("café", "4"));
         var first = await AskAsync(site, "keys/board-find/find", new { prefix = Bytes("a/"), find = "afé", limit = 1 });
-        var second = await AskAsync(site, "keys/board-find/find", new { prefix = Bytes("a/"), find = "afé", start = first.GetProperty("next") });
+        var second = await AskAsync(
+            site, "keys/board-find/find", new { prefix = Bytes("a/"), find = "afé", start = first.GetProperty("next") });
         Assert.Equal(["a/Café"], KeysOf(first));
         Assert.Equal(["a/x/CAFÉS"], KeysOf(second));
         Assert.Null(second.GetProperty("next").GetString());
 
         var summaries = (await AskAsync(site, "keys/board-find/summaries", new { keys = new[] { Bytes("a/x/CAFÉS"), Bytes("none") } }))
             .GetProperty("summaries");
-        Assert.Equal((1_000, 200), (summaries[0].GetProperty("length").GetInt32(), summaries[0].GetProperty("start").GetBytesFromBase64().Length));
+        Assert.Equal((1_000, 200),
+            (summaries[0].GetProperty("length").GetInt32(), summaries[0].GetProperty("start").GetBytesFromBase64().Length));
         Assert.NotNull(summaries[0].GetProperty("committedAt").GetString());
         Assert.Equal(JsonValueKind.Null, summaries[1].ValueKind);
     }
@@ -38,19 +41,22 @@ public sealed class PageQueryTests(SharedCluster shared)
             "board-many", [.. Enumerable.Range(0, 50_100).Select(i => ($"{i:00000}{(i is 49_998 or 49_999 or 50_000 ? "x" : "")}", ""))]);
         var first = await AskAsync(site, "keys/board-many/find", new { find = "X" });
         Assert.Equal(["49998x"], KeysOf(first));
-        Assert.Equal(["49999x", "50000x"], KeysOf(await AskAsync(site, "keys/board-many/find", new { find = "X", start = first.GetProperty("next") })));
+        Assert.Equal(["49999x", "50000x"],
+            KeysOf(await AskAsync(site, "keys/board-many/find", new { find = "X", start = first.GetProperty("next") })));
     }
 
     [Fact]
     public async Task A_draft_and_the_saved_flag_select_the_same_users_by_the_name_without_the_prefix()
     {
         const string Half = """
-            {"enabled":true,"conditions":{"client_filters":[{"name":"Targeting","parameters":{"Audience":{"DefaultRolloutPercentage":50}}}]}}
+            {"enabled":true,"conditions":{"client_filters":[
+              {"name":"Targeting","parameters":{"Audience":{"DefaultRolloutPercentage":50}}}]}}
             """;
         await using var site = await StartAsync("board-try", ("shop/sale", Half));
         async Task<string> UsersAsync(string name, string[] prefixes, byte[]? value = null) => string.Concat(await Task.WhenAll(
             Enumerable.Range(0, 12).Select(async i =>
-                (await AskAsync(site, "flags/board-try/try", new { name, user = $"u{i}", prefixes, value })).GetProperty("isEnabled").GetBoolean() ? 1 : 0)));
+                (await AskAsync(site, "flags/board-try/try", new { name, user = $"u{i}", prefixes, value }))
+                .GetProperty("isEnabled").GetBoolean() ? 1 : 0)));
         var withPrefix = await UsersAsync("sale", ["shop/"]);
         Assert.Equal(withPrefix, await UsersAsync("SALE", ["shop/"]));
         Assert.Equal(withPrefix, await UsersAsync("sale", ["shop/"], Bytes(Half)));
@@ -79,7 +85,8 @@ public sealed class PageQueryTests(SharedCluster shared)
     public async Task An_invalid_flag_can_be_switched_off_or_corrected_and_no_other_change_is_offered()
     {
         const string Typo = """
-            {"enabled":true,"conditions":{"client_filters":[{"name":"Targeting","parameters":{"Audience":{"DefaultRolloutPercentage":150}}}]}}
+            {"enabled":true,"conditions":{"client_filters":[
+              {"name":"Targeting","parameters":{"Audience":{"DefaultRolloutPercentage":150}}}]}}
             """;
         await using var site = await StartAsync("board-invalid", ("sale", Typo));
         async Task<string?> PreviewAsync(object? fields = null, bool? isOn = null, byte[]? value = null)
@@ -114,7 +121,8 @@ public sealed class PageQueryTests(SharedCluster shared)
         await client.Catalog.CreateAsync(keyspace, cancellation: Stop);
         foreach (var part in rows.Chunk(1_000))
         {
-            await client.Keyspace(keyspace).CommitAsync([], [.. part.Select(row => Mutation.Put(row.Key, Bytes(row.Value)))], cancellation: Stop);
+            await client.Keyspace(keyspace).CommitAsync(
+                [], [.. part.Select(row => Mutation.Put(row.Key, Bytes(row.Value)))], cancellation: Stop);
         }
 
         return await Site.EnterAsync([shared.Cluster.Gateway("hub")], view: new StagedView(["eu", "us"]));

@@ -10,7 +10,7 @@ namespace Quicksilver.Dashboard;
 
 /// <summary>Unsaved changes of a flag. Without any, the preview is the flag with its form. A flag that does not exist starts off.</summary>
 /// <param name="Value">Replaces the saved value, before the other changes apply.</param>
-/// <param name="Fields">Only the changed fields of the <see cref="FlagForm"/>, so that they also apply to a newer version of the flag.</param>
+/// <param name="Fields">Only the changed fields of the <see cref="FlagForm"/>, so that they also apply to a newer flag.</param>
 /// <param name="IsOn">Null leaves the switch as it is.</param>
 internal sealed record FlagDraft(byte[] Key, byte[]? Value = null, JsonObject? Fields = null, bool? IsOn = null, ViewerZone? Zone = null)
 {
@@ -35,7 +35,8 @@ internal sealed record FlagDraft(byte[] Key, byte[]? Value = null, JsonObject? F
                 var edited = start.Edit(edits);
                 preview = preview with
                 {
-                    Draft = FlagView.Of(edited.Flag, edited.Text, now, zone), Value = Encoding.UTF8.GetBytes(edited.Text), Text = edited.Text,
+                    Draft = FlagView.Of(edited.Flag, edited.Text, now, zone), Value = Encoding.UTF8.GetBytes(edited.Text),
+                    Text = edited.Text,
                 };
             }
             else if (Value is not null && flag.Problem is { } problem)
@@ -77,7 +78,8 @@ internal sealed record FlagDraft(byte[] Key, byte[]? Value = null, JsonObject? F
         }
         else if (Fields is { Count: > 0 })
         {
-            throw new ArgumentException("The flag is no longer one that a form can show. Discard your changes, and correct its definition.");
+            throw new ArgumentException(
+                "The flag is no longer one that a form can show. Discard your changes, and correct its definition.");
         }
 
         if (IsOn is { } isOn)
@@ -128,14 +130,18 @@ internal sealed record FlagDraft(byte[] Key, byte[]? Value = null, JsonObject? F
 /// <param name="Value">What a save writes.</param>
 /// <param name="Refusal">Why the changes must not be saved; null if they can.</param>
 internal sealed record FlagPreview(
-    SavedEntry? Entry, FlagView? Saved, FlagView Base, FlagForm? Form, FlagView Draft, ReadOnlyMemory<byte> Value, string? Text, string? Refusal);
+    SavedEntry? Entry, FlagView? Saved, FlagView Base, FlagForm? Form, FlagView Draft, ReadOnlyMemory<byte> Value, string? Text,
+    string? Refusal);
 
 /// <summary>An entry with the fields that it has below <c>/v1</c>.</summary>
 /// <param name="Length">Only of a large value, which is left out.</param>
-internal sealed record SavedEntry(ReadOnlyMemory<byte> ValueBase64, int? Length, long Revision, byte[]? MetadataBase64, DateTimeOffset? ExpiresAt)
+internal sealed record SavedEntry(
+    ReadOnlyMemory<byte> ValueBase64, int? Length, long Revision, byte[]? MetadataBase64, DateTimeOffset? ExpiresAt)
 {
     public SavedEntry(Entry entry)
-        : this(entry.Value, entry.IsLeftOut ? entry.Length : null, entry.Revision.Value, entry.Metadata.IsEmpty ? null : entry.Metadata.ToArray(), entry.ExpiresAt)
+        : this(
+            entry.Value, entry.IsLeftOut ? entry.Length : null, entry.Revision.Value,
+            entry.Metadata.IsEmpty ? null : entry.Metadata.ToArray(), entry.ExpiresAt)
     {
     }
 }

@@ -9,8 +9,8 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>
-/// Gives the page the model of a flag: <c>POST /api/flags/KEYSPACE/list</c>, <c>/preview</c> and <c>/try</c>. None of them writes. The page
-/// saves the value of a preview below <c>/v1</c>, with the conditions, rights and log of any other change.
+/// Gives the page the model of a flag: <c>POST /api/flags/KEYSPACE/list</c>, <c>/preview</c>, <c>/describe</c> and <c>/try</c>.
+/// None of them writes. The page saves the value of a preview below <c>/v1</c>, as any other change.
 /// </summary>
 internal sealed class FlagRoutes(TimeProvider time)
 {
@@ -25,20 +25,26 @@ internal sealed class FlagRoutes(TimeProvider time)
     /// <param name="Result">Null without a user, and for a key outside the user's prefixes.</param>
     private sealed record ListedFlag(ReadOnlyMemory<byte> Key, long Revision, FlagView View, TriedResult? Result);
 
+    /// <param name="Value">A version from the history of the flag.</param>
+    private sealed record DescribeRequest(string Name, byte[] Value, ViewerZone? Zone = null);
+
     /// <summary>
-    /// As <c>{"name":"checkout","user":"ada","groups":["staff"],"prefixes":["shop/"],"at":"2030-01-07T09:00:00Z"}</c>; only the name is required.
+    /// As <c>{"name":"checkout","user":"ada","groups":["staff"],"prefixes":["shop/"],"at":"2030-01-07T09:00:00Z"}</c>;
+    /// only the name is required.
     /// The answer is a <see cref="TriedResult"/>, also for an invalid flag, or 404 if the flag does not exist.
     /// </summary>
     /// <param name="Name">As the application asks for it: in any case, and without its prefix.</param>
     /// <param name="Value">A draft that is evaluated instead of the saved flag.</param>
     private sealed record TryRequest(
-        string Name, string? User = null, string[]? Groups = null, string[]? Prefixes = null, DateTimeOffset? At = null, byte[]? Value = null);
+        string Name, string? User = null, string[]? Groups = null, string[]? Prefixes = null, DateTimeOffset? At = null,
+        byte[]? Value = null);
 
     /// <summary>Null for an unknown route.</summary>
     public async Task<object?> AnswerAsync(PageQuery query) => query.Route switch
     {
         "list" => await ListAsync(query).ConfigureAwait(false),
         "preview" => await query.Read<FlagDraft>().PreviewAsync(query.Keyspace, time.GetUtcNow(), query.Cancellation).ConfigureAwait(false),
+        "describe" => Describe(query.Read<DescribeRequest>()),
         "try" => await TryAsync(query).ConfigureAwait(false),
         _ => null,
     };
@@ -83,6 +89,12 @@ internal sealed class FlagRoutes(TimeProvider time)
         }
 
         return KeyLayers.LayerOf(prefixes, text) is var layer and >= 0 ? KeyLayers.FlagNameOf(prefixes[layer], text) : null;
+    }
+
+    private FlagView Describe(DescribeRequest request)
+    {
+        var text = TextFile.TextOf(request.Value);
+        return FlagView.Of(Flag.Read(request.Name, text), text, time.GetUtcNow(), ViewerZone.Find(request.Zone));
     }
 
     private async Task<TriedResult> TryAsync(PageQuery query)

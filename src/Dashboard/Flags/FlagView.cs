@@ -9,7 +9,8 @@ namespace Quicksilver.Dashboard;
 /// <param name="Sentences">Who has it now, when that changes, and who gets which variant.</param>
 /// <param name="Percent">Of all users; null if it cannot be read.</param>
 internal sealed record FlagView(
-    bool? IsOn, bool CanSwitchOff, string? Problem, IReadOnlyList<string> Warnings, string? Description, IReadOnlyList<string> Sentences, double? Percent)
+    bool? IsOn, bool CanSwitchOff, string? Problem, IReadOnlyList<string> Warnings, string? Description,
+    IReadOnlyList<string> Sentences, double? Percent)
 {
     private const int MaxDescriptionLength = 200;
 

@@ -22,7 +22,7 @@ internal sealed record TriedUser(string? User = null, string[]? Groups = null, s
         if (Groups?.Length > MaxGroups || Prefixes?.Length > MaxPrefixes || names.Any(name => name is not { Length: <= MaxNameLength }))
         {
             throw new BadRequestException(
-                $"The limits are {MaxGroups} groups and {MaxPrefixes} prefixes. These and the user are texts of at most {MaxNameLength} characters.");
+                $"The limits are {MaxGroups} groups, {MaxPrefixes} prefixes and {MaxNameLength} characters a name. None can be null.");
         }
     }
 

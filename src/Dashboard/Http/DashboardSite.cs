@@ -14,7 +14,8 @@ namespace Quicksilver.Dashboard;
 /// </summary>
 internal sealed class DashboardSite(
     DashboardOptions options, SignIn signIn, Page page, OverviewFeed feed, RegionNodes nodes, Everywhere everywhere, Comparison comparison, HubChanges hub, HttpApi http,
-    ReplicationChanges replication, FlagApi flags, FlagRoutes flagRoutes, ClusterClients clients, RefusalLog refusals, IHostApplicationLifetime host)
+    ReplicationChanges replication, FlagApi flags, FlagRoutes flagRoutes, ClusterClients clients, RefusalLog refusals,
+    IHostApplicationLifetime host)
 {
     private const string Data = "/v1";
     private const string Api = "/api";

@@ -9,10 +9,11 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>
-/// A request <c>POST ROOT/KEYSPACE/ROUTE</c> that only reads, with JSON in both directions. It is a POST so that keys and the names of users are in no URL.
-/// Bytes are base64. The session is in the same header as below <c>/v1</c>, so that the page reads its own writes.
+/// A request <c>POST ROOT/KEYSPACE/ROUTE</c> that only reads, with JSON in both directions. It is a POST so that keys and the names
+/// of users are in no URL. Bytes are base64. The session is in the same header as below <c>/v1</c>, so the page reads its own writes.
 /// </summary>
-internal sealed class PageQuery(IQuicksilverClient client, string keyspace, string route, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+internal sealed class PageQuery(
+    IQuicksilverClient client, string keyspace, string route, ReadOnlyMemory<byte> body, CancellationToken cancellation)
 {
     public static readonly ReadOptions SmallValues = new() { WithLargeValues = false };
 
@@ -45,7 +46,8 @@ internal sealed class PageQuery(IQuicksilverClient client, string keyspace, stri
         var result = target is { Keyspace: { } keyspace, Key: { } route }
             ? await answer(new(client, keyspace, Encoding.UTF8.GetString(route), body, context.RequestAborted)).ConfigureAwait(false)
             : null;
-        var json = JsonSerializer.SerializeToUtf8Bytes(result ?? throw new BadRequestException("There is nothing here.", StatusCodes.Status404NotFound), Json);
+        var json = JsonSerializer.SerializeToUtf8Bytes(
+            result ?? throw new BadRequestException("There is nothing here.", StatusCodes.Status404NotFound), Json);
         if (client.Session is { } session)
         {
             context.Response.Headers[Parameters.SessionHeader] = session.ToString();

@@ -5,7 +5,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>What lists of keys need beside the public API: <c>POST /api/keys/KEYSPACE/find</c> and <c>/summaries</c>. Both only read.</summary>
+/// <summary>For lists of keys: <c>POST /api/keys/KEYSPACE/find</c> and <c>/summaries</c>. Both only read.</summary>
 internal static class KeyLists
 {
     public const string Root = "/api/keys";
@@ -32,7 +32,8 @@ internal static class KeyLists
     private static async Task<object> FindAsync(PageQuery query)
     {
         var found = await query.Read<KeySearch>().RunAsync(query.Keyspace, query.Cancellation).ConfigureAwait(false);
-        return new { Keys = found.Rows.Select(row => new { Key = row.Key.Memory, Revision = row.Revision.Value, row.ExpiresAt }), Next = found.Next?.Span.ToArray() };
+        var keys = found.Rows.Select(row => new { Key = row.Key.Memory, Revision = row.Revision.Value, row.ExpiresAt });
+        return new { Keys = keys, Next = found.Next?.Span.ToArray() };
     }
 
     /// <summary>In the order of the keys; null for one that does not exist.</summary>
@@ -41,7 +42,8 @@ internal static class KeyLists
         var keys = query.Read<SummariesRequest>().Keys;
         if (keys.Length > KeySearch.MaxKeys)
         {
-            throw new BadRequestException($"There are {keys.Length} keys; the limit is {KeySearch.MaxKeys}.", StatusCodes.Status413PayloadTooLarge);
+            throw new BadRequestException(
+                $"There are {keys.Length} keys; the limit is {KeySearch.MaxKeys}.", StatusCodes.Status413PayloadTooLarge);
         }
 
         var summaries = new Summary?[keys.Length];

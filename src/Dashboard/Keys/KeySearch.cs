@@ -5,7 +5,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>Finds keys by any part of their names, ignoring case. There is no index for that, so one search scans a bounded number of keys.</summary>
+/// <summary>Finds keys by any part of their names, ignoring case. Without an index, one search scans a bounded number of keys.</summary>
 /// <param name="Prefix">Only keys that start with these bytes; null for all.</param>
 /// <param name="Find">What the rest of a name contains; null for all.</param>
 /// <param name="Start">The first key to scan: <see cref="FoundKeys.Next"/> of the previous search. Null for the first search.</param>
@@ -57,5 +57,5 @@ internal sealed record KeySearch(byte[]? Prefix = null, string? Find = null, byt
         Encoding.UTF8.GetString(row.Key.Span[(Prefix?.Length ?? 0)..]).Contains(Find ?? "", StringComparison.OrdinalIgnoreCase);
 }
 
-/// <param name="Next">The key at which the search continues; null at the end. A search can find nothing and still not be at the end.</param>
+/// <param name="Next">The key at which the search continues; null at the end. It can be set although nothing was found.</param>
 internal sealed record FoundKeys(IReadOnlyList<RowHead> Rows, Key? Next);

@@ -134,7 +134,8 @@ internal sealed class BrowserPage
     /// <summary>Presses keys in a field, as a date needs it. A field that has the focus keeps its cursor.</summary>
     public async Task PressAsync(string name, string keys)
     {
-        await RunAsync($"document.activeElement === control({JsonSerializer.Serialize(name)}) || control({JsonSerializer.Serialize(name)}).focus()");
+        var field = $"control({JsonSerializer.Serialize(name)})";
+        await RunAsync($"document.activeElement === {field} || {field}.focus()");
         await _page.Keyboard.TypeAsync(keys);
     }
 

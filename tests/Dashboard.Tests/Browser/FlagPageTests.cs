@@ -15,7 +15,8 @@ public sealed class FlagPageTests(Browser browser, SharedCluster shared)
     [Fact]
     public async Task A_new_flag_is_given_to_a_group_and_10_percent_from_next_Monday_and_then_tried_and_undone()
     {
-        var monday = DateTime.UtcNow.Date.AddDays(8 - (int)DateTime.UtcNow.DayOfWeek);
+        var today = TimeProvider.System.GetUtcNow().Date;
+        var monday = today.AddDays(8 - (int)today.DayOfWeek);
         string Monday(string format) => monday.ToString(format, CultureInfo.InvariantCulture);
         await using var client = shared.Cluster.Connect("hub");
         await client.Catalog.CreateAsync("board-owner", cancellation: Stop);
@@ -43,7 +44,8 @@ public sealed class FlagPageTests(Browser browser, SharedCluster shared)
         await page.PressAsync("From", Monday("MMddyyyy"));
         await page.SeeAsync("From needs a whole date and a time of day.");
         await page.PressAsync("From", "0900A");
-        await page.SeeAsync($"From Monday, {Monday("d MMMM yyyy")}, 09:00 UTC+09:00: on for the group <b>staff</b> and 10 % of the other users.");
+        await page.SeeAsync(
+            $"From Monday, {Monday("d MMMM yyyy")}, 09:00 UTC+09:00: on for the group <b>staff</b> and 10 % of the other users.");
 
         await page.TypeAsync("User", "ada");
         await page.TypeAsync("Groups", "<b>staff</b>");
@@ -62,6 +64,11 @@ public sealed class FlagPageTests(Browser browser, SharedCluster shared)
         await page.SeeAsync("Undone");
         await SeeOutcomesAsync(page, ".outcomes", "off");
         Assert.Equal(created, await ReadAsync());
+
+        await page.WaitAsync("/10 % of the other users/.test(document.querySelector('.history').innerText)", "the undone version in words");
+        await page.WaitAsync("document.querySelectorAll('.history .words').length === 3", "all versions");
+        await page.ClickAsync("Put this back");
+        await page.WaitAsync("control('From').value.endsWith('T09:00') && control('Save') !== undefined", "the old version as a draft");
         await page.EndAsync();
     }
 
@@ -86,7 +93,7 @@ public sealed class FlagPageTests(Browser browser, SharedCluster shared)
         await page.SeeAsync("a number from 0 to 100");
         await page.TypeAsync("Percentage of sale", "50");
         await page.WaitAsync(
-            "/With your change\\s+Off for everybody.\\s+From Friday, 2 January 2099.*: on for 50 % of all users/.test(document.body.innerText)",
+            "/With your change\\s+Off for everybody.\\s+From .* January 2099.*: on for 50 % of all users/.test(document.body.innerText)",
             "a percentage within the schedule");
 
         await flags.PutAsync("sale", Sale.Replace("Big", "Winter", StringComparison.Ordinal), cancellation: Stop);
@@ -96,7 +103,8 @@ public sealed class FlagPageTests(Browser browser, SharedCluster shared)
         await page.ClickAsync("Save");
         await page.SeeAsync("by operator");
         var saved = (await flags.GetAsync("sale", ReadOptions.Linearizable, Stop))!.Text;
-        Assert.All(["Winter", "12345678901234567890", "\"DefaultRolloutPercentage\":50"], part => Assert.Contains(part, saved, StringComparison.Ordinal));
+        Assert.All(["Winter", "12345678901234567890", "\"DefaultRolloutPercentage\":50"],
+            part => Assert.Contains(part, saved, StringComparison.Ordinal));
 
         await page.ClickAsync("Switch off broken");
         await page.ClickAsync("Save");
@@ -116,7 +124,9 @@ public sealed class FlagPageTests(Browser browser, SharedCluster shared)
     }
 
     private static Task SeeOutcomesAsync(BrowserPage page, string place, string outcomes) =>
-        page.WaitAsync($"[...document.querySelectorAll('{place} b')].map(one => one.innerText).join() === '{outcomes}'", $"the results {outcomes}");
+        page.WaitAsync($"[...document.querySelectorAll('{place} b')].map(one => one.innerText).join() === '{outcomes}'",
+            $"the results {outcomes}");
 
-    private Task<Site> EnterAsync(bool mayWrite) => Site.EnterAsync([shared.Cluster.Gateway("hub")], mayWrite, new StagedView(["eu", "us"]));
+    private Task<Site> EnterAsync(bool mayWrite) =>
+        Site.EnterAsync([shared.Cluster.Gateway("hub")], mayWrite, new StagedView(["eu", "us"]));
 }

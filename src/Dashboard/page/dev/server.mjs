@@ -76,7 +76,8 @@ async function api(request, response, url, path, body) {
     }
 
     if (path[0] === 'api' && path[1] === 'flags') {
-        return refuse(response, 501, 'NoFlags', 'Only the real dashboard knows flags. Set DASHBOARD to the address that qs dashboard prints.');
+        return refuse(response, 501, 'NoFlags',
+            'Only the real dashboard knows flags. Set DASHBOARD to the address that qs dashboard prints.');
     }
 
     if (path[0] === 'api' && path[1] === 'keys') {
@@ -105,7 +106,8 @@ async function api(request, response, url, path, body) {
 /** With the header Host as it is, so that the dashboard still checks the origin. */
 function forward(request, response) {
     const options = { host: real.hostname, port: real.port, path: request.url, method: request.method, headers: request.headers };
-    const sent = send(options, answer => answer.on('error', () => response.destroy()).pipe(response.writeHead(answer.statusCode, answer.headers)));
+    const sent = send(options, answer =>
+        answer.on('error', () => response.destroy()).pipe(response.writeHead(answer.statusCode, answer.headers)));
     response.on('close', () => sent.destroy());
     request.pipe(sent.on('error', () => response.destroy()));
 }

@@ -103,7 +103,8 @@ export async function list(keyspace: string, prefix: KeyId, separator: string, f
 }
 
 /** The next keys behind a prefix whose names contain a text, in any case. One search scans a bounded number of keys. */
-export async function search(keyspace: string, prefix: KeyId, find: string, from: Place | null, limit: number, stop: AbortSignal): Promise<Listing> {
+export async function search(
+    keyspace: string, prefix: KeyId, find: string, from: Place | null, limit: number, stop: AbortSignal): Promise<Listing> {
     const found = await query<{ keys: { key: string; revision: number; expiresAt: string | null }[]; next: string | null }>(
         `api/keys/${keyspace}/find`, { prefix: base64Of(prefix), find, start: base64Of(from?.start ?? ''), limit }, stop);
     return {

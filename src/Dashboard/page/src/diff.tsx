@@ -1,5 +1,5 @@
 // What a change changes, line by line.
-import { useMemo } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { toHexLines, toText } from './bytes';
 import { many } from './format';
 import { indented } from './json';
@@ -76,9 +76,10 @@ const names = { same: '', old: 'removed: ', new: 'added: ' };
 
 /**
  * @param old Null for a key that does not exist.
- * @param limit Lines that are shown.
+ * @param limit Lines that are shown at first.
  */
-export function Difference({ old, next, limit = maxLines }: { old: Uint8Array | null; next: Uint8Array | null; limit?: number }) {
+export function Difference({ old, next, limit: first = maxLines }: { old: Uint8Array | null; next: Uint8Array | null; limit?: number }) {
+    const [limit, setLimit] = useState(first);
     const lines = useMemo(() => differenceOf(...linesOf(old, next)), [old, next]);
     const near = lines.map((_, i) => lines.slice(Math.max(0, i - context), i + context + 1).some(line => line.kind !== 'same'));
     const shown: (Line | number)[] = [];
@@ -97,7 +98,11 @@ export function Difference({ old, next, limit = maxLines }: { old: Uint8Array | 
             {shown.slice(0, limit).map(line => typeof line === 'number'
                 ? <div class="skipped">{many(line, 'equal line')}</div>
                 : <div class={line.kind}><span aria-hidden="true">{signs[line.kind]}</span><span><span class="unseen">{names[line.kind]}</span><Shown of={line.text} /></span></div>)}
-            {shown.length > limit && <div class="skipped">{many(shown.length - limit, 'more line')}</div>}
+            {shown.length > limit && (
+                <button type="button" class="quiet skipped" onClick={() => setLimit(limit + maxLines)}>
+                    {many(shown.length - limit, 'more line')}
+                </button>
+            )}
         </div>
     );
 }

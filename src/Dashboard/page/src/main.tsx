@@ -22,7 +22,8 @@ import { go, route, to } from './router';
 import { plainKey } from './shown';
 import { level, lost, now, overview, silence, watchOverview } from './state';
 
-const links: [string, string][] = [['', 'Overview'], ['hub', 'Hub'], ['keyspaces', 'Keyspaces'], ['flags', 'Flags'], ['audit', 'Audit'], ['compare', 'Compare']];
+const links: [string, string][] =
+    [['', 'Overview'], ['hub', 'Hub'], ['keyspaces', 'Keyspaces'], ['flags', 'Flags'], ['audit', 'Audit'], ['compare', 'Compare']];
 
 function Page() {
     const [first, second, third, ...rest] = route.value.path;
@@ -59,7 +60,9 @@ function Header() {
             <a class="status" href="#/"><LevelMark level={level.value} /><b>Quicksilver</b></a>
             <nav aria-label="Pages">
                 {links.map(([path, name]) => (
-                    <a key={path} href={path === 'flags' ? flags.current : `#/${path}`} aria-current={here === path ? 'page' : undefined}>{name}</a>
+                    <a key={path} href={path === 'flags' ? flags.current : `#/${path}`} aria-current={here === path ? 'page' : undefined}>
+                        {name}
+                    </a>
                 ))}
             </nav>
             <span class="grow" />
@@ -88,7 +91,9 @@ function Lost() {
 /** What the view is about, for tabs and the history of the browser. */
 function titleOf([first, second, third, ...rest]: string[]): string {
     const page = links.find(([path]) => path === first)?.[1] ?? 'Overview';
-    return second === undefined || second === '' ? page : third === 'key' || third === 'flag' ? `${plainKey(idOf(bytesOf(rest.join('/'))))} · ${second}` : first === 'regions' && third ? third : second;
+    return second === undefined || second === '' ? page
+        : third === 'key' || third === 'flag' ? `${plainKey(idOf(bytesOf(rest.join('/'))))} · ${second}`
+        : first === 'regions' && third ? third : second;
 }
 
 function App({ failure }: { failure: Problem | null }) {

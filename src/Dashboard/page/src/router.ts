@@ -54,7 +54,8 @@ export const to = {
     keys: (keyspace: string, prefix: KeyId = '', separator = '', find = '') =>
         withQuery(`#/keyspaces/${keyspace}/keys`, { prefix, sep: separator, find: idOfText(find) }),
     key: (keyspace: string, key: KeyId) => `#/keyspaces/${keyspace}/key/${key}`,
-    flags: (keyspace: string, prefix: KeyId = '', find = '') => withQuery(`#/keyspaces/${keyspace}/flags`, { prefix, find: idOfText(find) }),
+    flags: (keyspace: string, prefix: KeyId = '', find = '') =>
+        withQuery(`#/keyspaces/${keyspace}/flags`, { prefix, find: idOfText(find) }),
     flag: (keyspace: string, key: KeyId) => `#/keyspaces/${keyspace}/flag/${key}`,
     audit: (keyspace = '', principal = '') => withQuery('#/audit', { keyspace: encodeURIComponent(keyspace), principal: encodeURIComponent(principal) }),
     watch: (keyspace: string, prefix: KeyId = '') => withQuery(`#/keyspaces/${keyspace}/watch`, { prefix }),

@@ -62,7 +62,8 @@ export function useDraft(keyspace: string, id: KeyId, listed: number | null, onW
     // The previous preview stays until the next one is there.
     const last = useRef<Preview | null>(null);
     const preview = last.current = isActive ? loaded.value ?? last.current : null;
-    const [entry, value] = useMemo(() => [preview?.entry ? entryOf(preview.entry) : null, preview && fromBase64(preview.value)] as const, [preview]);
+    const [entry, value] = useMemo(
+        () => [preview?.entry ? entryOf(preview.entry) : null, preview && fromBase64(preview.value)] as const, [preview]);
     const isCurrent = loaded.value !== null;
     const revision = entry?.revision ?? 0;
     const seen = listed ?? revision;
@@ -101,7 +102,8 @@ export function useDraft(keyspace: string, id: KeyId, listed: number | null, onW
 
     const run = async (isUndo: boolean, next: Uint8Array | null, base: Entry | null, overridesGuard: boolean) => {
         const kind = isUndo ? 'undo' : 'save';
-        const attempt = attempts.current[kind] = overridesGuard ? { ...newAttempt(base), overridesGuard } : attempts.current[kind] ?? newAttempt(base);
+        const attempt = attempts.current[kind] =
+            overridesGuard ? { ...newAttempt(base), overridesGuard } : attempts.current[kind] ?? newAttempt(base);
         setBusy(true);
         setFailure(null);
         try {

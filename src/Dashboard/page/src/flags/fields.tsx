@@ -11,7 +11,9 @@ import type { View } from './routes';
 /** @param view Of the flag without the changes. */
 export function OnSwitch({ draft, view, name }: { draft: Draft; view: View; name: string }) {
     if (view.isOn === null) {
-        return view.canSwitchOff ? <button type="button" aria-label={`Switch off ${name}`} onClick={() => draft.turn(false)}>Switch off</button> : null;
+        return view.canSwitchOff
+            ? <button type="button" aria-label={`Switch off ${name}`} onClick={() => draft.turn(false)}>Switch off</button>
+            : null;
     }
 
     const isOn = draft.isOn ?? view.isOn;
@@ -19,13 +21,16 @@ export function OnSwitch({ draft, view, name }: { draft: Draft; view: View; name
 }
 
 export const Percent = ({ name, value, change }: { name: string; value: Share; change: (text: string) => void }) => (
-    <span class="percent"><input inputMode="decimal" aria-label={name} value={value} onInput={event => change(event.currentTarget.value)} /> %</span>
+    <span class="percent">
+        <input inputMode="decimal" aria-label={name} value={value} onInput={event => change(event.currentTarget.value)} /> %
+    </span>
 );
 
 const Lines = ({ label, name, value, change }: { label: string; name?: string; value: string[]; change: (lines: string[]) => void }) => (
     <label>
         {label}
-        <textarea aria-label={name ?? label} value={value.join('\n')} rows={Math.min(8, Math.max(2, value.length))} placeholder="One per line"
+        <textarea aria-label={name ?? label} value={value.join('\n')} rows={Math.min(8, Math.max(2, value.length))}
+            placeholder="One per line"
             spellcheck={false} autocapitalize="off" onInput={event => change(event.currentTarget.value.split('\n'))} />
     </label>
 );
@@ -50,14 +55,17 @@ export function FlagFields({ draft, saved, name }: { draft: Draft; saved: Form; 
     const form = merge(saved, draft.fields);
     return (
         <>
-            <label>Description<input value={form.description ?? ''} onInput={event => draft.set({ description: event.currentTarget.value })} /></label>
+            <label>
+                Description<input value={form.description ?? ''} onInput={event => draft.set({ description: event.currentTarget.value })} />
+            </label>
             <Who audience={form.audience} name={name} change={audience => draft.set({ audience })} />
             <When form={form} draft={draft} />
             <Variants form={form} draft={draft} />
             {(form.requiresAll !== null || form.otherFilters.length > 0) && (
                 <fieldset>
                     <legend>Filters</legend>
-                    {form.otherFilters.length > 0 && <p>It also has these filters, which stay as they are: <Shown of={form.otherFilters.join(', ')} /></p>}
+                    {form.otherFilters.length > 0 &&
+                        <p>It also has these filters, which stay as they are: <Shown of={form.otherFilters.join(', ')} /></p>}
                     {form.requiresAll !== null && (
                         <label>
                             A user has the flag if
@@ -85,9 +93,11 @@ function Who({ audience, name, change }: { audience: Audience; name: string; cha
             </div>
             {groups.map((group, i) => (
                 <div key={i} class="bar">
-                    <Percent name={`Share of group ${i + 1}`} value={group.percent} change={percent => change({ groups: changed(groups, i, { percent }) })} />
+                    <Percent name={`Share of group ${i + 1}`} value={group.percent}
+                        change={percent => change({ groups: changed(groups, i, { percent }) })} />
                     of the group
-                    <Name name={`Name of group ${i + 1}`} value={group.name} change={text => change({ groups: changed(groups, i, { name: text }) })} />
+                    <Name name={`Name of group ${i + 1}`} value={group.name}
+                        change={text => change({ groups: changed(groups, i, { name: text }) })} />
                     <Action name={`Remove group ${i + 1}`} act={() => change({ groups: groups.toSpliced(i, 1) })}>Remove</Action>
                 </div>
             ))}
@@ -114,7 +124,8 @@ function When({ form, draft }: { form: Form; draft: Draft }) {
         return (
             <label>
                 {label}
-                <input key={draft.round} type="datetime-local" max="9999-01-01T00:00" defaultValue={shown} onInput={read} onKeyUp={read} onBlur={read} />
+                <input key={draft.round} type="datetime-local" max="9999-01-01T00:00" defaultValue={shown}
+                    onInput={read} onKeyUp={read} onBlur={read} />
             </label>
         );
     };
@@ -127,11 +138,15 @@ function When({ form, draft }: { form: Form; draft: Draft }) {
         <fieldset>
             <legend>When</legend>
             {form.hasComplexSchedule
-                ? <p>{hasSchedule ? 'The schedule repeats, or has several time windows. Change it in the JSON.' : 'The schedule will be removed.'}</p>
+                ? <p>
+                    {hasSchedule ? 'The schedule repeats, or has several time windows. Change it in the JSON.' : 'The schedule will be removed.'}
+                </p>
                 : <div class="across">{time('From', 'start')}{time('Until', 'end')}</div>}
             <div class="bar">
+                <small>
+                    In your time zone, {zone}.{form.requiresAll !== false && ' Outside these times the flag is off for all users.'}
+                </small>
                 {hasSchedule && <Action act={remove}>Remove the schedule</Action>}
-                <small>In your time zone, {zone}. Outside these times the flag is off for all users.</small>
             </div>
         </fieldset>
     );
@@ -142,7 +157,8 @@ function Variants({ form, draft }: { form: Form; draft: Draft }) {
     const choice = (label: string, field: 'defaultVariant' | 'variantWhenOff') => (
         <label>
             {label}
-            <select aria-label={label} value={form[field] ?? ''} onChange={event => draft.set({ [field]: event.currentTarget.value || null })}>
+            <select aria-label={label} value={form[field] ?? ''}
+                onChange={event => draft.set({ [field]: event.currentTarget.value || null })}>
                 <option value="">no variant</option>
                 {variants.filter(one => one.name !== '').map((one, i) => <option key={i} value={one.name}>{one.name}</option>)}
             </select>
@@ -154,11 +170,14 @@ function Variants({ form, draft }: { form: Form; draft: Draft }) {
             <legend>Variants</legend>
             {variants.length === 0 && <small>Variants give different users different values, as in an A/B test.</small>}
             {variants.map((variant, i) => (
-                <VariantFields key={i} variant={variant} title={`variant ${i + 1}`} change={fields => draft.set({ variants: changed(variants, i, fields) })}
-                    free={variants.flatMap(one => one.ranges).at(-1)?.to ?? 0} remove={() => draft.set({ variants: variants.toSpliced(i, 1) })} />
+                <VariantFields key={i} variant={variant} title={`variant ${i + 1}`}
+                    change={fields => draft.set({ variants: changed(variants, i, fields) })}
+                    free={variants.flatMap(one => one.ranges).at(-1)?.to ?? 0}
+                    remove={() => draft.set({ variants: variants.toSpliced(i, 1) })} />
             ))}
             <Action act={add}>Add a variant</Action>
-            {variants.length > 0 && <div class="across">{choice('All others get', 'defaultVariant')}{choice('Users without the flag get', 'variantWhenOff')}</div>}
+            {variants.length > 0 &&
+                <div class="across">{choice('All others get', 'defaultVariant')}{choice('Users without the flag get', 'variantWhenOff')}</div>}
         </fieldset>
     );
 }
@@ -178,14 +197,17 @@ function VariantFields({ variant, title, free, change, remove }: VariantProps) {
     return (
         <div class="variant" role="group" aria-label={title}>
             <div class="bar">
-                {variant.isNew ? <Name name={`Name of ${title}`} value={variant.name} change={name => change({ name })} /> : <b><Shown of={variant.name} /></b>}
+                {variant.isNew
+                    ? <Name name={`Name of ${title}`} value={variant.name} change={name => change({ name })} />
+                    : <b><Shown of={variant.name} /></b>}
                 <span class="grow" />
                 <Action name={`Remove ${title}`} act={remove}>Remove</Action>
             </div>
             <div class="across">
                 <label>
                     Value
-                    <textarea aria-label={`Value of ${title}`} rows={2} placeholder="Text or JSON" value={variant.value ?? ''} spellcheck={false}
+                    <textarea aria-label={`Value of ${title}`} rows={2} placeholder="Text or JSON" value={variant.value ?? ''}
+                        spellcheck={false}
                         autocapitalize="off" onInput={event => change({ value: event.currentTarget.value || null })} />
                 </label>
                 <Lines label="Users" name={`Users of ${title}`} value={variant.users} change={users => change({ users })} />
@@ -194,10 +216,14 @@ function VariantFields({ variant, title, free, change, remove }: VariantProps) {
             {ranges.map((range, i) => (
                 <div key={i} class="bar">
                     Users from
-                    <Percent name={`Start of share ${i + 1} of ${title}`} value={range.from} change={from => change({ ranges: changed(ranges, i, { from }) })} />
+                    <Percent name={`Start of share ${i + 1} of ${title}`} value={range.from}
+                        change={from => change({ ranges: changed(ranges, i, { from }) })} />
                     to
-                    <Percent name={`End of share ${i + 1} of ${title}`} value={range.to} change={to => change({ ranges: changed(ranges, i, { to }) })} />
-                    <Action name={`Remove share ${i + 1} of ${title}`} act={() => change({ ranges: ranges.toSpliced(i, 1) })}>Remove</Action>
+                    <Percent name={`End of share ${i + 1} of ${title}`} value={range.to}
+                        change={to => change({ ranges: changed(ranges, i, { to }) })} />
+                    <Action name={`Remove share ${i + 1} of ${title}`} act={() => change({ ranges: ranges.toSpliced(i, 1) })}>
+                        Remove
+                    </Action>
                 </div>
             ))}
             <Action name={`Add a share of the users to ${title}`} act={() => change({ ranges: [...ranges, { from: free, to: 100 }] })}>

@@ -15,7 +15,8 @@ export const Words = ({ of }: { of: View }) => (
     </div>
 );
 
-export const Warnings = ({ of }: { of: View }) => <>{of.warnings.map(warning => <p key={warning} class="notice attention"><Shown of={warning} /></p>)}</>;
+export const Warnings = ({ of }: { of: View }) =>
+    <>{of.warnings.map(warning => <p key={warning} class="notice attention"><Shown of={warning} /></p>)}</>;
 
 export const hasReview = (draft: Draft): boolean => draft.isOpen || draft.written !== null || draft.failure !== null;
 
@@ -27,10 +28,13 @@ export function Review({ draft }: { draft: Draft }) {
         <div class="preview">
             {draft.isOpen ? <Unsaved draft={draft} /> : draft.written !== null && <Saved draft={draft} />}
             {failure !== null && isConflict(failure.problem)
-                ? <p class="notice attention" role="alert">The flag was changed again after your change, so nothing was undone. Its history has all versions.</p>
+                ? <p class="notice attention" role="alert">
+                    The flag was changed again after your change, so nothing was undone. Its history has all versions.
+                </p>
                 : (
                     <Failure problem={failure?.problem}>
-                        {failure !== null && isUncertain(failure.problem) && ' The change may have happened. Try again: it takes effect only once.'}
+                        {failure !== null && isUncertain(failure.problem)
+                            && ' The change may have happened. Try again: it takes effect only once.'}
                         {failure !== null && isGuarded(failure.problem) && !draft.hasConflict
                             && <> <button type="button" disabled={!canRetry} onClick={() => retry(true)}>Override the guard</button></>}
                     </Failure>
@@ -65,12 +69,14 @@ function Unsaved({ draft }: { draft: Draft }) {
         <>
             {draft.hasConflict && (
                 <p class="notice attention" role="alert">
-                    This flag was {preview.saved === null ? 'deleted' : 'changed'} meanwhile, so your change was not saved. Below it is applied to the
+                    This flag was {preview.saved === null ? 'deleted' : 'changed'} meanwhile, so your change was not saved.
+                    Below it is applied to the
                     flag as it is now. Check it before you save.
                 </p>
             )}
             <div class="sides" role="status">
-                {preview.saved !== null && <div class={draft.hasConflict ? undefined : 'now'}><h2>Now</h2><Words of={preview.saved} /></div>}
+                {preview.saved !== null &&
+                    <div class={draft.hasConflict ? undefined : 'now'}><h2>Now</h2><Words of={preview.saved} /></div>}
                 <div><h2>With your change</h2><Words of={preview.draft} /></div>
             </div>
             <Warnings of={preview.draft} />

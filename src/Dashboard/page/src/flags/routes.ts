@@ -91,3 +91,7 @@ export const previewFlag = (keyspace: string, id: KeyId, edits: Edits, stop?: Ab
 /** @param value A draft, as base64; null for the saved flag. */
 export const tryFlag = (keyspace: string, name: string, user: User, value: string | null, stop: AbortSignal) =>
     query<Result>(`api/flags/${keyspace}/try`, { name, ...user, value }, stop);
+
+/** @param value As base64. */
+export const describeFlag = (keyspace: string, name: string, value: string, stop: AbortSignal) =>
+    query<View>(`api/flags/${keyspace}/describe`, { name, value, zone: viewer() }, stop);

@@ -44,7 +44,8 @@ export const prefixesOf = (names: string[]): string[] =>
 
 export const nameOf = (user: User): string => user.user ?? 'an anonymous user';
 
-const reasons: Record<string, string> = { DISABLED: 'switched off', STATIC: 'for all', SPLIT: 'by percentage', TARGETING_MATCH: 'by its rules' };
+const reasons: Record<string, string> =
+    { DISABLED: 'switched off', STATIC: 'for all', SPLIT: 'by percentage', TARGETING_MATCH: 'by its rules' };
 
 export function Outcome({ of }: { of: Result }) {
     if (of.problem !== null) {

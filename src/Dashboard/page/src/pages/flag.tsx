@@ -5,7 +5,7 @@ import { bytesOf, type KeyId, toBase64, toBytes, toText } from '../bytes';
 import { type Draft, refreshSeconds, useDraft } from '../flags/draft';
 import { FlagFields, OnSwitch } from '../flags/fields';
 import { hasReview, Review, Warnings, Words } from '../flags/review';
-import { tryFlag, type User } from '../flags/routes';
+import { describeFlag, tryFlag, type User } from '../flags/routes';
 import { nameOf, Outcome, prefixesOf, UserForm } from '../flags/user';
 import { indented } from '../json';
 import { useLoaded } from '../load';
@@ -14,6 +14,8 @@ import { to } from '../router';
 import { plainKey, Shown, ShownKey } from '../shown';
 import { Everywhere } from './everywhere';
 import { History } from './history';
+
+const dateTime = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
 
 export function FlagPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
     const draft = useDraft(keyspace, id, null);
@@ -35,18 +37,25 @@ export function FlagPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
             {preview === null ? draft.problem === null && <p class="none">Reading …</p> : (
                 <div class="flag">
                     <section class="current" aria-label="Who has it">
-                        {preview.saved === null ? <p>This flag does not exist{mayWrite ? '. Your first change creates it.' : '.'}</p> : <Words of={preview.saved} />}
+                        {preview.saved === null
+                            ? <p>This flag does not exist{mayWrite ? '. Your first change creates it.' : '.'}</p>
+                            : <Words of={preview.saved} />}
                         {preview.saved !== null && !draft.isOpen && <Warnings of={preview.saved} />}
                     </section>
                     {(mayWrite || preview.saved !== null) && (
                         <div class="form">
                             <fieldset disabled={!mayWrite}>
-                                <div class="bar"><OnSwitch draft={draft} view={preview.base} name={plainKey(id)} /></div>
+                                <div class="bar">
+                                    <OnSwitch draft={draft} view={preview.base} name={plainKey(id)} />
+                                    {preview.form !== null && <small>While it is on, the rules below decide who has the flag.</small>}
+                                </div>
                                 {preview.form !== null ? <FlagFields draft={draft} saved={preview.form} name={plainKey(id)} /> : (
                                     <div class="bar">
                                         A form cannot show this value. Correct its definition below.
                                         {!preview.base.canSwitchOff && (
-                                            <button type="button" onClick={() => draft.replace(toBase64(toBytes('off')))}>Replace it with a flag that is off</button>
+                                            <button type="button" onClick={() => draft.replace(toBase64(toBytes('off')))}>
+                                                Replace it with a flag that is off
+                                            </button>
                                         )}
                                     </div>
                                 )}
@@ -59,11 +68,18 @@ export function FlagPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
                         <TryUser keyspace={keyspace} id={id} draft={draft} />
                         <Everywhere keyspace={keyspace} id={id} saved={draft.written?.revision ?? 0} />
                     </aside>
-                    <History keyspace={keyspace} id={id} revision={draft.entry?.revision ?? 0} restore={mayWrite ? restore : null} />
+                    <History keyspace={keyspace} id={id} revision={draft.entry?.revision ?? 0} restore={mayWrite ? restore : null}
+                        describe={value => <Version keyspace={keyspace} name={plainKey(id)} value={toBase64(value)} />} />
                 </div>
             )}
         </main>
     );
+}
+
+/** Who would have the flag now, by an earlier version. */
+function Version({ keyspace, name, value }: { keyspace: string; name: string; value: string }) {
+    const view = useLoaded(stop => describeFlag(keyspace, name, value, stop), [value]);
+    return view.value === null ? <p class="none">{view.problem?.message ?? 'Reading …'}</p> : <Words of={view.value} />;
 }
 
 /** For what the form has no field for. */
@@ -98,7 +114,10 @@ function TryUser({ keyspace, id, draft }: { keyspace: string; id: KeyId; draft: 
             <div role="status" class="outcomes">
                 {user !== null && tried.value !== null && (
                     <>
-                        <p>For <Shown of={nameOf(user)} />{user.at !== null && ` on ${new Date(user.at).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' })}`}</p>
+                        <p>
+                            For <Shown of={nameOf(user)} />
+                            {user.at !== null && ` on ${dateTime.format(new Date(user.at))}`}
+                        </p>
                         <dl class="facts">
                             {saved && <Fact name="As saved"><Outcome of={saved} /></Fact>}
                             {changed && <Fact name="With your change"><Outcome of={changed} /></Fact>}

@@ -44,10 +44,13 @@ export function FlagsPage({ keyspace }: { keyspace: string }) {
     const tried = page?.user ?? null;
     return (
         <main>
-            <nav class="crumbs" aria-label="Where this is"><a href="#/flags">Flags of all keyspaces</a></nav>
-            <h1>Flags in <a href={to.keys(keyspace)}>{keyspace}</a>{prefix !== '' && <> <span class="soft">›</span> <ShownKey id={prefix} /></>}</h1>
+            <nav class="crumbs" aria-label="Where this is"><a href="#/flags">All keyspaces</a></nav>
+            <h1>
+                Flags in <a href={to.keys(keyspace)}>{keyspace}</a>{prefix !== '' && <> <span class="soft">›</span> <ShownKey id={prefix} /></>}
+            </h1>
             <div class="bar">
-                <input type="search" aria-label="Find flags" placeholder="Any part of a name" value={find} spellcheck={false} autocapitalize="off"
+                <input type="search" aria-label="Find flags" placeholder="Any part of a name" value={find}
+                    spellcheck={false} autocapitalize="off"
                     onInput={event => go(to.flags(keyspace, prefix, event.currentTarget.value), true)} />
                 {me.value?.mayWrite && <button type="button" class="main" onClick={() => setCreating(true)}>New flag</button>}
                 <span class="grow" />
@@ -67,19 +70,23 @@ export function FlagsPage({ keyspace }: { keyspace: string }) {
                         </tr>
                     </thead>
                     <tbody>
-                        {rows.map(row => <FlagRow key={row.id} keyspace={keyspace} flag={row} summary={summaryOf(row)} user={tried} refresh={loaded.again} />)}
+                        {rows.map(row =>
+                            <FlagRow key={row.id} keyspace={keyspace} flag={row} summary={summaryOf(row)} user={tried} refresh={loaded.again} />)}
                     </tbody>
                 </table>
             )}
             {page !== null && rows.length === 0 && (
                 <p class="none" role="status">
-                    {page.next !== null ? 'No match so far. There are more keys to search.' : find === '' ? 'There are no flags here yet.' : 'No name contains that.'}
+                    {page.next !== null ? 'No match so far. There are more keys to search.'
+                        : find === '' ? 'There are no flags here yet.' : 'No name contains that.'}
                 </p>
             )}
             {page !== null && (starts.length > 0 || page.next !== null) && (
                 <div class="bar">
                     <button type="button" disabled={starts.length === 0} onClick={() => turn(starts.slice(0, -1))}>Previous page</button>
-                    <button type="button" disabled={page.next === null || loaded.value === null} onClick={() => turn([...starts, page.next!])}>Next page</button>
+                    <button type="button" disabled={page.next === null || loaded.value === null} onClick={() => turn([...starts, page.next!])}>
+                        Next page
+                    </button>
                     <span class="soft">Page {count(starts.length + 1)}, {many(rows.length, 'flag')}</span>
                 </div>
             )}
@@ -109,18 +116,24 @@ function FlagRow({ keyspace, flag, summary, user, refresh }: RowProps) {
                     <a href={to.flag(keyspace, flag.id)}><ShownKey id={flag.id} /></a>
                     {view.description && <small><Shown of={view.description} /></small>}
                 </th>
-                <td class="state">{mayWrite ? <OnSwitch draft={draft} view={view} name={name} /> : view.isOn !== null && (view.isOn ? 'on' : 'off')}</td>
+                <td class="state">
+                    {mayWrite ? <OnSwitch draft={draft} view={view} name={name} /> : view.isOn !== null && (view.isOn ? 'on' : 'off')}
+                </td>
                 <td class="rollout">
                     {percent !== null && (mayWrite
-                        ? <Percent name={`Percentage of ${name}`} value={percent} change={text => draft.set({ audience: { percent: text } })} />
+                        ? <Percent name={`Percentage of ${name}`} value={percent}
+                            change={text => draft.set({ audience: { percent: text } })} />
                         : `${percent} %`)}
                 </td>
                 <td>
                     <Words of={view} />
-                    {view.warnings.length > 0 && <a class="warned" href={to.flag(keyspace, flag.id)}>{many(view.warnings.length, 'warning')}</a>}
+                    {view.warnings.length > 0 &&
+                        <a class="warned" href={to.flag(keyspace, flag.id)}>{many(view.warnings.length, 'warning')}</a>}
                 </td>
                 <td class="change"><LastChange of={summary} /></td>
-                {user !== null && <td class="outcome">{flag.result === null ? <span class="soft">another prefix</span> : <Outcome of={flag.result} />}</td>}
+                {user !== null && <td class="outcome">
+                    {flag.result === null ? <span class="soft">another prefix</span> : <Outcome of={flag.result} />}
+                </td>}
             </tr>
             {(hasReview(draft) || draft.problem !== null) && (
                 <tr class="inside"><td colSpan={user === null ? 5 : 6}><Failure problem={draft.problem} /><Review draft={draft} /></td></tr>
@@ -163,8 +176,15 @@ function NewFlag({ keyspace, proposal, close }: { keyspace: string; proposal: st
                 void create();
             }}>
                 <h2 id="question">New flag</h2>
-                <label>Name<input value={name} onInput={event => setName(event.currentTarget.value)} autocomplete="off" spellcheck={false} autocapitalize="off" /></label>
-                <label>Description<input value={description} onInput={event => setDescription(event.currentTarget.value)} autocomplete="off" /></label>
+                <label>
+                    Name
+                    <input value={name} onInput={event => setName(event.currentTarget.value)} autocomplete="off"
+                        spellcheck={false} autocapitalize="off" />
+                </label>
+                <label>
+                    Description
+                    <input value={description} onInput={event => setDescription(event.currentTarget.value)} autocomplete="off" />
+                </label>
                 <p class="soft">Use the name that the application asks for. The flag is off until you switch it on.</p>
                 {problem !== null && <p class="notice failed" role="alert"><Shown of={problem.message} /></p>}
                 <div class="buttons">

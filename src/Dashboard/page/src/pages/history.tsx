@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { get, Problem } from '../api';
 import { field, fitsPath, type KeyId } from '../bytes';
@@ -27,8 +28,19 @@ interface Part {
 
 const valueOf = (version: Version | undefined): Uint8Array | null => version === undefined ? null : field(version as unknown as Record<string, unknown>, 'value');
 
-/** @param restore Null where nothing may be changed. */
-export function History({ keyspace, id, revision, restore }: { keyspace: string; id: KeyId; revision: number; restore: ((value: Uint8Array) => void) | null }) {
+interface HistoryProps {
+    keyspace: string;
+    id: KeyId;
+    revision: number;
+
+    /** Null where nothing may be changed. */
+    restore: ((value: Uint8Array) => void) | null;
+
+    /** A version in words. Its difference is then folded. */
+    describe?: (value: Uint8Array) => ComponentChildren;
+}
+
+export function History({ keyspace, id, revision, restore, describe }: HistoryProps) {
     const [versions, setVersions] = useState<Version[]>([]);
     const [last, setLast] = useState<Part | null>(null);
     const [problem, setProblem] = useState<Problem | null>(null);
@@ -68,6 +80,12 @@ export function History({ keyspace, id, revision, restore }: { keyspace: string;
             <ol>
                 {versions.slice(0, last?.before === undefined || versions.length < 2 ? undefined : -1).map((version, i) => {
                     const value = valueOf(version);
+                    const difference = <Difference old={valueOf(versions[i + 1])} next={value} limit={describe ? undefined : 12} />;
+                    const body = describe === undefined ? difference
+                        : <>
+                            {value === null ? <p>Deleted.</p> : describe(value)}
+                            <details><summary>Difference</summary>{difference}</details>
+                        </>;
                     return (
                         <li key={version.revision}>
                             <div class="bar">
@@ -76,7 +94,7 @@ export function History({ keyspace, id, revision, restore }: { keyspace: string;
                                 <span class="grow" />
                                 {restore !== null && value !== null && version.revision !== revision && <button type="button" class="quiet" onClick={() => restore(value)}>Put this back</button>}
                             </div>
-                            {version.length === undefined ? <Difference old={valueOf(versions[i + 1])} next={value} limit={6} /> : <p class="none">{size(version.length)}, too much to show.</p>}
+                            {version.length === undefined ? body : <p class="none">{size(version.length)}, too much to show.</p>}
                         </li>
                     );
                 })}

@@ -61,7 +61,9 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
     return (
         <main>
             <nav class="crumbs" aria-label="Where this is"><a href="#/keyspaces">Keyspaces</a></nav>
-            <h1><a href={to.keys(keyspace)}>{keyspace}</a>{prefix !== '' && <> <span class="soft">›</span> <ShownKey id={prefix} /></>}</h1>
+            <h1>
+                <a href={to.keys(keyspace)}>{keyspace}</a>{prefix !== '' && <> <span class="soft">›</span> <ShownKey id={prefix} /></>}
+            </h1>
             <form class="bar" onSubmit={event => {
                 event.preventDefault();
                 if (typed !== '') {
@@ -103,9 +105,13 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
                     </tbody>
                 </table>
             )}
-            {rows?.length === 0 && next === null && <p class="none">{find !== '' ? 'No name contains that.' : prefix === '' ? 'This keyspace is empty.' : 'No key begins like that.'}</p>}
+            {rows?.length === 0 && next === null && <p class="none">
+                {find !== '' ? 'No name contains that.' : prefix === '' ? 'This keyspace is empty.' : 'No key begins like that.'}
+            </p>}
             {rows?.length === 0 && next !== null && <p class="none">No match so far. There are more keys to search.</p>}
-            {next !== null && <button type="button" class="quiet" onClick={() => void load(next)}>{find === '' ? 'Show more' : 'Search further'}</button>}
+            {next !== null && <button type="button" class="quiet" onClick={() => void load(next)}>
+                {find === '' ? 'Show more' : 'Search further'}
+            </button>}
         </main>
     );
 }
