@@ -31,6 +31,7 @@ public sealed class CommandTests
         ["HISTORY"] = "ffffffff6b2c1d009f3a5c7e1b2d4f60",
         ["HOST:PORT"] = "127.0.0.1:30000",
         ["2026-12-23T18:00:00Z"] = "2026-12-23T18:00:00Z",
+        ["2027-01-04T09:00+01:00"] = "2027-01-04T09:00+01:00",
     };
 
     /// <summary>The commands of <c>qs</c>, and a test that runs each against a cluster.</summary>
