@@ -72,7 +72,7 @@ internal static class VariantEdits
     {
         if ((flag.Json["variants"] as JsonArray)?.RemoveAll(variant => variant.Text("name") == name) is null or 0)
         {
-            throw new ArgumentException($"The flag has no variant '{name}'. See qs flag show.");
+            throw new ArgumentException($"The flag has no variant '{name}'.");
         }
 
         if (flag.Json["allocation"] is not JsonObject allocation)
