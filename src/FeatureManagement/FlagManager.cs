@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Microsoft.FeatureManagement;
+using Microsoft.FeatureManagement.FeatureFilters;
 
 namespace Quicksilver.FeatureManagement;
 
@@ -12,6 +13,7 @@ internal sealed record FlagManager(FeatureManager Registered, FeatureManager InU
     public static FlagManager Create(IServiceProvider services, ServiceLifetime lifetime)
     {
         var registered = services.GetRequiredService<FeatureManager>();
+        DropRepeatedTimeWindows(registered);
         var provider = services.GetRequiredService<IFeatureDefinitionProvider>();
         var options = services.GetRequiredService<IOptions<FeatureManagementOptions>>().Value;
         var sources = services.GetRequiredService<FlagSources>();
@@ -36,5 +38,15 @@ internal sealed record FlagManager(FeatureManager Registered, FeatureManager InU
             TargetingContextAccessor = registered.TargetingContextAccessor,
             AssignerOptions = registered.AssignerOptions,
         });
+    }
+
+    /// <summary>Each call of <c>AddFeatureManagement</c> adds this filter again, and with two of them every schedule throws.</summary>
+    private static void DropRepeatedTimeWindows(FeatureManager manager)
+    {
+        var repeated = manager.FeatureFilters.OfType<TimeWindowFilter>().Skip(1).ToList();
+        if (repeated.Count > 0)
+        {
+            manager.FeatureFilters = [.. manager.FeatureFilters.Except(repeated)];
+        }
     }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Microsoft.FeatureManagement;
 
 namespace Quicksilver.Flags;
@@ -29,6 +30,10 @@ internal sealed class Flag
     public InvalidFlagException? FaultWhenOn { get; private init; }
 
     public bool IsEnabled => Definition is { Status: not FeatureStatus.Disabled };
+
+    /// <summary>Whether its values are true and false: it has no variants, or only such ones.</summary>
+    public bool IsBoolean => Definition?.Variants.Any() != true
+        || Document!.Variants.All(variant => variant["configuration_value"]?.GetValueKind() is JsonValueKind.True or JsonValueKind.False);
 
     /// <summary>Whether a percentage hashes <see cref="Name"/>, so that a caller with another prefix selects other users.</summary>
     public bool IsSelectedByName => IsEnabled && Rules!.HashesName;

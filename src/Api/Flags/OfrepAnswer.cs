@@ -23,14 +23,15 @@ internal static class OfrepAnswer
         }
 
         json.WriteString("reason", ReasonOf(result));
-        if (!result.HasVariants)
-        {
-            json.WriteBoolean("value", result.IsEnabled);
-        }
-        else if (result.Value is not null)
+        if (result.Value is not null)
         {
             json.WritePropertyName("value");
             json.WriteRawValue(result.Value, skipInputValidation: true);
+        }
+        else if (result.IsBoolean)
+        {
+            // Also without an assigned variant: the code's default may be true, and off must be off.
+            json.WriteBoolean("value", result.IsEnabled);
         }
 
         // Python's provider fails without this field.
@@ -45,7 +46,7 @@ internal static class OfrepAnswer
     /// </summary>
     private static string? ReasonOf(FlagResult result) => result switch
     {
-        { HasVariants: true, Value: null } => Disabled,
+        { IsBoolean: false, Value: null } => Disabled,
         { Reason: Disabled } => "STATIC",
         { NeedsUser: true } => "UNKNOWN",
         _ => result.Reason,

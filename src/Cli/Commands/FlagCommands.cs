@@ -31,7 +31,11 @@ internal static class FlagCommands
 
         public Argument<string> Flag { get; } = new("flag") { Description = "Name of the flag, which is its key" };
 
-        public NamedFlag Of(ParseResult parsed, Invocation run) => new(run, parsed.GetRequiredValue(Keyspace), parsed.GetRequiredValue(Flag));
+        /// <summary>For the commands that change the flag.</summary>
+        public Option<bool> OverrideGuard { get; } = ValueCommands.OverrideGuard();
+
+        public NamedFlag Of(ParseResult parsed, Invocation run) =>
+            new(run, parsed.GetRequiredValue(Keyspace), parsed.GetRequiredValue(Flag), parsed.GetValue(OverrideGuard));
     }
 
     private static Option<string[]> Repeated(string name, string what) => new(name) { Description = $"{what}; repeat it for more", HelpName = "NAME" };
@@ -106,7 +110,7 @@ internal static class FlagCommands
         var (place, word) = (new Place(), isOn ? "on" : "off");
         var what = isOn ? "Turns a flag on, for those whom its filters select" : "Turns a flag off for all, and keeps its filters and variants";
         return add(
-            new Verb(word, what, $"qs flag {word} flags checkout") { place.Keyspace, place.Flag },
+            new Verb(word, what, $"qs flag {word} flags checkout") { place.Keyspace, place.Flag, place.OverrideGuard },
             (parsed, run) => place.Of(parsed, run).EditAsync(new FlagEdit.Switch(isOn)));
     }
 
@@ -114,7 +118,11 @@ internal static class FlagCommands
     {
         var place = new Place();
         var percent = new Argument<string>("percent") { Description = "Share of the users, 0 to 100" };
-        return add(new Verb("percent", "Rolls a flag out to a share of the users, always the same ones", "qs flag percent flags checkout 25") { place.Keyspace, place.Flag, percent }, (parsed, run) =>
+        var verb = new Verb("percent", "Rolls a flag out to a share of the users, always the same ones", "qs flag percent flags checkout 25")
+        {
+            place.Keyspace, place.Flag, percent, place.OverrideGuard,
+        };
+        return add(verb, (parsed, run) =>
         {
             var share = PercentOf(parsed.GetRequiredValue(percent));
             return place.Of(parsed, run).EditAsync(new FlagEdit.Percent(share));
@@ -129,7 +137,7 @@ internal static class FlagCommands
         var remove = new Option<bool>("--remove") { Description = "They are neither targeted nor excluded any more" };
         var verb = new Verb("target", "Turns a flag on or off for users and groups", "qs flag target flags checkout --user ada --group staff")
         {
-            place.Keyspace, place.Flag, users, groups, percent, exclude, remove,
+            place.Keyspace, place.Flag, users, groups, percent, exclude, remove, place.OverrideGuard,
         };
         return add(verb, (parsed, run) =>
         {
@@ -153,7 +161,7 @@ internal static class FlagCommands
         var remove = new Option<bool>("--remove") { Description = "The flag has no time limit any more" };
         var verb = new Verb("schedule", "Limits a flag to a time window", "qs flag schedule flags sale --from 2027-01-04T09:00+01:00")
         {
-            place.Keyspace, place.Flag, from, until, remove,
+            place.Keyspace, place.Flag, from, until, remove, place.OverrideGuard,
         };
         return add(verb, (parsed, run) =>
         {
@@ -171,24 +179,25 @@ internal static class FlagCommands
         var value = new Option<string?>("--value") { Description = "Its value: JSON, or else text" };
         var range = new Option<string?>("--range") { Description = "The percentiles of the users who get it, such as 0-50", HelpName = "FROM-TO" };
         var isDefault = new Option<bool>("--default") { Description = "Users without another variant get it, if the flag is on for them" };
+        var whenOff = new Option<bool>("--when-off") { Description = "Users get it if the flag is off for them" };
         var remove = new Option<bool>("--remove") { Description = "Removes the variant and its allocations" };
         var verb = new Verb("variant", "Adds, changes or removes a variant of a flag", "qs flag variant flags button green --value green --range 0-50")
         {
-            place.Keyspace, place.Flag, name, value, range, users, groups, isDefault, remove,
+            place.Keyspace, place.Flag, name, value, range, users, groups, isDefault, whenOff, remove, place.OverrideGuard,
         };
         return add(verb, (parsed, run) =>
         {
             var variant = parsed.GetRequiredValue(name) is { Length: > 0 } given ? given : throw new ArgumentException("The name of the variant is empty.");
             if (parsed.GetValue(remove))
             {
-                return new Option[] { value, range, users, groups, isDefault }.Any(option => parsed.GetResult(option) is { Implicit: false })
+                return new Option[] { value, range, users, groups, isDefault, whenOff }.Any(option => parsed.GetResult(option) is { Implicit: false })
                     ? throw new ArgumentException("--remove removes the whole variant, and takes no other option.")
                     : place.Of(parsed, run).EditAsync(new FlagEdit.RemoveVariant(variant), mustExist: true);
             }
 
             return place.Of(parsed, run).EditAsync(new FlagEdit.Variant(
                 variant, parsed.GetValue(value), RangeOf(parsed.GetValue(range)), parsed.GetValue(users), parsed.GetValue(groups),
-                parsed.GetValue(isDefault)));
+                parsed.GetValue(isDefault), parsed.GetValue(whenOff)));
         });
     }
 

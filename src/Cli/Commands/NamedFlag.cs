@@ -7,13 +7,16 @@ using Quicksilver.Model;
 namespace Quicksilver.Cli.Commands;
 
 /// <summary>The flag that a command of <c>qs flag</c> names: finds it, changes it, and says what it means.</summary>
-internal sealed class NamedFlag(Invocation run, string keyspace, string name)
+internal sealed class NamedFlag(Invocation run, string keyspace, string name, bool overridesGuard)
 {
     /// <summary>Each attempt that fails is the success of another writer.</summary>
     private const int MaxAttempts = 100;
 
     /// <summary>How many keys are searched for near names.</summary>
     private const int MaxComparedNames = 50_000;
+
+    /// <summary>How many flags of the same name below prefixes are read.</summary>
+    private const int MaxOverrides = 100;
 
     private readonly IKeyspace _keyspace = run.Client.Keyspace(keyspace);
 
@@ -71,7 +74,7 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name)
             var result = await _keyspace.PutAsync(flag.Name, text, OptionsFor(stored?.Entry), run.Cancellation);
             if (result.Status != CommitStatus.ConditionFailed)
             {
-                await ExplainAsync(flag, edit, isNew: stored is null);
+                await ExplainAsync(stored, flag, edit);
             }
             else if (attempt < MaxAttempts)
             {
@@ -85,12 +88,13 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name)
     /// <summary>Names and definitions are the text of other users, and must not control the terminal.</summary>
     public static string Shown(string text) => string.Concat(text.Select(c => char.IsControl(c) ? $"\\u{(int)c:x4}" : $"{c}"));
 
-    private static WriteOptions OptionsFor(Entry? entry) => new()
+    private WriteOptions OptionsFor(Entry? entry) => new()
     {
         IfRevision = entry?.Revision ?? Revision.None,
         IfHistory = entry?.History ?? default,
         Metadata = entry?.Metadata ?? default,
         SkipUnchanged = true,
+        OverrideGuard = overridesGuard,
         TimeToLive = entry?.ExpiresAt is { } end
             ? TimeSpan.FromMilliseconds(Math.Max(1, (long)(end - TimeProvider.System.GetUtcNow()).TotalMilliseconds))
             : null,
@@ -110,42 +114,79 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name)
         }
     }
 
-    private async Task ExplainAsync(Flag flag, FlagEdit edit, bool isNew)
+    /// <param name="before">Null for a new flag.</param>
+    private async Task ExplainAsync(StoredFlag? before, Flag flag, FlagEdit edit)
     {
         Warn(run, flag);
         var isSwitchedOff = edit is FlagEdit.Switch { IsOn: false };
-        if (edit is not FlagEdit.Switch && !flag.IsEnabled)
+        var warnings = Consequences(before, flag, edit).ToList();
+        if (before is null && isSwitchedOff)
         {
-            run.Warn($"'{flag.Name}' is off. This takes effect after qs flag on.");
+            warnings.Add($"THERE WAS NO FLAG '{name}', so no flag of keyspace '{keyspace}' was switched off. It was created, off. " +
+                (await SuggestAsync() ?? "That turns off only an application's own flag of this name."));
+        }
+        else if (before is null && await SuggestAsync() is { } suggestion)
+        {
+            warnings.Add($"'{name}' is a new flag. {suggestion}");
+        }
+        else if (before is not null)
+        {
+            warnings.AddRange(await AfterWriteAsync(() => FindSpellingsAsync(flag.Name)));
+            warnings.AddRange(isSwitchedOff ? await AfterWriteAsync(() => FindOverridesAsync(flag.Name)) : []);
         }
 
-        if (isNew && isSwitchedOff)
-        {
-            run.Warn(Shown($"THERE WAS NO FLAG '{name}', so no flag of keyspace '{keyspace}' was switched off. It was created, off. " +
-                (await SuggestAsync() ?? "That turns off only an application's own flag of this name.")));
-        }
-        else if (isNew && await SuggestAsync() is { } suggestion)
-        {
-            run.Warn(Shown($"'{name}' is a new flag. {suggestion}"));
-        }
-        else if (!isNew)
-        {
-            await WarnOfSpellingsAsync(flag.Name);
-        }
-
+        warnings.ForEach(warning => run.Warn(Shown(warning)));
         if (!isSwitchedOff)
         {
             Tell(flag);
         }
     }
 
-    private async Task WarnOfSpellingsAsync(string key)
+    private static IEnumerable<string> Consequences(StoredFlag? before, Flag flag, FlagEdit edit)
     {
-        var keys = await AfterWriteAsync(() => new FlagFinder(_keyspace, [], ReadOptions.Session).FindSpellingsAsync("", key, run.Cancellation));
-        foreach (var other in keys.Where(other => other != key))
+        if (edit is not FlagEdit.Switch && !flag.IsEnabled)
         {
-            run.Warn(Shown($"'{other}' differs from '{key}' only in case, and was not changed. Applications that ask for it get it. Delete one."));
+            yield return $"'{flag.Name}' is off. This takes effect after qs flag on.";
         }
+
+        if (!flag.IsBoolean && before?.Read().IsBoolean == true)
+        {
+            yield return $"'{flag.Name}' now has the values of its variants. Applications that ask OpenFeature for true or false get their default.";
+        }
+
+        if (!flag.IsBoolean && !flag.IsEnabled && flag.Definition!.Allocation?.DefaultWhenDisabled is null)
+        {
+            yield return $"'{flag.Name}' has no value while it is off, so applications use their default. Set one with qs flag variant --when-off.";
+        }
+
+        if (before?.Entry.ExpiresAt is { } end)
+        {
+            yield return $"'{flag.Name}' expires on {FlagWords.Time(end, TimeZoneInfo.Local)}. Then applications use their default.";
+        }
+    }
+
+    private async Task<List<string>> FindSpellingsAsync(string key)
+    {
+        var keys = await new FlagFinder(_keyspace, [], ReadOptions.Session).FindSpellingsAsync("", key, run.Cancellation);
+        return [.. keys.Where(other => other != key).Select(other =>
+            $"'{other}' differs from '{key}' only in case, and was not changed. Applications that ask for it get it. Delete one.")];
+    }
+
+    /// <summary>The flags of this name below a prefix that are still on.</summary>
+    private async Task<List<string>> FindOverridesAsync(string key)
+    {
+        var warnings = new List<string>();
+        var others = (await ListNamesAsync()).Where(other => other.EndsWith($"/{key}", StringComparison.OrdinalIgnoreCase));
+        foreach (var other in others.Take(MaxOverrides))
+        {
+            var entry = await _keyspace.GetAsync(other, new() { WithLargeValues = false }, run.Cancellation);
+            if (entry is not null && new StoredFlag(other, other, entry).Read().IsEnabled)
+            {
+                warnings.Add($"'{other}' is still on, also for applications that read it as '{key}'. Use qs flag off {keyspace} {other}");
+            }
+        }
+
+        return warnings;
     }
 
     /// <summary>Null if no name is near.</summary>

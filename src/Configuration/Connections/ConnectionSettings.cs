@@ -9,6 +9,9 @@ internal sealed partial class ConnectionSettings
 {
     public const string Name = "quicksilver";
 
+    /// <summary>The connection string of an application that is to load nothing, as in its tests.</summary>
+    public const string None = "none";
+
     private const string Form = "Write the URL of a node's HTTP port, such as http://127.0.0.1:8081, or Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Authority=FILE.";
 
     /// <summary>In the order of preference; each ends with a slash.</summary>
@@ -20,14 +23,21 @@ internal sealed partial class ConnectionSettings
 
     public string? Authority { get; private set; }
 
+    public bool IsNone => Endpoints.Length == 0;
+
     public static ConnectionSettings Parse(string? text)
     {
         if (string.IsNullOrWhiteSpace(text))
         {
-            throw new InvalidOperationException($"The setting ConnectionStrings:{Name} is missing. {Form}");
+            throw new InvalidOperationException($"The setting ConnectionStrings:{Name} is missing. {Form} For a test without a cluster, write {None}.");
         }
 
         var settings = new ConnectionSettings();
+        if (text.Trim().Equals(None, StringComparison.OrdinalIgnoreCase))
+        {
+            return settings;
+        }
+
         foreach (var (name, value) in PartsOf(BeforeBareUrl().Replace(text, "Endpoint=")))
         {
             switch (name.ToUpperInvariant())

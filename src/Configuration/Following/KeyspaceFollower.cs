@@ -55,6 +55,14 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     /// <summary>Blocks until the consumer has a state. If it throws, the follower is disposed.</summary>
     public void Start()
     {
+        if (plan.Connection.IsNone)
+        {
+            _outage = null;
+            _stop.Cancel();
+            plan.Logger.NotConnected(plan.Keyspace);
+            return;
+        }
+
         if (_cache?.Read() is { } cached)
         {
             // Nothing reads it yet. It is the last valid state if the first one from a node is rejected.
@@ -84,7 +92,8 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         {
             Dispose();
             throw new InvalidOperationException(
-                $"Cannot load keyspace '{plan.Keyspace}' from Quicksilver within {plan.StartTimeout.TotalSeconds} s (StartTimeout). {cause} To start without it, set CacheFile or Optional.");
+                $"Cannot load keyspace '{plan.Keyspace}' from Quicksilver within {plan.StartTimeout.TotalSeconds} s (StartTimeout). {cause} "
+                + $"To start without it, set CacheFile or Optional; in a test, set the connection string to {ConnectionSettings.None}.");
         }
     }
 

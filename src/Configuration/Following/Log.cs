@@ -41,6 +41,9 @@ internal static partial class Log
     [LoggerMessage(12, LogLevel.Warning, "The feature flags of keyspace '{Keyspace}' are not used. Register {Provider} before AddQuicksilverFeatureManagement")]
     public static partial void FlagsReplaced(this ILogger logger, string keyspace, string provider);
 
+    [LoggerMessage(13, LogLevel.Information, "Keyspace '{Keyspace}' is not loaded, because the connection string is none")]
+    public static partial void NotConnected(this ILogger logger, string keyspace);
+
     [LoggerMessage(20, LogLevel.Warning, "Keyspace '{Keyspace}' is read from {Endpoints}; a later connection string is ignored")]
     public static partial void ConnectionStringIgnored(this ILogger logger, string keyspace, string endpoints);
 }

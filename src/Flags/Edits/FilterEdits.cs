@@ -59,7 +59,7 @@ internal static class FilterEdits
 
         if (end <= start)
         {
-            throw new ArgumentException("The end must be after the start.");
+            throw new ArgumentException($"The end, {FlagTimes.Format(end.Value)}, must be after the start, {FlagTimes.Format(start.Value)}.");
         }
 
         if (windows.Count > 1 || windows.Exists(window => window["parameters"].Field("Recurrence") is not null))

@@ -57,10 +57,14 @@ internal abstract record FlagEdit
         public override void Apply(FlagDocument flag) => FilterEdits.Target(flag, this);
     }
 
-    /// <summary>Limits the flag to <c>[Start, End)</c>. Without both, it removes the time window.</summary>
+    /// <summary>Limits the flag to <c>[Start, End)</c>. If one is null it stays as it is; if both are, the window is removed.</summary>
     public sealed record Schedule(DateTimeOffset? Start = null, DateTimeOffset? End = null) : FlagEdit
     {
-        public override void Apply(FlagDocument flag) => FilterEdits.SetWindow(flag, Start, End);
+        public override void Apply(FlagDocument flag)
+        {
+            var old = Start is null && End is null ? null : FlagForm.Of(flag);
+            FilterEdits.SetWindow(flag, Start ?? old?.Start, End ?? old?.End);
+        }
     }
 
     /// <summary>Whether all filters must match, or one is enough.</summary>
@@ -71,9 +75,10 @@ internal abstract record FlagEdit
 
     /// <summary>Adds a variant if it is new. What is null stays as it is; users and groups are added.</summary>
     /// <param name="Value">JSON, or else text.</param>
+    /// <param name="IsForOff">Those who do not have the flag get it.</param>
     public sealed record Variant(
-        string Name, string? Value = null, PercentRange? Range = null, string[]? Users = null, string[]? Groups = null, bool IsDefault = false)
-        : FlagEdit
+        string Name, string? Value = null, PercentRange? Range = null, string[]? Users = null, string[]? Groups = null,
+        bool IsDefault = false, bool IsForOff = false) : FlagEdit
     {
         public override void Apply(FlagDocument flag) => VariantEdits.Set(flag, this);
     }

@@ -25,6 +25,11 @@ internal static class VariantEdits
             allocation["default_when_enabled"] = edit.Name;
         }
 
+        if (edit.IsForOff)
+        {
+            allocation["default_when_disabled"] = edit.Name;
+        }
+
         Allocate(allocation, "user", "users", edit.Name, FlagEdit.CheckedNames(edit.Users ?? []));
         Allocate(allocation, "group", "groups", edit.Name, FlagEdit.CheckedNames(edit.Groups ?? []));
         if (edit.Range is not null)

@@ -44,6 +44,7 @@ internal static class FlagEvaluator
             IsEnabled = evaluation.IsEnabled,
             Reason = ReasonOf(rules),
             HasVariants = definition.Variants.Any(),
+            IsBoolean = flag.IsBoolean,
             Variant = variant?.Name,
             Value = variant is null ? null : ValueOf(flag.Document!, variant.Name),
             NeedsUser = !hasUser && rules?.NeedsUser == true,

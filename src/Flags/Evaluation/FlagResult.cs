@@ -10,6 +10,9 @@ internal sealed record FlagResult(string Name)
 
     public bool HasVariants { get; init; }
 
+    /// <summary>Whether callers ask for true or false: the flag has no variants, or only such values.</summary>
+    public bool IsBoolean { get; init; }
+
     /// <summary>Null if none is assigned.</summary>
     public string? Variant { get; init; }
 

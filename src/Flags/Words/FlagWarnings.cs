@@ -35,6 +35,13 @@ internal static class FlagWarnings
             (flag.Json["conditions"], ["client_filters", "requirement_type"]),
             (flag.Json["allocation"], ["default_when_enabled", "default_when_disabled", "percentile", "user", "group", "seed"]),
         ];
+        places.AddRange(flag.Variants.Select(variant => ((JsonNode?)variant, (string[])["name", "configuration_value", "status_override"])));
+        foreach (var kind in new[] { "user", "group", "percentile" })
+        {
+            string[] known = kind == "percentile" ? ["variant", "from", "to"] : ["variant", $"{kind}s"];
+            places.AddRange(flag.Json["allocation"].Objects(kind).Select(entry => ((JsonNode?)entry, known)));
+        }
+
         places.AddRange(flag.FiltersOf(FilterKind.TimeWindow).Select(filter => (filter["parameters"], (string[])["Start", "End", "Recurrence"])));
         foreach (var audience in flag.FiltersOf(FilterKind.Targeting).Select(filter => filter["parameters"].Field("Audience")))
         {
@@ -71,6 +78,15 @@ internal static class FlagWarnings
         {
             yield return "It is on if any one of its filters matches, so percentages and exclusions do not limit the other filters. " +
                 "To require all, set conditions.requirement_type to All.";
+        }
+
+        var audiences = flag.FiltersOf(FilterKind.Targeting).Select(filter => filter["parameters"].Field("Audience"));
+        var users = audiences.SelectMany(audience => audience.Texts("Users").Concat(audience.Field("Exclusion").Texts("Users")));
+
+        // A name of a directory, such as CN=ada,DC=shop, has commas of its own.
+        if (users.Any(user => user.AsSpan().ContainsAny(',', ';') && !user.Contains('=')))
+        {
+            yield return "The name of a user has a comma or a semicolon, and counts as one user. Give each user separately.";
         }
 
         foreach (var window in flag.FiltersOf(FilterKind.TimeWindow))

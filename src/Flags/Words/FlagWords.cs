@@ -84,7 +84,8 @@ internal static class FlagWords
 
         if (allocation.DefaultWhenEnabled == variant && shares.Exists(share => share.Variant is null))
         {
-            parts.Add("all who get no other");
+            var isOnly = shares.TrueForAll(share => share.Variant is null) && !allocation.User.Any() && !allocation.Group.Any();
+            parts.Add($"{(isOnly ? "all" : "the others")} who have the flag");
         }
 
         if (allocation.DefaultWhenDisabled == variant)

@@ -21,7 +21,10 @@ internal static class KeyLayers
     /// <summary>The name of the flag that a key of a prefix is.</summary>
     public static string FlagNameOf(string prefix, string key) => key[prefix.Length..].TrimStart('/');
 
-    /// <summary>The prefix <c>prod</c> has <c>prod/Title</c>, but not the other folders <c>prod-eu/</c> and <c>production/</c>.</summary>
+    /// <summary>
+    /// The prefix <c>prod</c> has <c>prod/Title</c>, but not the other folder <c>prod-eu/</c>. It has <c>prodShop/Title</c>: a prefix need
+    /// not be a folder.
+    /// </summary>
     private static bool Contains(string prefix, string key)
     {
         if (!key.StartsWith(prefix, StringComparison.Ordinal))
@@ -30,7 +33,7 @@ internal static class KeyLayers
         }
 
         var rest = key.AsSpan(prefix.Length);
-        var endsInWord = prefix.Length > 0 && char.IsLetterOrDigit(prefix[^1]) && rest is not (['/' or ':', ..] or ['_', '_', ..]);
-        return !endsInWord || !rest.Contains('/');
+        var continuesName = prefix.Length > 0 && char.IsLetterOrDigit(prefix[^1]) && rest is ['-' or '.' or ' ', ..] or ['_', not '_', ..];
+        return !continuesName || !rest.Contains('/');
     }
 }

@@ -20,8 +20,8 @@ public sealed class FlagCommandTests(Node node)
     [Fact]
     public async Task Switching_off_finds_another_case_and_names_near_flags_for_an_unknown_name()
     {
-        await node.PutAsync("names", ("checkout", "on"), ("search", "on"), ("Twice", "on"), ("twice", "on"));
-        Assert.Contains("changed checkout", await QsAsync("off names Checkout"));
+        await node.PutAsync("names", ("checkout", "on"), ("search", "on"), ("Twice", "on"), ("twice", "on"), ("prod/checkout", "on"));
+        Assert.Matches("^changed checkout.*\n.*'prod/checkout' is still on", await QsAsync("off names Checkout"));
         Assert.Null(await node.Keyspace("names").GetAsync("Checkout", cancellation: Stop));
         Assert.Equal("off\n", await QsAsync("eval names CHECKOUT"));
         var said = await QsAsync("off names serach");
@@ -30,7 +30,7 @@ public sealed class FlagCommandTests(Node node)
         Assert.Contains("'twice' differs from 'Twice' only in case", await QsAsync("off names Twice"));
 
         // It would be created on for all others.
-        Assert.Contains("Did you mean 'checkout'?", await QsAsync("target names chekout --user eve --exclude", exitCode: 3));
+        Assert.Contains("Did you mean 'checkout' or", await QsAsync("target names chekout --user eve --exclude", exitCode: 3));
     }
 
     [Fact]
@@ -51,11 +51,30 @@ public sealed class FlagCommandTests(Node node)
     }
 
     [Fact]
+    public async Task Off_is_false_for_boolean_variants_and_other_variants_and_guards_say_what_to_do()
+    {
+        await node.PutAsync("effects", ("live", "on"), ("word", "on"));
+        await QsAsync("variant effects pay yes --value true --default");
+        await QsAsync("off effects pay");
+        Assert.Contains("\"value\":false", await QsAsync("eval effects pay --user ada --json"));
+        Assert.Contains("ask OpenFeature for true or false", await QsAsync("variant effects live green --value green --user bob"));
+        Assert.Contains("--when-off", await QsAsync("off effects live"));
+        await QsAsync("variant effects live grey --value grey --when-off");
+        Assert.Equal("off\tgrey\t\"grey\"\n", await QsAsync("eval effects live --user bob"));
+        Assert.Contains("counts as one user", await QsAsync("target effects live --user ada,bob"));
+
+        await node.QsAsync("guard", "set", "effects", "--valid-json", "--yes");
+        Assert.Contains("--override-guard", await QsAsync("off effects word", exitCode: 7));
+        await QsAsync("off effects word --override-guard");
+    }
+
+    [Fact]
     public async Task A_schedule_a_percentage_and_an_exclusion_limit_each_other()
     {
         await node.PutAsync("dates", ("sale", With(Window("""{"Start":"2099-01-02T00:00:00Z"}"""))));
         await QsAsync("target dates sale --user eve --exclude");
         Assert.Contains("Off for everybody. From ", await QsAsync("percent dates sale 100"));
+        await QsAsync("schedule dates sale --until 2099-02-01T00:00Z");
         Assert.Equal("off\n", await QsAsync("eval dates sale --user ada"));
         Assert.Contains("with its offset", await QsAsync("schedule dates sale --from 2001-01-01", exitCode: 2));
         Assert.Contains("On for everybody, except the user eve.", await QsAsync("schedule dates sale --from 2001-01-01T09:00+01:00 --until 2099-01-01T00:00Z"));

@@ -120,7 +120,7 @@ public sealed class FlagModelTests
         Assert.Contains(cause, Flag.Read("f", text).Problem);
         Assert.NotNull((await Flag.Read("f", text).EvaluateAsync("ada", [], TimeProvider.System)).Problem);
         var off = FlagEditor.Apply("f", text, new FlagEdit.Switch(false));
-        Assert.Equal(new("f") { Reason = "DISABLED" }, await off.Flag.EvaluateAsync("ada", [], TimeProvider.System) with { HasVariants = false });
+        Assert.Equal(new("f") { Reason = "DISABLED" }, await off.Flag.EvaluateAsync("ada", [], TimeProvider.System) with { HasVariants = false, IsBoolean = false });
         if (cause != "true or false")
         {
             Assert.StartsWith("It cannot be switched on", off.Flag.Warnings[0]);
@@ -189,7 +189,7 @@ public sealed class FlagModelTests
         },
         {
             FlagEditor.Apply("f", "on", new FlagEdit.Variant("green", Range: new(0, 30)), new FlagEdit.Variant("blue", IsDefault: true)).Text,
-            "On for everybody. The variant green is for 30 % of the users. The variant blue is for all who get no other."
+            "On for everybody. The variant green is for 30 % of the users. The variant blue is for the others who have the flag."
         },
     };
 
@@ -200,6 +200,7 @@ public sealed class FlagModelTests
 
     [Theory]
     [InlineData("""{"enabled":true,"conditions":{"clientFilters":[]}}""", "Write 'client_filters'")]
+    [InlineData("""{"enabled":true,"variants":[{"name":"a","StatusOverride":"Disabled"}]}""", "Write 'status_override'")]
     [InlineData("""{"enable":true}""", "Write 'enabled'")]
     [InlineData("""{"enabled":true,"Enabled":false}""", "twice")]
     [InlineData("""{"enabled":true,"conditions":{"client_filters":[{"name":"Browser"}]}}""", "register the filter 'Browser'")]

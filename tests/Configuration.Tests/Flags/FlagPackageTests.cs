@@ -38,7 +38,7 @@ public sealed class FlagPackageTests(Node node)
     public async Task Keyspace_wins_and_users_are_targeted_in_any_order_of_registration(bool isOwnFirst, bool isScoped)
     {
         await node.PutAsync("order", ("payments", "off"), ("mine", With(Targeting("""{"Users":["ada"]}"""))));
-        await node.PutAsync("order-2", ("second", "on"));
+        await node.PutAsync("order-2", ("second", With(Window("""{"Start":"2001-01-01T00:00Z"}"""))));
         using var app = new App(node.Url, builder =>
         {
             builder.Configuration.AddInMemoryCollection([new("Toggles:payments", "true"), new("Toggles:own", "true")]);
@@ -54,6 +54,19 @@ public sealed class FlagPackageTests(Node node)
             Assert.Equal(expected, await scope.ServiceProvider.GetRequiredService<IFeatureManagerSnapshot>().IsEnabledAsync(name));
             Assert.Equal(expected, await scope.ServiceProvider.GetRequiredService<IVariantFeatureManager>().IsEnabledAsync(name, Stop));
         }
+    }
+
+    [Fact]
+    public async Task With_the_connection_string_none_an_application_has_its_own_settings_and_flags_and_is_healthy()
+    {
+        using var app = new App("none", builder =>
+        {
+            builder.Configuration.AddInMemoryCollection([new("FeatureManagement:own", "true")]);
+            builder.AddQuicksilverConfiguration("absent").AddQuicksilverFeatureManagement("absent");
+        });
+        await app.Get<IServiceProvider>().WaitForQuicksilverAsync(Stop);
+        Assert.True(await app.Get<IFeatureManager>().IsEnabledAsync("own"));
+        Assert.Equal(HealthStatus.Healthy, (await app.Get<HealthCheckService>().CheckHealthAsync(Stop)).Status);
     }
 
     [Fact]
@@ -96,11 +109,11 @@ public sealed class FlagPackageTests(Node node)
     [Fact]
     public async Task A_prefix_without_a_slash_does_not_load_a_neighbouring_folder()
     {
-        await node.PutAsync("folders", ("prod/Title", "own"), ("prod-eu/Title", "other"), ("production/Port", "1"), ("prodMode", "fast"));
+        await node.PutAsync("folders", ("prod/Title", "own"), ("prod-eu/Title", "other"), ("prod_us/Port", "1"), ("prodDb/Mode", "fast"));
         using var app = new App(node.Url, "folders", options => options.Prefixes.Add("prod"));
         var values = app.Settings.AsEnumerable().Where(pair => pair.Value is not null && pair.Value != node.Url);
         Assert.DoesNotContain(values, pair => pair.Value is "other" or "1");
-        Assert.Equal(("own", "fast"), (app.Settings["Title"], app.Settings["Mode"]));
+        Assert.Equal(("own", "fast"), (app.Settings["Title"], app.Settings["Db:Mode"]));
     }
 
     private sealed class SignedIn : ITargetingContextAccessor

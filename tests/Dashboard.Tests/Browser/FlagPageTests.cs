@@ -83,10 +83,11 @@ public sealed class FlagPageTests(Browser browser, SharedCluster shared)
         await client.Catalog.CreateAsync("board-flags", cancellation: Stop);
         var flags = client.Keyspace("board-flags");
         await flags.PutAsync("sale", Sale, cancellation: Stop);
+        await flags.PutAsync("word", "on", cancellation: Stop);
         await flags.PutAsync("broken", """{"enabled":true""", cancellation: Stop);
         await flags.PutAsync("wishlist", "{ // since May\n\"enabled\": true }", cancellation: Stop);
         await using var site = await EnterAsync(mayWrite: true);
-        var page = await browser.EnterAsync(site, "/keyspaces/board-flags/flags", allowed: 412);
+        var page = await browser.EnterAsync(site, "/keyspaces/board-flags/flags", allowed: [412, 422]);
         await page.SeeAsync("<b>Big</b> sale");
         await page.SeeAsync("It is not valid JSON");
         await page.TypeAsync("Percentage of sale", "101");
@@ -106,6 +107,15 @@ public sealed class FlagPageTests(Browser browser, SharedCluster shared)
         Assert.All(["Winter", "12345678901234567890", "\"DefaultRolloutPercentage\":50"],
             part => Assert.Contains(part, saved, StringComparison.Ordinal));
 
+        Assert.Equal(0, (await shared.Cluster.QsAsync("hub", "guard", "set", "board-flags", "--valid-json", "--yes")).ExitCode);
+        await page.ClickAsync("word is on");
+        await page.ClickAsync("Save");
+        await page.SeeAsync("refuses this");
+        await page.MissAsync("may have happened");
+        await page.MissAsync("--override-guard");
+        await page.ClickAsync("Override the guard");
+        await page.MissAsync("With your change");
+
         await page.ClickAsync("Switch off broken");
         await page.ClickAsync("Save");
         await page.MissAsync("It is not valid JSON");
@@ -116,7 +126,7 @@ public sealed class FlagPageTests(Browser browser, SharedCluster shared)
         await page.ClickAsync("Try a user");
         await page.TypeAsync("User", "<i>bob</i>");
         await page.ClickAsync("Try this user");
-        await SeeOutcomesAsync(page, "td.outcome", "off,off,on");
+        await SeeOutcomesAsync(page, "td.outcome", "off,off,on,off");
         await page.TypeAsync("Find flags", "HLIS");
         await SeeOutcomesAsync(page, "td.outcome", "on");
         Assert.Equal(0, (await page.RunAsync("document.querySelectorAll('.flags input, .flags button, .flags i').length")).GetInt32());

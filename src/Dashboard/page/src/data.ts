@@ -128,6 +128,9 @@ export interface Attempt {
 
     /** Whether it is made although a guard of the keyspace refuses it. */
     overridesGuard?: boolean;
+
+    /** Whether it was sent before without a certain outcome. */
+    mayHaveHappened?: boolean;
 }
 
 /** @param base What was read; null for no key. */
@@ -145,7 +148,22 @@ export function newAttempt(base: Entry | null): Attempt {
  * @param base What was read; null for no key. Its metadata and the time when it expires stay.
  * @returns The new revision. Throws `Problem` with status 412 where somebody was faster.
  */
-export async function write(keyspace: string, key: KeyId, value: Uint8Array | null, base: Entry | null, { operation, ttl, overridesGuard }: Attempt): Promise<number> {
+export async function write(keyspace: string, key: KeyId, value: Uint8Array | null, base: Entry | null, attempt: Attempt): Promise<number> {
+    try {
+        return await send(keyspace, key, value, base, attempt);
+    } catch (error) {
+        // A node cannot know whether an operation id was sent before, so it calls a refusal uncertain. The page knows.
+        if (error instanceof Problem && error.status >= 400 && error.status < 500 && !attempt.mayHaveHappened) {
+            const advice = ' If it is meant, repeat it with --override-guard';
+            throw new Problem(error.status, error.title, isGuarded(error) ? error.message.split(advice)[0]! : error.message, 'NotCommitted');
+        }
+
+        attempt.mayHaveHappened = true;
+        throw error;
+    }
+}
+
+async function send(keyspace: string, key: KeyId, value: Uint8Array | null, base: Entry | null, { operation, ttl, overridesGuard }: Attempt): Promise<number> {
     const parameters = [value !== null && ttl !== null && fitsPath(key) ? `ttl=${ttl.toFixed(3)}` : '', overridesGuard ? 'overrideGuard' : ''].filter(one => one !== '').join('&');
     const condition: Record<string, string> = base === null ? { 'If-None-Match': '*' } : { 'If-Match': `"${base.revision}"` };
     let response: Response;
