@@ -14,7 +14,8 @@ usage() {
 
 explicit=off
 # What the tests run against, as Debian packages.
-packages=(publicsuffix strace curl nginx chromium-headless-shell protobuf-compiler protobuf-compiler-grpc python3-grpcio)
+packages=(publicsuffix strace curl nginx chromium-headless-shell fonts-liberation
+    protobuf-compiler protobuf-compiler-grpc libprotobuf-dev python3-grpcio python3-protobuf)
 if [ "${1:-}" = --soak ]; then
     explicit=only
     packages+=(nftables iproute2 libfaketime redis-server postgresql buildah podman runc wine wine64)
@@ -43,6 +44,8 @@ install_promtool() {
 # One by one if they cannot be installed together: a relative of Debian has only some of them.
 install_debian() {
     local install=(as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq) code=0 package
+    # With what Chromium recommends, there would be three times as many packages.
+    [ "$explicit" = off ] && install+=(--no-install-recommends)
     as_root apt-get update -qq || return
     command -v promtool >/dev/null || install_promtool || code=1
     "${install[@]}" "$@" && return $code
