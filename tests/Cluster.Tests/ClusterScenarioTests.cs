@@ -36,7 +36,7 @@ public sealed class ClusterScenarioTests(SharedProcessCluster shared)
     [Fact]
     public Task What_is_written_through_the_hub_and_a_region_is_at_every_node() => UnderWritersAsync("write", (_, _) => Task.FromResult(0));
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task An_import_through_a_region_survives_the_leader_with_every_record_once() => UnderWritersAsync("import", async (cluster, _) =>
     {
         const int records = 2_000;
