@@ -52,11 +52,8 @@ internal static class Pulse
             return false;
         }
 
-        using var enough = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var pause = Task.Delay(Period, time, enough.Token);
-        var isSilent = await Task.WhenAny(next, pause).ConfigureAwait(false) == pause;
-        await enough.CancelAsync().ConfigureAwait(false);
+        await next.WaitAsync(Period, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         stop.ThrowIfCancellationRequested();
-        return isSilent;
+        return !next.IsCompleted;
     }
 }

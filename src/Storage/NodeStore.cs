@@ -62,6 +62,7 @@ public sealed class NodeStore : IDisposable
 
     private volatile Database _database;
     private View _view;
+    private TaskCompletionSource? _nextView;
     private volatile StorageException? _failure;
     private int _disposed;
 
@@ -101,6 +102,16 @@ public sealed class NodeStore : IDisposable
 
     /// <summary>Where watches of applications wait: however many they are, replicas get their records.</summary>
     public RevisionWaiters Watches { get; }
+
+    /// <summary>Completes when a View is published after this call, whatever its revision and history. Take it before the current View.</summary>
+    internal Task NextView
+    {
+        get
+        {
+            var next = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            return (Interlocked.CompareExchange(ref _nextView, next, null) ?? next).Task;
+        }
+    }
 
     /// <summary>The write error after which nothing more is written, or null. Reads go on from the last View.</summary>
     public StorageException? Failure => _failure;
@@ -290,6 +301,7 @@ public sealed class NodeStore : IDisposable
         Polls.Publish(progress.Position.Revision, isRestart);
         Watches.Publish(progress.Position.Revision, isRestart);
         Waiters.Publish(progress.Position.Revision, isRestart);
+        Interlocked.Exchange(ref _nextView, null)?.SetResult();
     }
 
     /// <summary>A new database takes the place of the one that there is, which the caller releases. Throws nothing.</summary>

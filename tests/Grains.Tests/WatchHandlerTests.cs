@@ -19,6 +19,9 @@ public sealed class WatchHandlerTests : IDisposable
     private readonly Hub _asked = new();
     private readonly CancellationTokenSource _stopping = new();
 
+    /// <summary>If it is set, it answers all requests; otherwise each has a handler of its own.</summary>
+    private WatchHandler? _shared;
+
     public WatchHandlerTests() => _hub = new(_directory.Sub("hub"));
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
@@ -35,13 +38,17 @@ public sealed class WatchHandlerTests : IDisposable
             where TAnswer : class => new((TAnswer?)(object?)Forwarded);
     }
 
+    private WatchHandler NewHandler(NodeStore store, NodeRole role, TimeSpan pace)
+    {
+        var node = new NodeContext(NodeId.Parse("n-0"), role, RegionName.Parse("eu"), "eu:1", [], store, new HubLogClock(store, () => true, _time));
+        return new(node, new(node, _asked, new(), _time), new() { Stopping = _stopping.Token, Pace = pace }, _time);
+    }
+
     private ValueTask<WatchAnswer> Ask(
         KeyspaceId keyspace, LogPosition? after, string prefix = "", int maxBytes = 1_000_000, double seconds = 0, NodeStore? store = null, NodeRole role = NodeRole.Hub,
         ClusterUuid cluster = default, string? principal = null)
     {
-        store ??= _hub.Store;
-        var node = new NodeContext(NodeId.Parse("n-0"), role, RegionName.Parse("eu"), "eu:1", [], store, new HubLogClock(store, () => true, _time));
-        var watches = new WatchHandler(node, new(node, _asked, new(), _time), new() { Stopping = _stopping.Token }, _time);
+        var watches = _shared ?? NewHandler(store ?? _hub.Store, role, new WatchHandlerOptions().Pace);
         var request = new WatchRequest(
             new(ReadConsistency.Session, cluster, default, false) { OnBehalf = principal }, new(System.Text.Encoding.UTF8.GetBytes(prefix)), after, maxBytes, TimeSpan.FromSeconds(seconds));
         return watches.NextAsync(keyspace, request, (_, _) => throw new InvalidOperationException("The hub of the test calls nobody."), Stop);
@@ -232,6 +239,118 @@ public sealed class WatchHandlerTests : IDisposable
             "an answer when the time is over", Stop);
         Assert.Equal((ReadStatus.Ok, Here, 0), ((await ask).Status, (await ask).To, (await ask).Changes.Length));
         Assert.Equal(0, _hub.Store.Watches.Inside);
+    }
+
+    [Fact]
+    public async Task A_write_wakes_only_the_watches_that_follow_it_and_they_share_a_read()
+    {
+        _hub.JudgePrincipals();
+        _hub.ApplyOne(_hub.Commands.Create("other"));
+        KeyspaceId other;
+        using (var view = _hub.Store.AcquireView())
+        {
+            other = view.FindKeyspace(KeyspaceName.Parse("other"))!.Id;
+        }
+
+        _hub.ApplyOne(_hub.Allow("web", "read flags\n"));
+        var watches = _shared = NewHandler(_hub.Store, NodeRole.Hub, TimeSpan.Zero);
+        async Task WakesAsync(ReadOnlyMemory<byte> command, long expected)
+        {
+            var before = watches.Router.Woken;
+            Assert.True(_hub.ApplyOne(command).IsSuccess);
+            await Eventually.TrueAsync(() => watches.Router.Scanned == Here.Revision, "a scan of the write", Stop);
+            Assert.Equal(expected, watches.Router.Woken - before);
+        }
+
+        // Their cursors and principals differ.
+        var equal = new List<Task<WatchAnswer>>();
+        for (var i = 0; i < 20; i++)
+        {
+            equal.Add(Ask(HubStore.Flags, Here, "shop/", seconds: 3, principal: i % 2 == 0 ? "web" : null).AsTask());
+            await WakesAsync(_hub.Commands.Put(other, "shop/a", $"{i}"), 0);
+        }
+
+        var own = Enumerable.Range(0, 20).Select(i => Ask(HubStore.Flags, Here, $"app/{i}/", seconds: 3).AsTask()).ToList();
+        var (idle, dropped) = (Ask(HubStore.Flags, Here, "idle", seconds: 3).AsTask(), Ask(other, Here, "x", seconds: 3).AsTask());
+        var reads = watches.Reads.Count;
+        await WakesAsync(_hub.Commands.Put(HubStore.Flags, "shop", "v"), 0);
+        await WakesAsync(_hub.Commands.Put(HubStore.Flags, "app/20/a", "v"), 0);
+        await WakesAsync(_hub.Commands.Create("third"), 0);
+        Assert.Equal(reads, watches.Reads.Count);
+
+        await WakesAsync(_hub.Commands.Put(HubStore.Flags, "shop/a", "v"), 20);
+        Assert.All(await Task.WhenAll(equal), answer => Assert.Equal([$"{Here.Revision} shop/a=v"], Changes(answer)));
+        Assert.Equal(1, watches.Reads.Count - reads);
+
+        await WakesAsync(_hub.Commands.Put(HubStore.Flags, "app/1/a", "v"), 1);
+        await own[1];
+        reads = watches.Reads.Count;
+        await WakesAsync(_hub.Commands.Transaction(HubStore.Flags, [Mutation.DeletePrefix("app/")]), 19);
+        Assert.All(await Task.WhenAll(own), answer => Assert.NotEmpty(Changes(answer)));
+        Assert.Equal(1, watches.Reads.Count - reads);
+        await WakesAsync(_hub.Commands.Drop("other"), 1);
+        Assert.Equal(ReadStatus.KeyspaceDeleted, (await dropped).Status);
+
+        var revoked = Ask(HubStore.Flags, Here, "shop/", seconds: 3, principal: "web").AsTask();
+        await WakesAsync(_hub.Allow("web", "read flags/app/\n"), 1);
+        Assert.Equal(ReadStatus.Denied, (await revoked).Status);
+
+        // Its progress needs neither a read nor the records that it has passed.
+        _hub.Store.CutLog(Here.Revision.Next, Stop);
+        reads = watches.Reads.Count;
+        _time.Advance(TimeSpan.FromSeconds(3));
+        Assert.Equal((ReadStatus.Ok, Here, reads), ((await idle).Status, (await idle).To, watches.Reads.Count));
+    }
+
+    /// <summary>The clock stands still, so a watch that misses its wake-up waits for ever.</summary>
+    [Fact]
+    public async Task Watches_that_wait_while_others_write_get_every_change_once()
+    {
+        const int Writes = 600;
+        _shared = NewHandler(_hub.Store, NodeRole.Hub, TimeSpan.Zero);
+        string[] prefixes = ["", "k", "k1", "k1", "k2", "k3/", "l"];
+        var (start, written) = (Here, new List<string>());
+        var following = prefixes.Select(prefix => Task.Run(async () =>
+        {
+            var (at, heard) = (start, new List<string>());
+            while (heard.Count == 0 || !heard[^1].EndsWith("=end", StringComparison.Ordinal))
+            {
+                var answer = await Ask(HubStore.Flags, at, prefix, seconds: 3);
+                Assert.Equal(ReadStatus.Ok, answer.Status);
+                heard.AddRange(Changes(answer));
+                at = answer.To;
+            }
+
+            return heard;
+        })).ToList();
+        string[] keys = ["k1", "k2", "k3/", "l"];
+        var random = new Random(1);
+        for (var i = 0; i < Writes; i++)
+        {
+            var key = $"{keys[random.Next(keys.Length)]}{random.Next(3)}";
+            _hub.ApplyOne(_hub.Commands.Put(HubStore.Flags, key, $"{i}"));
+            written.Add($"{Here.Revision} {key}={i}");
+        }
+
+        _hub.ApplyOne(_hub.Commands.Transaction(HubStore.Flags, [.. keys.Select(key => Mutation.Put(key, "end"u8.ToArray()))]));
+        written.AddRange(keys.Select(key => $"{Here.Revision} {key}=end"));
+        foreach (var (prefix, heard) in prefixes.Zip(await Task.WhenAll(following).WaitAsync(Eventually.Deadline, Stop)))
+        {
+            Assert.Equal(written.Where(change => change.Split(' ')[1].StartsWith(prefix, StringComparison.Ordinal)), heard);
+        }
+    }
+
+    [Fact]
+    public async Task A_change_that_is_cut_from_the_log_before_it_was_scanned_is_an_error_and_not_progress()
+    {
+        var watches = _shared = NewHandler(_hub.Store, NodeRole.Hub, pace: TimeSpan.FromSeconds(1));
+        var ask = Ask(HubStore.Flags, Here, "k", seconds: 3).AsTask();
+        _hub.ApplyOne(_hub.Commands.Put(HubStore.Flags, "unrelated", "v"));
+        await Eventually.TrueAsync(() => watches.Router.Scanned == Here.Revision, "a router that pauses", Stop);
+        _hub.ApplyOne(_hub.Commands.Put(HubStore.Flags, "k", "v"));
+        _hub.Store.CutLog(Here.Revision.Next, Stop);
+        _time.Advance(TimeSpan.FromSeconds(3));
+        Assert.Equal(ReadStatus.TooOld, (await ask).Status);
     }
 
     [Fact]

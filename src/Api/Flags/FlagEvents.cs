@@ -1,4 +1,3 @@
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Client;
@@ -23,11 +22,11 @@ internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider tim
 
     public async Task RunAsync(HttpContext context, FlagCaller caller, FlagRoute route)
     {
-        var layers = route.Prefixes.Count == 0 ? AccessScope.All : new([.. route.Prefixes.Select(Encoding.UTF8.GetBytes)]);
         var isKept = _browsers.TryKeep(context);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.ApplicationStopping);
         var response = context.Response;
-        var watch = caller.Client.Keyspace(route.Keyspace).WatchAsync(new() { WithLargeValues = false }, stop.Token);
+        var options = new WatchOptions { Prefixes = route.Prefixes.Contains("") ? [] : [.. route.Prefixes.Select(Key.From)], WithLargeValues = false };
+        var watch = caller.Client.Keyspace(route.Keyspace).WatchAsync(options, stop.Token);
         long? told = null;
         try
         {
@@ -45,7 +44,7 @@ internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider tim
                 }
 
                 // The first one covers what changed between the provider's evaluation and this request, or while it was disconnected.
-                var isDue = told is not { } last || time.GetElapsedTime(last) >= MaxSilence || Affects(next, rights.Evaluates, layers);
+                var isDue = told is not { } last || time.GetElapsedTime(last) >= MaxSilence || Affects(next, rights.Evaluates);
                 told = isDue && (next is not null || told is not null) ? time.GetTimestamp() : told;
 
                 // The provider sends the tag with its evaluation, which may reach a node that lags.
@@ -66,14 +65,14 @@ internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider tim
         }
     }
 
-    private static bool Affects(WatchEvent? next, AccessScope scope, AccessScope layers) => next switch
+    private static bool Affects(WatchEvent? next, AccessScope scope) => next switch
     {
         null or WatchEvent.Progress => false,
         WatchEvent.Changed changed => changed.Changes.Any(change => change switch
         {
-            Change.Put put => scope.Include(put.Key.Span) && layers.Include(put.Key.Span),
-            Change.Deleted deleted => scope.Include(deleted.Key.Span) && layers.Include(deleted.Key.Span),
-            Change.PrefixDeleted deleted => scope.Overlaps(deleted.Prefix.Span) && layers.Overlaps(deleted.Prefix.Span),
+            Change.Put put => scope.Include(put.Key.Span),
+            Change.Deleted deleted => scope.Include(deleted.Key.Span),
+            Change.PrefixDeleted deleted => scope.Overlaps(deleted.Prefix.Span),
             _ => true,
         }),
         _ => true,

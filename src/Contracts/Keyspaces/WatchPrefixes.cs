@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Contracts;
 
 /// <summary>The keys that a watch selects.</summary>
-internal sealed class WatchPrefixes
+internal sealed class WatchPrefixes : IEquatable<WatchPrefixes>
 {
     private readonly ReadOnlyMemory<byte>[] _prefixes;
 
@@ -13,6 +13,8 @@ internal sealed class WatchPrefixes
     public ReadOnlySpan<ReadOnlyMemory<byte>> All => _prefixes;
 
     public int Count => _prefixes.Length;
+
+    public int Bytes => _prefixes.Sum(static prefix => prefix.Length);
 
     public ReadOnlyMemory<byte> this[int index] => _prefixes[index];
 
@@ -55,6 +57,30 @@ internal sealed class WatchPrefixes
         }
 
         return Of(prefixes);
+    }
+
+    public bool Equals(WatchPrefixes? other)
+    {
+        var isEqual = other?.Count == Count;
+        for (var i = 0; isEqual && i < Count; i++)
+        {
+            isEqual = this[i].Span.SequenceEqual(other![i].Span);
+        }
+
+        return isEqual;
+    }
+
+    public override bool Equals(object? obj) => Equals(obj as WatchPrefixes);
+
+    public override int GetHashCode()
+    {
+        var hash = new HashCode();
+        foreach (var prefix in _prefixes)
+        {
+            hash.AddBytes(prefix.Span);
+        }
+
+        return hash.ToHashCode();
     }
 
     /// <summary>All but the first, as <see cref="WatchRequest.MorePrefixes"/>.</summary>

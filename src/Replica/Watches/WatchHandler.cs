@@ -11,7 +11,7 @@ public sealed record WatchHandlerOptions
     /// <summary>Longest wait for a change. Default 3 s.</summary>
     public TimeSpan MaxWait { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Where only other keyspaces change, the log is not looked at more often than this for one watch. Default 10 ms.</summary>
+    /// <summary>Where only keys change that no watch follows, the log is not looked at more often than this. Default 10 ms.</summary>
     public TimeSpan Pace { get; init; } = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Records that are looked at for one answer, where none of their keys is wanted. Default 50,000.</summary>
@@ -22,12 +22,16 @@ public sealed record WatchHandlerOptions
 }
 
 /// <summary>
-/// Answers watches from this node's change log. It remembers nothing of a watch: each request says where it goes on, and the answer how far it
-/// went, so a watch can go on at any node.
+/// Answers watches from this node's change log. Between its requests it remembers nothing of a watch:
+/// each request says where it goes on, and the answer how far it went, so a watch can go on at any node.
 /// </summary>
 public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandlerOptions options, TimeProvider time)
 {
     private readonly AccessGate _access = new(node);
+
+    internal WatchRouter Router { get; } = new(node.Store, options, time);
+
+    internal ChangeReads Reads { get; } = new(options.MaxRecords);
 
     /// <param name="hub">Asks the hub the same.</param>
     public async ValueTask<WatchAnswer> NextAsync(
@@ -56,38 +60,61 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         var start = time.GetTimestamp();
         var wait = request.MaxWait < options.MaxWait ? request.MaxWait : options.MaxWait;
         var eventual = request.Requirement with { Consistency = ReadConsistency.Eventual };
-        using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, options.Stopping);
-        while (true)
+        for (Unchanged unchanged = default; ;)
         {
-            if (await WaitAsync(after, wait - time.GetElapsedTime(start), bound.Token).ConfigureAwait(false) == WaitResult.Full)
+            var left = wait - time.GetElapsedTime(start);
+            var watch = left > TimeSpan.Zero ? new WaitingWatch(keyspace, prefixes, after.Revision, request.Requirement.OnBehalf is not null) : null;
+            try
             {
-                return Refuse(ReadStatus.Overloaded, node.Answer(node.Store.Progress), null);
+                if (watch is not null)
+                {
+                    Router.Add(watch);
+                }
+
+                var (from, skipped) = (after, unchanged);
+                var answer = await reads.AnswerAsync(
+                    eventual, view => Judge(view, keyspace, request, prefixes) ?? Read(view, keyspace, request, prefixes, from, skipped),
+                    hub, Refuse, cancellation).ConfigureAwait(false);
+                if (answer.Status == ReadStatus.TooOld && node.Role != NodeRole.Hub && from.Revision.Next < node.Store.Progress.Oldest)
+                {
+                    // The hub may have what this node has cut, or never had: its log began with a copy.
+                    return await reads.ForwardAsync(hub, cancellation).ConfigureAwait(false)
+                        ?? Refuse(ReadStatus.Unavailable, answer.Context, $"{answer.Problem} The hub, which may have it, is unreachable.");
+                }
+
+                if (answer.Status != ReadStatus.Ok || answer.Changes.Length > 0 || watch is null)
+                {
+                    return answer;
+                }
+
+                if (options.Stopping.IsCancellationRequested)
+                {
+                    // Not an answer without changes: whoever gets that asks again at once.
+                    return Refuse(ReadStatus.Unavailable, answer.Context, "The node is shutting down.");
+                }
+
+                // A read that ended at its limit has not covered what the router had scanned.
+                (after, unchanged) = (answer.To, default);
+                if (answer.To.Revision < answer.Context.Position.Revision)
+                {
+                    continue;
+                }
+
+                if (!await TryWaitAsync(watch, left, cancellation).ConfigureAwait(false))
+                {
+                    return Refuse(ReadStatus.Overloaded, answer.Context, null);
+                }
+            }
+            finally
+            {
+                if (watch is not null)
+                {
+                    Router.Remove(watch);
+                }
             }
 
             cancellation.ThrowIfCancellationRequested();
-            var from = after;
-            var answer = await reads.AnswerAsync(
-                eventual, view => Judge(view, keyspace, request, prefixes) ?? Read(view, keyspace, request, prefixes, from), hub, Refuse, cancellation).ConfigureAwait(false);
-            if (answer.Status == ReadStatus.TooOld && node.Role != NodeRole.Hub && from.Revision.Next < node.Store.Progress.Oldest)
-            {
-                // The hub may have what this node has cut, or never had: its log began with a copy.
-                return await reads.ForwardAsync(hub, cancellation).ConfigureAwait(false)
-                    ?? Refuse(ReadStatus.Unavailable, answer.Context, $"{answer.Problem} The hub, which may have it, is unreachable.");
-            }
-
-            if (answer.Status != ReadStatus.Ok || answer.Changes.Length > 0 || time.GetElapsedTime(start) >= wait)
-            {
-                return answer;
-            }
-
-            if (options.Stopping.IsCancellationRequested)
-            {
-                // Not an answer without changes: whoever gets that asks again at once.
-                return Refuse(ReadStatus.Unavailable, answer.Context, "The node is shutting down.");
-            }
-
-            after = answer.To;
-            await Task.Delay(options.Pace, time, bound.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            (unchanged, wait) = (watch.Unchanged, watch.IsTimedOut ? TimeSpan.Zero : wait);
         }
     }
 
@@ -118,17 +145,17 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         return latest;
     }
 
-    private async ValueTask<WaitResult> WaitAsync(LogPosition after, TimeSpan wait, CancellationToken bound)
+    /// <summary>False if too many watches wait.</summary>
+    private async ValueTask<bool> TryWaitAsync(WaitingWatch watch, TimeSpan timeout, CancellationToken cancellation)
     {
-        try
+        if (!node.Store.Watches.TryEnter())
         {
-            return await node.Store.Watches.WaitAsync(after.Revision.Next, wait, time, bound).ConfigureAwait(false);
+            return false;
         }
-        catch (OperationCanceledException)
-        {
-            // The node stops, or the caller has gone: there is an answer all the same, or nobody to hear it.
-            return WaitResult.TimedOut;
-        }
+
+        await watch.WaitAsync(timeout, time, cancellation, options.Stopping).ConfigureAwait(false);
+        node.Store.Watches.Leave();
+        return true;
     }
 
     /// <summary>Where a new watch begins: behind everything that this View has.</summary>
@@ -136,7 +163,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         ? Refuse(missing == ReadStatus.KeyspaceDeleted ? ReadStatus.KeyspaceNotFound : missing, node.Answer(view.Progress), null)
         : Answer(view, request, default, view.Position);
 
-    private WatchAnswer Read(View view, KeyspaceId keyspace, WatchRequest request, WatchPrefixes prefixes, LogPosition after)
+    private WatchAnswer Read(View view, KeyspaceId keyspace, WatchRequest request, WatchPrefixes prefixes, LogPosition after, Unchanged unchanged)
     {
         var position = view.Position;
         if (after.History.Replaces(position.History) && !node.Store.Fence.IsDismissed(after.History))
@@ -160,58 +187,51 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
             return Refuse(missing, node.Answer(view.Progress), null);
         }
 
-        if (after.Revision.Next < view.Progress.Oldest)
+        var from = unchanged.Skip(after.Revision, view);
+        if (from >= position.Revision)
         {
-            return Refuse(ReadStatus.TooOld, node.Answer(view.Progress), $"The changes after revision {after.Revision} are no longer in the change log; it starts at {view.Progress.Oldest}.") with
-            {
-                Oldest = view.Progress.Oldest,
-            };
+            return Answer(view, request, default, position);
         }
 
-        var changes = new ByteWriter(1024);
-        var authors = new ByteWriter(16);
-        var guards = new ByteWriter(0);
-        var to = position.Revision;
-        var left = options.MaxRecords;
-        long read = 0;
-        long elsewhere = 0;
-        var most = Math.Clamp(request.MaxBytes, 1, Limits.MaxBatchBytes);
-        using var records = view.OpenChanges(keyspace);
-        if (request.Requirement.OnBehalf is { } principal
-            && ReadableSince(view, principal, keyspace, prefixes, after.Revision.Next) is var since && after.Revision.Next < since && records.Seek(after.Revision.Next) && records.Record.Header.Revision < since)
+        if (FindTooOld(view, keyspace, request, prefixes, from) is { } refusal)
         {
-            // As for the past: it may be what he was not to read. His cursor goes on where the keyspace has not changed in between.
-            return Refuse(ReadStatus.TooOld, node.Answer(view.Progress), $"'{principal}' may read this since revision {since}; earlier changes are not shown.") with { Oldest = since };
+            return refusal;
         }
 
-        for (var more = records.Seek(after.Revision.Next); more; more = records.Next())
-        {
-            if (ChangeBlock.TryPackBelow(records.Record, prefixes.All, withValues: true, changes, ref elsewhere) && request is { WithAuthors: true, Requirement.OnBehalf: null })
-            {
-                authors.WriteVarint(records.Record.Header.LogTime.Value);
-                authors.WriteBytes(records.Record.Principal);
-                if (!records.Record.OverriddenGuards.IsEmpty)
-                {
-                    guards.WriteVarint(records.Record.Header.Revision.Value);
-                    guards.WriteBytes(records.Record.OverriddenGuards);
-                }
-            }
-
-            read += records.Record.MutationBytes.Length;
-            if (changes.Length + elsewhere >= most || read >= Limits.MaxReadBytes || --left == 0)
-            {
-                to = records.Record.Header.Revision;
-                break;
-            }
-        }
-
-        var answer = Answer(view, request, new(changes.WrittenMemory), position with { Revision = to });
-        if (changes.Length > 0 && view.Progress.HasStubs)
+        var withAuthors = request is { WithAuthors: true, Requirement.OnBehalf: null };
+        var page = Reads.Read(view, new(keyspace, from, prefixes, Math.Clamp(request.MaxBytes, 1, Limits.MaxBatchBytes), withAuthors));
+        var answer = Answer(view, request, page.Changes, position with { Revision = page.To });
+        if (page.Changes.Length > 0 && view.Progress.HasStubs)
         {
             node.Values?.Admission.OnWatched(view, keyspace, request, answer);
         }
 
-        return answer with { Authors = new(authors.WrittenMemory), Guards = new(guards.WrittenMemory) };
+        return answer with { Authors = page.Authors, Guards = page.Guards };
+    }
+
+    /// <summary>The refusal if the changes after a revision are no longer there, or are from before the caller's rights.</summary>
+    private WatchAnswer? FindTooOld(View view, KeyspaceId keyspace, WatchRequest request, WatchPrefixes prefixes, Revision after)
+    {
+        var oldest = view.Progress.Oldest;
+        if (after.Next < oldest)
+        {
+            var problem = $"The changes after revision {after} are no longer in the change log; it starts at {oldest}.";
+            return Refuse(ReadStatus.TooOld, node.Answer(view.Progress), problem) with { Oldest = oldest };
+        }
+
+        var principal = request.Requirement.OnBehalf;
+        var since = principal is null ? Revision.None : ReadableSince(view, principal, keyspace, prefixes, after.Next);
+        if (after.Next >= since)
+        {
+            return null;
+        }
+
+        // As for the past: it may be what the principal was not to read. The cursor goes on if the keyspace has not changed in between.
+        using var records = view.OpenChanges(keyspace);
+        var hidden = $"'{principal}' may read this since revision {since}; earlier changes are not shown.";
+        return records.Seek(after.Next) && records.Record.Header.Revision < since
+            ? Refuse(ReadStatus.TooOld, node.Answer(view.Progress), hidden) with { Oldest = since }
+            : null;
     }
 
     /// <summary>Why there is no such keyspace here; null where there is.</summary>

@@ -57,13 +57,11 @@ public sealed class RevisionWaiters(int capacity)
                 return WaitResult.Reached;
             }
 
-            if (_inside >= capacity)
+            if (!TryEnter())
             {
-                _refused++;
                 return WaitResult.Full;
             }
 
-            _inside++;
             waiter = new(TaskCreationOptions.RunContinuationsAsynchronously);
             _waiting.Enqueue(waiter, revision.Value);
         }
@@ -78,6 +76,30 @@ public sealed class RevisionWaiters(int capacity)
         finally
         {
             Leave(waiter);
+        }
+    }
+
+    /// <summary>Counts a caller that waits for something else than a revision, until <see cref="Leave()"/>. False if the room is full.</summary>
+    internal bool TryEnter()
+    {
+        lock (_gate)
+        {
+            if (_inside >= capacity)
+            {
+                _refused++;
+                return false;
+            }
+
+            _inside++;
+            return true;
+        }
+    }
+
+    internal void Leave()
+    {
+        lock (_gate)
+        {
+            _inside--;
         }
     }
 
