@@ -26,7 +26,8 @@ root.SetAction(async (parsed, stop) =>
     var time = TimeProvider.System;
     int[] threadCounts = [1, 2];
     string[] ways = ["TryGet", "RocksDB", "LMDB"];
-    (string Name, int Keys, double Goal)[] spreads = [("any key", count, 0.85), ("a hot key", Math.Clamp(parsed.GetValue(hotKeys), 1, count), 8)];
+    (string Name, int Keys, (string Peer, double Ratio) Goal)[] spreads =
+        [("any key", count, ("LMDB", 1.5)), ("a hot key", Math.Clamp(parsed.GetValue(hotKeys), 1, count), ("RocksDB", 8))];
     static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
     var rawOptions = NativeCall.Api.rocksdb_readoptions_create();
     try
@@ -40,6 +41,19 @@ root.SetAction(async (parsed, stop) =>
         var duration = TimeSpan.FromSeconds(parsed.GetValue(seconds));
         using var lmdb = new Lmdb(Directory.CreateDirectory(Path.Combine(directory, "lmdb")).FullName, all, size);
         lmdb.Fill(seed: 1);
+
+        Console.WriteLine(Text($"heap before reads: {GC.GetTotalMemory(forceFullCollection: true) >> 20} MiB"));
+
+        // Each read of a row that the cache lacks brings it in, as in an application.
+        var filling = time.GetTimestamp();
+        for (var (before, seed) = (-1, 1_000); database.Hot.Count > before && database.Hot.Count < 0.99 * count; seed++)
+        {
+            before = database.Hot.Count;
+            Cell.Measure(1, TimeSpan.FromSeconds(0.5), () => new TryGetReader(keyspace, all, size), count, 1, seed, time);
+        }
+
+        Console.WriteLine(Text($"{database.Hot.Count:N0} rows in the row cache after {time.GetElapsedTime(filling).TotalSeconds:0.0} s of reads by one thread"));
+        Console.WriteLine(Text($"heap with these rows: {GC.GetTotalMemory(forceFullCollection: true) >> 20} MiB"));
 
         // One for each round.
         var cells = new Dictionary<(string Spread, int Threads, string Way), List<Cell>>();
@@ -64,11 +78,11 @@ root.SetAction(async (parsed, stop) =>
             foreach (var (threads, peer) in from threads in threadCounts from peer in ways.Skip(1) select (threads, peer))
             {
                 var what = $"embedded TryGet of {spread}, {threads} {(threads == 1 ? "thread" : "threads")}";
-                ratios.Add(Ratio.Of(what, peer, Rates(threads, "TryGet", threads, peer), peer == "RocksDB" ? goal : null));
+                ratios.Add(Ratio.Of(what, peer, Rates(threads, "TryGet", threads, peer), peer == goal.Peer ? goal.Ratio : null));
                 Console.WriteLine(ratios[^1]);
             }
 
-            Console.WriteLine($"{spread}, 2 threads to 1: {string.Join(", ", ways.Select(way => Text($"{way} {Middle(Rates(2, way, 1, way)):0.00}")))} (goal for TryGet 1.8)");
+            Console.WriteLine($"{spread}, 2 threads to 1: {string.Join(", ", ways.Select(way => Text($"{way} {Ratio.MedianOf(Rates(2, way, 1, way)):0.00}")))} (goal for TryGet 1.8)");
             Console.WriteLine(Text($"{spread}, allocated for a TryGet: {threadCounts.SelectMany(threads => cells[(spread, threads, "TryGet")]).Max(cell => cell.BytesPerRead):0.00} bytes (goal 0)"));
         }
 
@@ -83,12 +97,6 @@ root.SetAction(async (parsed, stop) =>
     {
         NativeCall.Api.rocksdb_readoptions_destroy(rawOptions);
         Directory.Delete(directory, recursive: true);
-    }
-
-    static double Middle(IEnumerable<double> values)
-    {
-        var sorted = values.Order().ToList();
-        return sorted[sorted.Count / 2];
     }
 });
 return await root.Parse(args).InvokeAsync();

@@ -39,11 +39,7 @@ internal static class Comparison
         AnsiConsole.Write(table);
     }
 
-    public static double Median(IEnumerable<double> values)
-    {
-        var sorted = values.Order().ToList();
-        return sorted[sorted.Count / 2];
-    }
+    public static double Median(IEnumerable<double> values) => Results.Ratio.MedianOf(values);
 
     public static string Ratios(List<double> ratios) => ratios.Count == 0
         ? ""

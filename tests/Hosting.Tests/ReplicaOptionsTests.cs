@@ -62,6 +62,7 @@ public sealed class ReplicaOptionsTests : IDisposable
         RefusedMessage("ReturnAfter", options => options.ReturnAfter = TimeSpan.Zero);
         RefusedMessage("RetentionMaxAge", options => options.RetentionMaxAge = TimeSpan.Zero);
         Assert.Contains("is '1': use a whole number from 8388608 to 1099511627776", RefusedMessage("BlockCacheBytes", options => options.BlockCacheBytes = 1), StringComparison.Ordinal);
+        RefusedMessage("HotRows", options => options.HotRows = -1);
         RefusedMessage("MaxWaiters", options => options.MaxWaiters = 0);
         RefusedMessage("ScrubBytesPerSecond", options => options.ScrubBytesPerSecond = -1);
         RefusedMessage("RetentionMaxBytes", options => options.RetentionMaxBytes = 1_000);

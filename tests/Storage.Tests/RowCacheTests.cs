@@ -1,4 +1,5 @@
 using System.Text;
+using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -24,6 +25,32 @@ public sealed class RowCacheTests : IDisposable
     {
         using var row = view.Get(keyspace, Encoding.UTF8.GetBytes(key));
         return row.Found ? $"{row.Row.Revision} {Encoding.UTF8.GetString(row.Row.Value)}" : null;
+    }
+
+    [Theory]
+    [InlineData(1_000, true)]
+    [InlineData(100, false)]
+    public void Missed_rows_enter_without_a_pause_only_while_there_is_room(int capacity, bool isQuick)
+    {
+        var time = new FakeTimeProvider();
+        using var hub = new HubStore(_directory.Sub("hub"), hotRows: capacity);
+        hub.ApplyOne(hub.Commands.Transaction(HubStore.Flags, [.. Enumerable.Range(0, 400).Select(i => Mutation.Put($"k{i}", "v"u8.ToArray()))]));
+        using var admitter = new RowAdmitter(hub.Store, time);
+        using var view = hub.Store.AcquireView();
+        void Miss(int from, int count)
+        {
+            foreach (var i in Enumerable.Range(from, count))
+            {
+                view.GetCached(HubStore.Flags, Encoding.UTF8.GetBytes($"k{i}"), admitter).Dispose();
+            }
+        }
+
+        Miss(0, 300);
+        time.Advance(RowAdmitter.Period);
+        Miss(399, 1);
+        Miss(399, 1);
+        time.Advance(RowAdmitter.FillPeriod);
+        Assert.Equal(isQuick, Read(view, HubStore.Flags, "k399").IsHot);
     }
 
     [Theory]

@@ -18,7 +18,14 @@ internal sealed record Ratio(string What, string Against, double Median, double 
     public static Ratio Of(string what, string against, IEnumerable<double> rounds, double? goal = null, bool isTime = false)
     {
         var sorted = rounds.Select(ratio => Math.Round(ratio, 4)).Order().ToList();
-        return new(what, against, sorted[sorted.Count / 2], sorted[0], sorted[^1], goal, isTime);
+        return new(what, against, MedianOf(sorted), sorted[0], sorted[^1], goal, isTime);
+    }
+
+    /// <summary>Of an even number of values, the mean of the two in the middle.</summary>
+    public static double MedianOf(IEnumerable<double> values)
+    {
+        var sorted = values.Order().ToList();
+        return (sorted[(sorted.Count - 1) / 2] + sorted[sorted.Count / 2]) / 2;
     }
 
     public string Range() => string.Create(CultureInfo.InvariantCulture, $"{Median:0.00} ({Lowest:0.00} to {Highest:0.00})");

@@ -118,7 +118,7 @@ public sealed record NodeSettings
     /// eightieth of it, with the largest that enter a fifteenth, where it is more than the least. Reads of 64 rows that are all there are three
     /// to four times as fast (docs/performance.md).
     /// </summary>
-    public static int DefaultHotRows { get; } = (int)Math.Clamp(MemoryPlan.AvailableBytes >> 14, 20_000, 2_000_000);
+    public static int DefaultHotRows { get; } = Storage.RowCache.CapacityFor(MemoryPlan.AvailableBytes);
 
     /// <summary>In a sharded region: most disk space for fetched values of shards that the node does not own, bytes; 0 for none. Default 1 GiB.</summary>
     public long CacheMaxBytes { get; init; } = 1L << 30;

@@ -47,6 +47,12 @@ public sealed class QuicksilverReplicaOptions
     public long BlockCacheBytes { get; set; } = 64L << 20;
 
     /// <summary>
+    /// About how many of the rows that are read most are kept in the application's heap; a row counts once for each KiB. Null, the default:
+    /// one for each 16 KiB of the memory that the heap may use, 20,000 to 2,000,000. 0 to 10,000,000; 0: none.
+    /// </summary>
+    public int? HotRows { get; set; }
+
+    /// <summary>
     /// With less free disk space than this, in bytes, the replica pauses replication and is not ready. Null, the default: 1/20 of the disk, at most
     /// 512 MiB. 0 to 1 PiB; 0: off.
     /// </summary>
@@ -138,6 +144,7 @@ public sealed class QuicksilverReplicaOptions
         Require(nameof(ReturnAfter), ReturnAfter, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
         Require(nameof(RetentionMaxAge), RetentionMaxAge, TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
         Require(nameof(BlockCacheBytes), BlockCacheBytes, 8L << 20, 1L << 40);
+        Require(nameof(HotRows), HotRows ?? 0, 0, 10_000_000);
         Require(nameof(MinFreeDiskBytes), MinFreeDiskBytes ?? 0, 0, 1L << 50);
         Require(nameof(MaxWaiters), MaxWaiters, 1, 10_000_000);
         Require(nameof(ScrubBytesPerSecond), ScrubBytesPerSecond, 0, 1L << 40);
@@ -146,6 +153,7 @@ public sealed class QuicksilverReplicaOptions
         {
             Certificate = Certificate is null ? null : CertificateFiles.Of(Certificate, CertificateKey, Authorities),
             BlockCacheBytes = BlockCacheBytes,
+            HotRows = HotRows ?? Storage.RowCache.CapacityFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
             MinFreeDiskBytes = MinFreeDiskBytes,
             MaxWaiters = MaxWaiters,
             Patience = Patience,

@@ -5,14 +5,20 @@ namespace Quicksilver.Storage;
 
 /// <summary>
 /// Brings rows into the <see cref="RowCache"/> for readers that must not allocate. They only note a key; a timer reads the noted rows and offers them. That also
-/// bounds the garbage that reads of more rows than the cache holds can cause. Safe for concurrent use.
+/// bounds the garbage that reads of more rows than the cache holds can cause. While the cache has room, rows stay and make no garbage, so
+/// the timer runs as often as it can. Safe for concurrent use.
 /// </summary>
 internal sealed class RowAdmitter : IDisposable
 {
     /// <summary>Of the keys of one period. Further ones are noted when they are read again.</summary>
     private const int BufferBytes = 16 << 10;
 
+    private const int FillingRows = 8;
+
     public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Instead of <see cref="Period"/>, while the cache has room and readers miss many rows.</summary>
+    public static readonly TimeSpan FillPeriod = TimeSpan.FromMilliseconds(1);
 
     private readonly NodeStore _store;
     private readonly ITimer _timer;
@@ -58,7 +64,10 @@ internal sealed class RowAdmitter : IDisposable
         {
             try
             {
-                Offer(_noted.AsSpan(0, _length));
+                if (Offer(_noted.AsSpan(0, _length)))
+                {
+                    _timer.Change(FillPeriod, Period);
+                }
             }
             catch (Exception e) when (e is StorageException or ObjectDisposedException)
             {
@@ -71,9 +80,11 @@ internal sealed class RowAdmitter : IDisposable
         }
     }
 
-    private void Offer(ReadOnlySpan<byte> noted)
+    /// <summary>Returns whether the cache is filling quickly: it has grown by many rows, and still has room.</summary>
+    private bool Offer(ReadOnlySpan<byte> noted)
     {
         using var view = _store.AcquireView();
+        var before = view.Database.Hot.Count;
         while (!noted.IsEmpty)
         {
             var dataKey = noted.Slice(sizeof(ushort), BinaryPrimitives.ReadUInt16LittleEndian(noted));
@@ -88,6 +99,8 @@ internal sealed class RowAdmitter : IDisposable
                 }
             }
         }
+
+        return view.Database.Hot is { HasRoom: true } hot && hot.Count - before >= FillingRows;
     }
 
     public void Dispose() => _timer.Dispose();

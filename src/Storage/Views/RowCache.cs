@@ -86,11 +86,16 @@ internal sealed class RowCache
         _seen = sets == 0 ? [] : new uint[Math.Max(MinSeenSlots, BitOperations.RoundUpToPowerOf2((uint)capacity))];
     }
 
+    /// <summary>The default capacity for a process that may use so much memory. Full of the largest rows, it takes a sixteenth of that.</summary>
+    public static int CapacityFor(long memoryBytes) => (int)Math.Clamp(memoryBytes / (16 * UnitBytes), 20_000, 2_000_000);
+
     /// <summary>False where none are kept: then there is no need to ask.</summary>
     public bool IsOn => _sets.Length > 0;
 
     /// <summary>Rows that are here now, in <see cref="UnitBytes"/>; also those that are not found any more.</summary>
     public int Count => Volatile.Read(ref _count);
+
+    public bool HasRoom => Count < _capacity;
 
     private struct Set
     {
@@ -172,7 +177,7 @@ internal sealed class RowCache
         }
 
         var set = SetOf(hash);
-        var hasRoom = Count < _capacity && FreePlaceOf(set) >= 0;
+        var hasRoom = HasRoom && FreePlaceOf(set) >= 0;
         if (!hasRoom && IsFirst(hash))
         {
             return;
@@ -209,7 +214,7 @@ internal sealed class RowCache
     }
 
     /// <summary>True if an offer of a row that is not here would be taken. Counts as a read of it.</summary>
-    public bool Wants(ulong hash, int bytes) => IsOn && bytes <= MaxRowBytes && (!IsFirst(hash) || Count < _capacity);
+    public bool Wants(ulong hash, int bytes) => IsOn && bytes <= MaxRowBytes && (!IsFirst(hash) || HasRoom);
 
     private int FreePlaceOf(int set) => Array.IndexOf(_tags, 0u, set * Ways, Ways);
 
