@@ -1,5 +1,6 @@
 # For the scripts beside it: builds, and starts three hub nodes and the regions eu and us, whose data goes with them at the end.
 # Sets load and data, and has gateway NODE and memory WHEN. $1: where the data is to lie, by default below /tmp.
+# QS_NODE names the executable of another build of the node, to compare with it.
 directory="$(mktemp -d "${1:-/tmp}/quicksilver-bench-XXXXXX")"
 data="$directory/cluster"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
@@ -16,4 +17,4 @@ memory() {
 }
 
 trap './infra/local/cluster.sh down --data "$data" >/dev/null || true; rm -rf "$directory"' EXIT
-./infra/local/cluster.sh up --data "$data" >/dev/null
+./infra/local/cluster.sh up --data "$data" ${QS_NODE:+--executable "$QS_NODE"} >/dev/null

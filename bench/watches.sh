@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
-# Measures 5,000 applications that load and follow a keyspace over HTTP at one node of a region: the node's memory, and the time until all have a put.
-# Starts three hub nodes and two regions on this machine. Options go to the load generator: --count 5000, --keys 1000, --puts 20.
+# Measures 5,000 applications that load and follow a keyspace over HTTP at one node of a region: the node's memory, its CPU beside puts
+# that they do not follow, and the time until all have a put.
+# Starts three hub nodes and two regions on this machine. Options go to the load generator: --count 5000, --keys 1000, --puts 20,
+# --unrelated 20, --distinct. QS_NODE=FILE measures another build of the node.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 options=("$@")

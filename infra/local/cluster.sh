@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A cluster of separate processes on this machine.
 #   infra/local/cluster.sh up [--hubs 3] [--regions eu,us] [--replicas-per-region 1] [--sharded REGION] [--data DIR] [--base-port N] [--tls] [--image NAME]
+#       [--executable FILE]
 #   infra/local/cluster.sh down [--data DIR]
 #   infra/local/cluster.sh restart NODE [--data DIR]
 # DIR/cluster.json lists the nodes; logs are under DIR/logs.

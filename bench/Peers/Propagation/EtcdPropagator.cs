@@ -39,6 +39,7 @@ internal sealed class EtcdPropagator(TimeProvider time) : IPropagator
 
     public async Task<(TimeSpan Acknowledged, TimeSpan Visible)> PutAsync(string key, byte[] value, CancellationToken stop)
     {
+        await Task.Delay(QuicksilverPropagator.Pause, time, stop);
         var sent = time.GetTimestamp();
         await _peer.Client.PutAsync(new() { Key = ByteString.CopyFromUtf8("p/" + key), Value = ByteString.CopyFrom(value) }, cancellationToken: stop);
         var acknowledged = time.GetElapsedTime(sent);

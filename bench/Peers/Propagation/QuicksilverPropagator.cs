@@ -8,6 +8,9 @@ namespace Quicksilver.Peers.Propagation;
 /// <summary>A hub of three and a region, processes of their own; put through the leader, a read that waits at the region.</summary>
 internal sealed class QuicksilverPropagator(string executable, TimeProvider time) : IPropagator
 {
+    /// <summary>Before each put, for the read to reach its node. Peers pause too, because an idle process answers more slowly.</summary>
+    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(3);
+
     private LocalCluster? _cluster;
     private QuicksilverClient? _hub;
     private QuicksilverClient? _region;
@@ -43,7 +46,7 @@ internal sealed class QuicksilverPropagator(string executable, TimeProvider time
         // Nobody else writes: the next revision is this put's.
         var position = _hub!.Session!.Value.Position;
         var seen = ReadAsync(key, position with { Revision = position.Revision.Next }, stop);
-        await Task.Delay(TimeSpan.FromMilliseconds(3), time, stop);
+        await Task.Delay(Pause, time, stop);
         var sent = time.GetTimestamp();
         await _hub.Keyspace("p").PutAsync(key, value, cancellation: stop);
         var acknowledged = time.GetElapsedTime(sent);

@@ -9,10 +9,11 @@ var sharded = new Option<string?>("--sharded") { Description = "A region to shar
 var basePort = new Option<int>("--base-port") { Description = "First of the ports used, four per node.", DefaultValueFactory = _ => ClusterOptions.DefaultBasePort };
 var tls = new Option<bool>("--tls") { Description = "Gives all nodes certificates, and refuses connections without one." };
 var image = new Option<string?>("--image") { Description = "Starts the nodes as containers of this image, with podman or docker, instead of as processes of this build." };
+var executable = new Option<string?>("--executable") { Description = "Starts the nodes of a new cluster from this program, such as another release." };
 var name = new Argument<string>("node") { Description = "Name of the node, for example hub-0." };
 var timeout = TimeSpan.FromSeconds(60);
 
-var up = new Command("up", "Starts a cluster, or what of it does not run, and returns when all nodes are ready.") { hubs, regions, replicas, sharded, data, basePort, tls, image };
+var up = new Command("up", "Starts a cluster, or what of it does not run, and returns when all nodes are ready.") { hubs, regions, replicas, sharded, data, basePort, tls, image, executable };
 up.SetAction(async (parsed, cancellation) =>
 {
     var directory = parsed.GetRequiredValue(data);
@@ -26,6 +27,7 @@ up.SetAction(async (parsed, cancellation) =>
         BasePort = parsed.GetValue(basePort),
         Tls = parsed.GetValue(tls),
         Image = parsed.GetValue(image),
+        Executable = parsed.GetValue(executable) is { } program ? Path.GetFullPath(program) : null,
     };
     var exists = File.Exists(Path.Combine(directory, "cluster.json"));
     var cluster = exists ? LocalCluster.Open(directory, TimeProvider.System) : LocalCluster.Create(wanted, TimeProvider.System);
