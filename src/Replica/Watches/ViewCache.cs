@@ -37,7 +37,20 @@ internal sealed class ViewCache<TKey, TValue>(long maxBytes, Func<View, TKey, TV
             }
         }
 
-        return value.Value;
+        try
+        {
+            return value.Value;
+        }
+        catch (StorageException)
+        {
+            // The next caller tries again: on a quiet node this View can stay for long.
+            lock (_gate)
+            {
+                _values.Remove(key);
+            }
+
+            throw;
+        }
     }
 
     /// <summary>The first caller holds its View until the value exists, whichever caller computes it.</summary>

@@ -93,10 +93,12 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
                     return Refuse(ReadStatus.Unavailable, answer.Context, "The node is shutting down.");
                 }
 
-                // A read that ended at its limit has not covered what the router had scanned.
+                // A read that ended at its limit has not covered what the router had scanned. Other calls run between two pages.
                 (after, unchanged) = (answer.To, default);
                 if (answer.To.Revision < answer.Context.Position.Revision)
                 {
+                    cancellation.ThrowIfCancellationRequested();
+                    await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
                     continue;
                 }
 

@@ -120,9 +120,9 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
                 WakeAll(view.Progress);
             }
         }
-        catch (Exception e) when (e is StorageException or MalformedDataException or ObjectDisposedException)
+        catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // A watch that needs the damaged record reports it.
+            // Each watch reads for itself, and reports the cause if it concerns it.
             lock (_gate)
             {
                 WakeAll(store.Progress);
@@ -145,7 +145,7 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
         }
 
         var access = view.FindKeyspace(AccessPolicy.Keyspace)?.Id;
-        var records = 0L;
+        var (records, chains) = (0L, new KeyspaceChains());
         using var log = view.OpenLog();
         for (var more = log.Seek(after.Next); more && log.Revision <= last; more = log.Next())
         {
@@ -155,13 +155,24 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
                 return false;
             }
 
+            // Cursors move past the records of their keyspace without reading them, so these are checked as a watch would.
+            var record = RecordView.Parse(log.Record);
+            record = IsWatched(record.Header.Keyspace) ? chains.Check(view, log.Record, log.Revision) : record;
             lock (_gate)
             {
-                Route(view, RecordView.Parse(log.Record), access);
+                Route(view, record, access);
             }
         }
 
         return !progress.Subscription.IsAll || records == last.Value - after.Value;
+    }
+
+    private bool IsWatched(KeyspaceId keyspace)
+    {
+        lock (_gate)
+        {
+            return _byKeyspace.ContainsKey(keyspace);
+        }
     }
 
     private void Route(View view, in RecordView record, KeyspaceId? access)
