@@ -105,7 +105,7 @@ internal sealed class FlagSet(SourcePlan plan)
             return null;
         }
 
-        var flag = Flag.Read(name, row.Text, isLimited: false);
+        var flag = Flag.Read(name, row.Text, isInApplication: true);
         return new(row, layer, flag, flag.Fault?.WithoutValues);
     }
 

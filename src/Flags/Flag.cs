@@ -17,6 +17,9 @@ internal sealed class Flag
     /// <summary>Null if the text is not a JSON object. Never changed: an edit parses the text again.</summary>
     public FlagDocument? Document { get; private init; }
 
+    /// <summary>Null if the flag is not a JSON object, or too large for a form.</summary>
+    public FlagForm? Form => Document is { } document && document.FindExcess() is null ? FlagForm.Of(document) : null;
+
     /// <summary>What the library evaluates. Null if the flag has a <see cref="Fault"/>.</summary>
     public FeatureDefinition? Definition { get; private init; }
 
@@ -48,22 +51,22 @@ internal sealed class Flag
     public IReadOnlyList<string> Warnings => FlagWarnings.Of(this);
 
     /// <param name="text">Null for a value that is not text.</param>
-    /// <param name="isLimited">False in an application, which may spend its own time on a definition of any size.</param>
-    public static Flag Read(string name, string? text, bool isLimited = true)
+    /// <param name="isInApplication">An application may spend its own time on a definition of any size, and gets all of it.</param>
+    public static Flag Read(string name, string? text, bool isInApplication = false)
     {
         FlagDocument? document = null;
         try
         {
             document = FlagDocument.Parse(text);
-            var tooLarge = isLimited ? document.FindExcess() : null;
+            var tooLarge = isInApplication ? null : document.FindExcess();
             if (!document.IsEnabled)
             {
                 return tooLarge is null
-                    ? ReadOff(name, document)
+                    ? ReadOff(name, document, isInApplication)
                     : new(name) { Document = document, FaultWhenOn = tooLarge, Definition = DefinitionParser.Off(name) };
             }
 
-            var rules = tooLarge is null ? FlagRules.Read(name, document) : throw tooLarge;
+            var rules = tooLarge is null ? FlagRules.Read(name, document, isInApplication) : throw tooLarge;
             return new(name) { Document = document, Rules = rules, Definition = rules.Definition };
         }
         catch (InvalidFlagException e)
@@ -75,11 +78,11 @@ internal sealed class Flag
     public static Flag Invalid(string name, string problem) => new(name) { Fault = new(problem) };
 
     /// <summary>Invariant: a flag that is off is valid whatever its other fields are, so switching it off always takes effect.</summary>
-    private static Flag ReadOff(string name, FlagDocument document)
+    private static Flag ReadOff(string name, FlagDocument document, bool isInApplication)
     {
         try
         {
-            var rules = FlagRules.Read(name, document);
+            var rules = FlagRules.Read(name, document, isInApplication);
             return new(name) { Document = document, Rules = rules, Definition = DefinitionParser.Disabled(rules.Definition) };
         }
         catch (InvalidFlagException e)

@@ -27,6 +27,7 @@ using Program = shop::Program;
 /// Goal: the packages fit into an application with users and tests. Method: the sample Shop under <c>WebApplicationFactory</c>, and
 /// the application of getting started, at one test server.
 /// </summary>
+[Collection(nameof(ApplicationTests))]
 public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<ApplicationTests.Hub>
 {
     private const string Key = "ConnectionStrings:quicksilver";
@@ -238,3 +239,7 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
         new WebApplicationFactory<Program>().WithWebHostBuilder(host => host
             .UseSetting(Key, early).ConfigureAppConfiguration(late).ConfigureLogging(logging => logging.ClearProviders()));
 }
+
+/// <summary>The sample waits only 5 s for its keyspaces, so no other test may keep the thread pool busy.</summary>
+[CollectionDefinition(nameof(ApplicationTests), DisableParallelization = true)]
+public sealed class ApplicationsAlone;

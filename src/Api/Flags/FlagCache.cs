@@ -11,10 +11,10 @@ namespace Quicksilver.Api;
 internal sealed class FlagCache(TimeProvider time)
 {
     /// <summary>Estimated memory at which the cache is emptied. The largest bulk evaluation fits.</summary>
-    private const long MaxBytes = 96L << 20;
+    private const long MaxBytes = 128L << 20;
 
     private const int BytesPerFlag = 4_096;
-    private const int BytesPerStoredByte = 8;
+    private const int BytesPerStoredByte = 16;
 
     private readonly ConcurrentDictionary<(string Keyspace, Key Key, string Name), (byte[] Stored, Flag Flag)> _flags = new();
     private long _addedBytes;

@@ -23,7 +23,7 @@ internal sealed record FlagDraft(byte[] Key, byte[]? Value = null, JsonObject? F
             ? saved
             : new(new Row(key, new(Value ?? Encoding.UTF8.GetBytes(FlagEditor.New(isOn: false)), default, Revision.None)));
         var flag = start.Read();
-        var form = flag.Document is null ? null : FlagForm.Of(flag.Document);
+        var form = flag.Form;
         var view = FlagView.Of(flag, start.Text, now, zone);
         var preview = new FlagPreview(
             entry is null ? null : new(entry), saved is null ? null : FlagView.Of(saved.Read(), saved.Text, now, zone), view, form, view,

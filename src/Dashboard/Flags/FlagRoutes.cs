@@ -66,7 +66,7 @@ internal sealed class FlagRoutes(TimeProvider time)
             }
 
             var stored = new StoredFlag(new Row(key, entry));
-            var result = request.User is { } user && NameFor(user, key) is { } name
+            var result = request.User is { } user && NameFor(user, key) is { Length: > 0 } name
                 ? await user.EvaluateAsync((stored with { Name = name }).Read(), time).ConfigureAwait(false)
                 : null;
             flags[i] = new(key.Memory, entry.Revision.Value, FlagView.Of(stored.Read(), stored.Text, now, zone), result);

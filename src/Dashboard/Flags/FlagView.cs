@@ -17,7 +17,7 @@ internal sealed record FlagView(
     /// <param name="text">What the flag was read from.</param>
     public static FlagView Of(Flag flag, string? text, DateTimeOffset now, TimeZoneInfo zone)
     {
-        var form = flag.Document is null ? null : FlagForm.Of(flag.Document);
+        var form = flag.Form;
         var words = FlagDescription.Of(flag, now, zone);
         var isValid = flag.Problem is null;
         return new(

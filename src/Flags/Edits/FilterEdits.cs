@@ -68,8 +68,14 @@ internal static class FilterEdits
         }
 
         var parameters = Filter(flag, FilterKind.TimeWindow).Child("parameters");
-        parameters.Set("Start", start is { } from ? FlagTimes.Format(from) : null);
-        parameters.Set("End", end is { } until ? FlagTimes.Format(until) : null);
+        foreach (var (name, time) in new[] { ("Start", start), ("End", end) })
+        {
+            // A time that cannot be read is not one that the person has removed: it stays, and the flag stays invalid.
+            if (time is not null || FlagTimes.Parse(parameters.Text(name)) is not null)
+            {
+                parameters.Set(name, time is null ? null : FlagTimes.Format(time.Value));
+            }
+        }
     }
 
     public static void SetRequirement(FlagDocument flag, bool requiresAll)
@@ -123,6 +129,13 @@ internal static class FilterEdits
             throw new ArgumentException(
                 $"The flag is on if any one of its {others} filters matches, so a further filter would turn it on for more users. " +
                 "First require all filters to match (conditions.requirement_type All), or remove some.");
+        }
+
+        if (!flag.RequiresAll && flag.FiltersOf(FilterKind.Custom).FirstOrDefault() is { } custom)
+        {
+            throw new ArgumentException(
+                $"If all filters must match, the library skips '{custom.Text("name")}' for a caller without its context, who would then " +
+                "get the flag. If that filter needs no context, set conditions.requirement_type to All first.");
         }
 
         var conditions = flag.Json.Child("conditions");

@@ -36,9 +36,19 @@ internal static class FlagEvaluator
 
         var hasUser = !string.IsNullOrEmpty(user);
         var evaluation = Current.Value = new(definition, time);
-        var variant = hasUser || groups.Count > 0
-            ? await Manager.GetVariantAsync(flag.Name, new TargetingContext { UserId = user, Groups = groups }).ConfigureAwait(false)
-            : await Manager.GetVariantAsync(flag.Name).ConfigureAwait(false);
+        Variant? variant;
+        try
+        {
+            variant = hasUser || groups.Count > 0
+                ? await Manager.GetVariantAsync(flag.Name, new TargetingContext { UserId = user, Groups = groups }).ConfigureAwait(false)
+                : await Manager.GetVariantAsync(flag.Name).ConfigureAwait(false);
+        }
+        catch (Exception e) when (DefinitionParser.IsOfDefinition(e))
+        {
+            // What the checks have missed must still fail this flag alone.
+            return new(flag.Name) { Problem = e.Message.TrimEnd('.') };
+        }
+
         return new(flag.Name)
         {
             IsEnabled = evaluation.IsEnabled,

@@ -20,6 +20,9 @@ internal sealed class FlagDocument
     private const int MaxValues = 20_000;
     private const int MaxContainers = 500;
 
+    /// <summary>Configuration keeps the whole path of each value.</summary>
+    private const int MaxPathChars = 4_000_000;
+
     /// <summary>Configuration ignores the case of names.</summary>
     public static readonly JsonNodeOptions Names = new() { PropertyNameCaseInsensitive = true };
 
@@ -34,6 +37,7 @@ internal sealed class FlagDocument
 
     private int _values;
     private int _containers;
+    private long _pathChars;
 
     private FlagDocument()
     {
@@ -94,7 +98,7 @@ internal sealed class FlagDocument
         {
             using var json = JsonDocument.Parse(text.TrimStart('\uFEFF'), Syntax);
             var document = new FlagDocument();
-            document.Json = document.Copy(json.RootElement.Clone()) as JsonObject ?? throw new InvalidFlagException(Forms);
+            document.Json = document.Copy(json.RootElement.Clone(), pathChars: 0) as JsonObject ?? throw new InvalidFlagException(Forms);
             return document;
         }
         catch (JsonException e)
@@ -115,16 +119,17 @@ internal sealed class FlagDocument
     public IEnumerable<JsonObject> FiltersOf(FilterKind kind) => Filters.Where(filter => FilterNames.KindOf(filter.Text("name")!) == kind);
 
     /// <summary>Null if the flag is within the limits of a node.</summary>
-    public InvalidFlagException? FindExcess() => _values > MaxValues || _containers > MaxContainers
-        ? new($"it has more than {MaxValues} JSON values, or more than {MaxContainers} that are objects, arrays or empty")
+    public InvalidFlagException? FindExcess() => _values > MaxValues || _containers > MaxContainers || _pathChars > MaxPathChars
+        ? new($"it has more than {MaxValues} JSON values, more than {MaxContainers} that are objects, arrays or empty, or very long names")
         : null;
 
     private static bool HasName(JsonObject entry) => entry["name"] is JsonValue name && name.ToString().Length > 0;
 
     /// <summary>Makes all nodes now. Parsed ones are made on first use, which can throw and is not safe for several threads.</summary>
-    private JsonNode? Copy(JsonElement element)
+    private JsonNode? Copy(JsonElement element, int pathChars)
     {
         _values++;
+        _pathChars += pathChars;
         switch (element.ValueKind)
         {
             case JsonValueKind.Object:
@@ -133,13 +138,13 @@ internal sealed class FlagDocument
                 foreach (var field in element.EnumerateObject())
                 {
                     RepeatedName ??= fields.ContainsKey(field.Name) ? field.Name : null;
-                    fields[field.Name] = Copy(field.Value);
+                    fields[field.Name] = Copy(field.Value, pathChars + field.Name.Length + 1);
                 }
 
                 return fields;
             case JsonValueKind.Array:
                 _containers++;
-                return new JsonArray(Names, [.. element.EnumerateArray().Select(Copy)]);
+                return new JsonArray(Names, [.. element.EnumerateArray().Select(item => Copy(item, pathChars))]);
             case JsonValueKind.String:
                 var text = element.GetString()!;
                 _containers += text.Length == 0 ? 1 : 0;

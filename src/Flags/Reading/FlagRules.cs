@@ -14,6 +14,8 @@ internal sealed class FlagRules
     /// <summary>With a longer one, the next occurrence can be beyond the last year that .NET has.</summary>
     private const int MaxRecurrenceInterval = 100_000;
 
+    private static readonly IConfigurationSection NoConfiguration = new ConfigurationBuilder().Build().GetSection("none");
+
     private FlagRules(FeatureDefinition definition, FlagFilter[] filters, bool variantsNeedUser) =>
         (Definition, Filters, VariantsNeedUser) = (definition, filters, variantsNeedUser);
 
@@ -39,7 +41,8 @@ internal sealed class FlagRules
         .FirstOrDefault();
 
     /// <summary>Throws <see cref="InvalidFlagException"/>.</summary>
-    public static FlagRules Read(string name, FlagDocument document)
+    /// <param name="isInApplication">Only there are the configuration of filters and variants, and the telemetry, of any use.</param>
+    public static FlagRules Read(string name, FlagDocument document, bool isInApplication)
     {
         if (document.Json.ContainsKey(FlagDocument.InvalidTextField))
         {
@@ -49,11 +52,20 @@ internal sealed class FlagRules
         var definition = DefinitionParser.ParseEnabled(name, document);
         var seed = document.Json.Text(FlagDocument.SeedField) is { Length: > 0 } given ? given : name;
         FlagFilter[] filters = [.. definition.EnabledFor.Select(filter => Bind(filter, seed))];
+        if (!isInApplication)
+        {
+            // One reference would keep the whole configuration, which takes many times the memory of the text.
+            filters = Array.ConvertAll(filters, filter => filter with { Parameters = NoConfiguration });
+            definition.Variants.ToList().ForEach(variant => variant.ConfigurationValue = NoConfiguration);
+            definition.Telemetry = null;
+        }
+
         var forLibrary = filters.Select(ForLibrary).ToList();
         var variantsNeedUser = false;
         if (definition.Allocation is { } allocation && definition.Variants.Any())
         {
-            allocation.Seed ??= seed == name ? null : $"allocation\n{seed}";
+            // The library throws for an empty seed.
+            allocation.Seed = allocation.Seed is { Length: > 0 } own ? own : seed == name ? null : $"allocation\n{seed}";
             variantsNeedUser = CheckAllocation(allocation);
         }
 
@@ -111,8 +123,8 @@ internal sealed class FlagRules
     private static TimeWindowFilterSettings BindWindow(IConfiguration parameters)
     {
         var window = (TimeWindowFilterSettings)new TimeWindowFilter().BindParameters(parameters);
-        return window.Recurrence?.Pattern.Interval > MaxRecurrenceInterval
-            ? throw new InvalidFlagException($"the interval of a recurrence must be at most {MaxRecurrenceInterval}")
+        return window.Recurrence is { } recurrence && (recurrence.Pattern.Interval > MaxRecurrenceInterval || window.Start?.Year < 2)
+            ? throw new InvalidFlagException($"a recurrence must start after the year 1, with an interval of at most {MaxRecurrenceInterval}")
             : window;
     }
 

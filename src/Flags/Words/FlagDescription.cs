@@ -14,6 +14,9 @@ internal sealed record FlagDescription(string State, string Now, IReadOnlyList<s
     private const int MaxChanges = 2;
     private const int MaxRecurrenceDays = 372;
 
+    /// <summary>Later times stand for "never", and a recurrence could overflow there.</summary>
+    private const int LastYear = 9_000;
+
     /// <summary>All sentences.</summary>
     public string Text => string.Join(' ', Later.Prepend(Now).Append(Variants).OfType<string>());
 
@@ -82,7 +85,7 @@ internal sealed record FlagDescription(string State, string Now, IReadOnlyList<s
             .OfType<DateTimeOffset>()
             .SelectMany(bound => window.Recurrence is null ? [bound] : Daily(bound, now)));
         var changes = new List<(DateTimeOffset, string)>();
-        foreach (var at in bounds.Where(bound => bound > now).Distinct().Order().Take(2 * MaxRecurrenceDays))
+        foreach (var at in bounds.Where(bound => bound > now && bound.Year <= LastYear).Distinct().Order().Take(2 * MaxRecurrenceDays))
         {
             if (changes.Count < MaxChanges && Who(rules, at) is var next && next != who)
             {
@@ -95,7 +98,7 @@ internal sealed record FlagDescription(string State, string Now, IReadOnlyList<s
 
     /// <summary>A window repeats after whole days, so it can open or close only at the time of day of its first start and end.</summary>
     private static IEnumerable<DateTimeOffset> Daily(DateTimeOffset first, DateTimeOffset now) =>
-        first.Year > 9_000 ? [first] : Enumerable.Range(Math.Max(0, (now - first).Days), MaxRecurrenceDays).Select(day => first.AddDays(day));
+        first.Year > LastYear ? [first] : Enumerable.Range(Math.Max(0, (now - first).Days), MaxRecurrenceDays).Select(day => first.AddDays(day));
 
     private sealed class FixedTime(DateTimeOffset now) : TimeProvider
     {

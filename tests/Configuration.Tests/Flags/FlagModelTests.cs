@@ -109,6 +109,13 @@ public sealed class FlagModelTests
         { """{"enabled":true,"variants":[{"name":"a"}],"allocation":{"percentile":[{"variant":"a","from":60,"to":50}]}}""", "percentile" },
         { """{"enabled":true,"variants":[{"name":"a","status_override":"perhaps"}]}""", "status_override" },
         { """{"enabled":true,"conditions":{"requirement_type":"Both"}}""", "requirement_type" },
+        {
+            With(Window("""
+                {"Start":"0001-01-01T00:00Z","End":"0001-01-01T08:00Z",
+                "Recurrence":{"Pattern":{"Type":"Weekly","DaysOfWeek":["Monday"]},"Range":{"Type":"NoEnd"}}}
+                """)),
+            "after the year 1"
+        },
         { """{"enabled":"yes"}""", "true or false" },
         { "// for the sale\n{\"enabled\":true", "line 2" },
     };
@@ -141,6 +148,19 @@ public sealed class FlagModelTests
     }
 
     [Fact]
+    public async Task Odd_definitions_neither_throw_nor_are_widened_nor_take_much_memory()
+    {
+        const string EmptySeed = """{"enabled":true,"variants":[{"name":"a"}],"allocation":{"seed":"","percentile":[{"variant":"a","to":99.99}]}}""";
+        Assert.Equal("a", (await Flag.Read("f", EmptySeed).EvaluateAsync("ada", [], TimeProvider.System)).Variant);
+        var unreadable = With(Window("""{"Start":"2099-13-01T00:00Z"}"""));
+        Assert.Throws<InvalidFlagException>(() => FlagEditor.Apply("f", unreadable, new FlagEdit.Schedule(End: Now)));
+        Assert.Throws<ArgumentException>(() => FlagEditor.Apply("f", With("""{"name":"Account"}"""), new FlagEdit.Percent(5)));
+        var paths = Flag.Read("f", $$"""{"enabled":true,"{{new string('n', 5_000)}}":[{{string.Join(',', Enumerable.Repeat(1, 1_000))}}]}""");
+        Assert.Contains("very long names", paths.Problem);
+        Assert.Null(paths.Form);
+    }
+
+    [Fact]
     public async Task Without_a_user_only_a_percentage_of_100_selects()
     {
         foreach (var name in Enumerable.Range(0, 10).Select(i => $"flag-{i}"))
@@ -160,7 +180,7 @@ public sealed class FlagModelTests
         var split = Flag.Read("f", """{"enabled":true,"variants":[{"name":"a"}],"allocation":{"percentile":[{"variant":"a","to":12.5}]}}""");
         Assert.Equal(12.5, split.Definition!.Allocation.Percentile.Single().To);
 
-        var local = Flag.Read("f", With(Window("""{"Start":"2030-01-07 09:00"}""")));
+        var local = Flag.Read("f", With(Window("""{"Start":"2030-01-07 09:00"}""")), isInApplication: true);
         Assert.Equal("2030-01-07T09:00:00+00:00", local.Rules!.Filters[0].Parameters["Start"]);
         Assert.Contains("is read as UTC", Assert.Single(local.Warnings));
     }

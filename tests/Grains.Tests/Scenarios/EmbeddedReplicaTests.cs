@@ -88,7 +88,7 @@ public sealed class EmbeddedReplicaTests(SharedCluster shared) : IDisposable
     public async Task A_replica_logs_a_few_lines_at_its_start()
     {
         using var log = new LogText();
-        using var loggers = LoggerFactory.Create(logging => logging.AddProvider(log).SetMinimumLevel(LogLevel.Information));
+        using var loggers = LoggerFactory.Create(logging => logging.AddProvider(log).AddFilter(level => level == LogLevel.Information));
         await using var replica = await StartAsync("quiet", Cluster.Gateway("hub"), loggers: loggers);
         var text = string.Join('\n', log.Messages);
         Assert.True(text.Split('\n').Length is > 1 and <= 10, text);
