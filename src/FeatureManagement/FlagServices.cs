@@ -7,12 +7,14 @@ using Quicksilver.Flags;
 
 namespace Quicksilver.FeatureManagement;
 
-/// <summary>Puts the flags of keyspaces into the services of the library, whether the application registers those before or after.</summary>
+/// <summary>
+/// Puts the flags of keyspaces into the services of the library, whether the application registers those before or after.
+/// </summary>
 internal static class FlagServices
 {
     public static IFeatureManagementBuilder AddFeatureManagement(IServiceCollection services)
     {
-        var isScoped = services.Any(service => service.ServiceType == typeof(IFeatureManager) && service.Lifetime == ServiceLifetime.Scoped);
+        var isScoped = services.Any(one => one.ServiceType == typeof(IFeatureManager) && one.Lifetime == ServiceLifetime.Scoped);
         return isScoped ? services.AddScopedFeatureManagement() : services.AddFeatureManagement();
     }
 
@@ -53,14 +55,16 @@ internal static class FlagServices
         services.Add(own switch
         {
             { ImplementationInstance: { } instance } => new ServiceDescriptor(own.ServiceType, key, instance),
-            { ImplementationFactory: { } create } => new ServiceDescriptor(own.ServiceType, key, (provider, _) => create(provider), own.Lifetime),
+            { ImplementationFactory: { } create } =>
+                new ServiceDescriptor(own.ServiceType, key, (provider, _) => create(provider), own.Lifetime),
             _ => new ServiceDescriptor(own.ServiceType, key, own.ImplementationType!, own.Lifetime),
         });
         services.Add(new(own.ServiceType, Wrap, own.Lifetime));
 
         IFeatureDefinitionProvider Wrap(IServiceProvider provider)
         {
-            var (sources, inner) = (provider.GetRequiredService<FlagSources>(), provider.GetRequiredKeyedService<IFeatureDefinitionProvider>(key));
+            var sources = provider.GetRequiredService<FlagSources>();
+            var inner = provider.GetRequiredKeyedService<IFeatureDefinitionProvider>(key);
             sources.IsProvided = true;
             return inner as FlagProvider ?? new(sources, inner);
         }

@@ -19,7 +19,9 @@ internal sealed class FlagSet(SourcePlan plan)
     /// <summary>Null until the application's services are built, which is after the first flags arrive.</summary>
     private RegisteredFilters? _filters;
 
-    /// <summary>Until the filters are known: the first state, usually from the cache file, which may have the last valid versions.</summary>
+    /// <summary>
+    /// Until the filters are known: the first state, usually from the cache file, which may have the last valid versions.
+    /// </summary>
     private KeyspaceState? _first;
 
     private string? _conflict;

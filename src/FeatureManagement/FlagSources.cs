@@ -62,7 +62,8 @@ internal sealed class FlagSources : IDisposable
         {
             foreach (var (plan, flags, follower) in _hasLearnt ? [] : _newestFirst)
             {
-                var conflict = otherProvider is null ? null : $"The provider {otherProvider} was registered later and replaces these flags.";
+                var conflict =
+                    otherProvider is null ? null : $"The provider {otherProvider} was registered later and replaces these flags.";
                 follower.ApplyAgain(() => flags.Learn(readFilters(), conflict));
                 if (otherProvider is not null)
                 {

@@ -13,7 +13,8 @@ internal sealed class RegisteredFilters
     /// <param name="areSingletons">Only then are they kept, to check parameters: a scoped one ends with its request.</param>
     public RegisteredFilters(IEnumerable<IFeatureFilterMetadata> filters, bool areSingletons, bool ignoresMissing)
     {
-        _filters = [.. filters.Select(one => (AliasOf(one.GetType()), one is IFeatureFilter, areSingletons ? one as IFilterParametersBinder : null))];
+        _filters = [.. filters.Select(
+            one => (AliasOf(one.GetType()), one is IFeatureFilter, areSingletons ? one as IFilterParametersBinder : null))];
         _ignoresMissing = ignoresMissing;
     }
 

@@ -1,6 +1,8 @@
 namespace Quicksilver.Flags;
 
-/// <summary>Names of flags ignore case, as in Microsoft.FeatureManagement. Among keys that differ only in case, the exact one wins.</summary>
+/// <summary>
+/// Names of flags ignore case, as in Microsoft.FeatureManagement. Among keys that differ only in case, the exact one wins.
+/// </summary>
 internal static class FlagNames
 {
     private const int MaxNear = 5;

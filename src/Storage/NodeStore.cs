@@ -103,7 +103,9 @@ public sealed class NodeStore : IDisposable
     /// <summary>Where watches of applications wait: however many they are, replicas get their records.</summary>
     public RevisionWaiters Watches { get; }
 
-    /// <summary>Completes when a View is published after this call, whatever its revision and history. Take it before the current View.</summary>
+    /// <summary>
+    /// Completes when a View is published after this call, whatever its revision and history. Take it before the current View.
+    /// </summary>
     internal Task NextView
     {
         get

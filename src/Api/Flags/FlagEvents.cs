@@ -25,7 +25,8 @@ internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider tim
         var isKept = _browsers.TryKeep(context);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.ApplicationStopping);
         var response = context.Response;
-        var options = new WatchOptions { Prefixes = route.Prefixes.Contains("") ? [] : [.. route.Prefixes.Select(Key.From)], WithLargeValues = false };
+        Key[] prefixes = route.Prefixes.Contains("") ? [] : [.. route.Prefixes.Select(Key.From)];
+        var options = new WatchOptions { Prefixes = prefixes, WithLargeValues = false };
         var watch = caller.Client.Keyspace(route.Keyspace).WatchAsync(options, stop.Token);
         long? told = null;
         try

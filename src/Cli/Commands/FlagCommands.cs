@@ -118,7 +118,8 @@ internal static class FlagCommands
     {
         var place = new Place();
         var percent = new Argument<string>("percent") { Description = "Share of the users, 0 to 100" };
-        var verb = new Verb("percent", "Rolls a flag out to a share of the users, always the same ones", "qs flag percent flags checkout 25")
+        var verb =
+            new Verb("percent", "Rolls a flag out to a share of the users, always the same ones", "qs flag percent flags checkout 25")
         {
             place.Keyspace, place.Flag, percent, place.OverrideGuard,
         };
@@ -190,7 +191,8 @@ internal static class FlagCommands
             var variant = parsed.GetRequiredValue(name) is { Length: > 0 } given ? given : throw new ArgumentException("The name of the variant is empty.");
             if (parsed.GetValue(remove))
             {
-                return new Option[] { value, range, users, groups, isDefault, whenOff }.Any(option => parsed.GetResult(option) is { Implicit: false })
+                return new Option[] { value, range, users, groups, isDefault, whenOff }.Any(
+                    option => parsed.GetResult(option) is { Implicit: false })
                     ? throw new ArgumentException("--remove removes the whole variant, and takes no other option.")
                     : place.Of(parsed, run).EditAsync(new FlagEdit.RemoveVariant(variant), mustExist: true);
             }

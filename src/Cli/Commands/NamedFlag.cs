@@ -58,7 +58,9 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
     public async Task<int> NotFoundAsync() =>
         Removal.NotFound(run, Shown($"The flag '{name}' does not exist. {await SuggestAsync() ?? "See qs flag list."}"));
 
-    /// <summary>Changes the flag under the condition that it is as it was read, again if another writer was first. A new flag is on.</summary>
+    /// <summary>
+    /// Changes the flag under the condition that it is as it was read, again if another writer was first. A new flag is on.
+    /// </summary>
     public async Task<int> EditAsync(FlagEdit edit, bool mustExist = false)
     {
         var finder = new FlagFinder(_keyspace, [], ReadOptions.Linearizable);
@@ -109,7 +111,8 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
         catch (InvalidFlagException e)
         {
             var key = stored?.Name ?? name;
-            var advice = edit is FlagEdit.Switch { IsOn: false } ? $"to replace it, run qs put {keyspace} {key} off" : "correct it with qs put";
+            var advice =
+                edit is FlagEdit.Switch { IsOn: false } ? $"to replace it, run qs put {keyspace} {key} off" : "correct it with qs put";
             throw new InvalidDataException(Shown($"The flag '{key}' is invalid: {e.Message}. Nothing was changed; {advice}."));
         }
     }
@@ -204,7 +207,8 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
         {
             try
             {
-                var rows = _keyspace.ScanKeysAsync(new() { Prefix = Encoding.UTF8.GetBytes(name[..length]), PageSize = Limits.MaxScanRows });
+                var rows =
+                    _keyspace.ScanKeysAsync(new() { Prefix = Encoding.UTF8.GetBytes(name[..length]), PageSize = Limits.MaxScanRows });
                 return await rows.Take(MaxComparedNames).Select(row => row.Key.ToString()).ToListAsync(run.Cancellation);
             }
             catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied && name.IndexOf('/', length) >= 0)

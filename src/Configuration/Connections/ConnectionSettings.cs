@@ -29,7 +29,8 @@ internal sealed partial class ConnectionSettings
     {
         if (string.IsNullOrWhiteSpace(text))
         {
-            throw new InvalidOperationException($"The setting ConnectionStrings:{Name} is missing. {Form} For a test without a cluster, write {None}.");
+            throw new InvalidOperationException(
+                $"The setting ConnectionStrings:{Name} is missing. {Form} For a test without a cluster, write {None}.");
         }
 
         var settings = new ConnectionSettings();

@@ -67,5 +67,6 @@ internal sealed class RowSet
     private void RemoveAll(Func<string, bool> isDeleted) => _rows.Keys.Where(isDeleted).ToList().ForEach(Remove);
 
     /// <summary>UTF-16 without a byte-order mark can be valid UTF-8.</summary>
-    private static string? TextOf(string value) => value.Contains('\0') ? TextFile.TextOf(Encoding.UTF8.GetBytes(value)) : value.TrimStart('\uFEFF');
+    private static string? TextOf(string value) =>
+        value.Contains('\0') ? TextFile.TextOf(Encoding.UTF8.GetBytes(value)) : value.TrimStart('\uFEFF');
 }

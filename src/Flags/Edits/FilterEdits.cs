@@ -59,12 +59,14 @@ internal static class FilterEdits
 
         if (end <= start)
         {
-            throw new ArgumentException($"The end, {FlagTimes.Format(end.Value)}, must be after the start, {FlagTimes.Format(start.Value)}.");
+            throw new ArgumentException(
+                $"The end, {FlagTimes.Format(end.Value)}, must be after the start, {FlagTimes.Format(start.Value)}.");
         }
 
         if (windows.Count > 1 || windows.Exists(window => window["parameters"].Field("Recurrence") is not null))
         {
-            throw new ArgumentException("The flag has several time windows, or one that repeats. Change its JSON, or remove the schedule first.");
+            throw new ArgumentException(
+                "The flag has several time windows, or one that repeats. Change its JSON, or remove the schedule first.");
         }
 
         var parameters = Filter(flag, FilterKind.TimeWindow).Child("parameters");

@@ -95,8 +95,9 @@ internal abstract record FlagEdit
         public override void Apply(FlagDocument flag) => FormEdits.Apply(flag, Fields);
     }
 
-    public static JsonNode CheckedShare(double share) =>
-        share is >= 0 and <= 100 ? share : throw new ArgumentException($"{FlagWords.Number(share)} is not a percentage: write a number from 0 to 100.");
+    public static JsonNode CheckedShare(double share) => share is >= 0 and <= 100
+        ? share
+        : throw new ArgumentException($"{FlagWords.Number(share)} is not a percentage: write a number from 0 to 100.");
 
     public static string[] CheckedNames(IEnumerable<string?> names) =>
         [.. names.Select(name => string.IsNullOrEmpty(name) ? throw new ArgumentException("The name of a user or group is empty.") : name)];

@@ -47,7 +47,7 @@ internal sealed record FlagForm(
             allocation.Text("default_when_disabled"))
         {
             HasComplexSchedule = windows.Count > 1 || window.Field("Recurrence") is not null,
-            OtherFilters = [.. flag.Filters.Where(one => one != targeting && one != windows.FirstOrDefault()).Select(one => one.Text("name")!)],
+            OtherFilters = [.. flag.Filters.Except([targeting, windows.FirstOrDefault()]).Select(one => one.Text("name")!)],
         };
     }
 

@@ -2,7 +2,9 @@ using System.Text.Json.Nodes;
 
 namespace Quicksilver.Flags;
 
-/// <summary>Writes a form into a flag. Invariant: a part that the person did not change stays as it was, with all that a form cannot show.</summary>
+/// <summary>
+/// Writes a form into a flag. Invariant: a part that the person did not change stays as it was, with all that a form cannot show.
+/// </summary>
 internal static class FormEdits
 {
     public static void Apply(FlagDocument flag, FlagForm form)
@@ -65,7 +67,8 @@ internal static class FormEdits
 
     private static void SetVariants(FlagDocument flag, FlagForm old, FlagForm form)
     {
-        string[] names = [.. form.Variants.Select(variant => OrNull(variant?.Name) ?? throw new ArgumentException("A variant has no name."))];
+        string[] names =
+            [.. form.Variants.Select(variant => OrNull(variant?.Name) ?? throw new ArgumentException("A variant has no name."))];
         ThrowIfRepeated(names, "variant");
         foreach (var removed in old.Variants.Select(variant => variant.Name).Except(names))
         {

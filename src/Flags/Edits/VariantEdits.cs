@@ -104,7 +104,8 @@ internal static class VariantEdits
         }
 
         return BeginsAsJson(text)
-            ? throw new ArgumentException("The value of the variant begins as JSON and is not valid JSON. For a text, put it in double quotes.")
+            ? throw new ArgumentException(
+                "The value of the variant begins as JSON and is not valid JSON. For a text, put it in double quotes.")
             : text;
     }
 

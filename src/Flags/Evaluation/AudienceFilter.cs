@@ -9,7 +9,8 @@ namespace Quicksilver.Flags;
 /// </summary>
 /// <param name="lacksUser">Called with the name of a flag that needs a user and has none.</param>
 [FilterAlias(Alias)]
-internal sealed class AudienceFilter(ContextualTargetingFilter library, Action<string>? lacksUser) : IContextualFeatureFilter<ITargetingContext>
+internal sealed class AudienceFilter(
+    ContextualTargetingFilter library, Action<string>? lacksUser) : IContextualFeatureFilter<ITargetingContext>
 {
     /// <summary>Without a dot: the library would also match the part after it, with the filters of the application.</summary>
     public const string Alias = "QuicksilverTargeting";

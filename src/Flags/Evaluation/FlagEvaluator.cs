@@ -75,7 +75,8 @@ internal static class FlagEvaluator
         }
 
         var allocation = rules.Definition.Variants.Any() ? rules.Definition.Allocation : null;
-        if (rules.Filters.Any(filter => filter.Kind != FilterKind.AlwaysOn) || allocation?.User.Any() == true || allocation?.Group.Any() == true)
+        if (rules.Filters.Any(filter => filter.Kind != FilterKind.AlwaysOn)
+            || allocation?.User.Any() == true || allocation?.Group.Any() == true)
         {
             return "TARGETING_MATCH";
         }

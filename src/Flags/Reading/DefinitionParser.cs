@@ -65,7 +65,8 @@ internal static class DefinitionParser
         catch (Exception e) when (IsOfDefinition(e))
         {
             var cause = e.Message.Split(" for feature '")[0].TrimEnd('.');
-            throw new InvalidFlagException($"it does not follow the FeatureFlag schema: {cause}", "it does not follow the FeatureFlag schema");
+            throw new InvalidFlagException(
+                $"it does not follow the FeatureFlag schema: {cause}", "it does not follow the FeatureFlag schema");
         }
         finally
         {
@@ -96,7 +97,8 @@ internal static class DefinitionParser
 
         static string[] Names(IEnumerable<string>? names) => [.. (names ?? []).Where(name => name is not null)];
         allocation.User = allocation.User.Select(one => new UserAllocation { Variant = one.Variant, Users = Names(one.Users) }).ToList();
-        allocation.Group = allocation.Group.Select(one => new GroupAllocation { Variant = one.Variant, Groups = Names(one.Groups) }).ToList();
+        allocation.Group =
+            allocation.Group.Select(one => new GroupAllocation { Variant = one.Variant, Groups = Names(one.Groups) }).ToList();
         allocation.Percentile = allocation.Percentile.ToList();
     }
 }

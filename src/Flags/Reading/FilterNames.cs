@@ -33,7 +33,8 @@ internal static class FilterNames
         .FirstOrDefault();
 
     /// <summary>For a log, which gets names of code but no data.</summary>
-    public static string Shown(string name) => name.Length <= 100 && name.All(c => char.IsLetterOrDigit(c) || c is '.' or '_' or '-') ? name : "?";
+    public static string Shown(string name) =>
+        name.Length <= 100 && name.All(c => char.IsLetterOrDigit(c) || c is '.' or '_' or '-') ? name : "?";
 
     public static string Unknown(string name) =>
         $"the filter '{name}' is not one of {string.Join(", ", BuiltIn.Select(Of))}{(FindMeant(name) is { } meant ? $". Write {meant}" : "")}";

@@ -8,7 +8,9 @@ namespace Quicksilver.Flags;
 /// <param name="Settings">For a built-in filter, its bound parameters: an <see cref="AudienceRule"/> or the settings of the library.</param>
 internal sealed record FlagFilter(string Name, FilterKind Kind, IConfiguration Parameters, object? Settings);
 
-/// <summary>Who has a flag while it is on. Invariant: the library evaluates these rules without an exception, given the custom filters.</summary>
+/// <summary>
+/// Who has a flag while it is on. Invariant: the library evaluates these rules without an exception, given the custom filters.
+/// </summary>
 internal sealed class FlagRules
 {
     /// <summary>With a longer one, the next occurrence can be beyond the last year that .NET has.</summary>
@@ -46,7 +48,8 @@ internal sealed class FlagRules
     {
         if (document.Json.ContainsKey(FlagDocument.InvalidTextField))
         {
-            throw new InvalidFlagException($"its definition was not valid JSON, and is kept in the field '{FlagDocument.InvalidTextField}'");
+            throw new InvalidFlagException(
+                $"its definition was not valid JSON, and is kept in the field '{FlagDocument.InvalidTextField}'");
         }
 
         var definition = DefinitionParser.ParseEnabled(name, document);
@@ -124,7 +127,8 @@ internal sealed class FlagRules
     {
         var window = (TimeWindowFilterSettings)new TimeWindowFilter().BindParameters(parameters);
         return window.Recurrence is { } recurrence && (recurrence.Pattern.Interval > MaxRecurrenceInterval || window.Start?.Year < 2)
-            ? throw new InvalidFlagException($"a recurrence must start after the year 1, with an interval of at most {MaxRecurrenceInterval}")
+            ? throw new InvalidFlagException(
+                $"a recurrence must start after the year 1, with an interval of at most {MaxRecurrenceInterval}")
             : window;
     }
 

@@ -3,7 +3,9 @@ using System.Text.Json.Nodes;
 
 namespace Quicksilver.Flags;
 
-/// <summary>The times of a window. One without an offset is UTC: the library would take the time zone of each process that reads it.</summary>
+/// <summary>
+/// The times of a window. One without an offset is UTC: the library would take the time zone of each process that reads it.
+/// </summary>
 internal static class FlagTimes
 {
     public static DateTimeOffset? Parse(string? text) =>
@@ -19,7 +21,8 @@ internal static class FlagTimes
     public static IEnumerable<(JsonObject Parent, string Name)> FieldsOf(JsonObject filter)
     {
         var window = filter["parameters"];
-        (JsonNode? Parent, string Name)[] fields = [(window, "Start"), (window, "End"), (window.Field("Recurrence").Field("Range"), "EndDate")];
+        (JsonNode? Parent, string Name)[] fields =
+            [(window, "Start"), (window, "End"), (window.Field("Recurrence").Field("Range"), "EndDate")];
         return fields.Where(field => field.Parent.Text(field.Name) is not null).Select(field => (field.Parent!.AsObject(), field.Name));
     }
 }

@@ -97,8 +97,9 @@ internal sealed record FlagDescription(string State, string Now, IReadOnlyList<s
     }
 
     /// <summary>A window repeats after whole days, so it can open or close only at the time of day of its first start and end.</summary>
-    private static IEnumerable<DateTimeOffset> Daily(DateTimeOffset first, DateTimeOffset now) =>
-        first.Year > LastYear ? [first] : Enumerable.Range(Math.Max(0, (now - first).Days), MaxRecurrenceDays).Select(day => first.AddDays(day));
+    private static IEnumerable<DateTimeOffset> Daily(DateTimeOffset first, DateTimeOffset now) => first.Year > LastYear
+        ? [first]
+        : Enumerable.Range(Math.Max(0, (now - first).Days), MaxRecurrenceDays).Select(day => first.AddDays(day));
 
     private sealed class FixedTime(DateTimeOffset now) : TimeProvider
     {

@@ -2,7 +2,10 @@ using System.Text.Json.Nodes;
 
 namespace Quicksilver.Flags;
 
-/// <summary>Finds what is valid in a flag, but probably not what was meant. A warning names fields, filters and variants, and no other value.</summary>
+/// <summary>
+/// Finds what is valid in a flag, but probably not what was meant. A warning names fields, filters and variants, and no other
+/// value.
+/// </summary>
 internal static class FlagWarnings
 {
     public static IReadOnlyList<string> Of(Flag flag) => flag.Document is { } document && document.FindExcess() is null
@@ -35,14 +38,16 @@ internal static class FlagWarnings
             (flag.Json["conditions"], ["client_filters", "requirement_type"]),
             (flag.Json["allocation"], ["default_when_enabled", "default_when_disabled", "percentile", "user", "group", "seed"]),
         ];
-        places.AddRange(flag.Variants.Select(variant => ((JsonNode?)variant, (string[])["name", "configuration_value", "status_override"])));
+        places.AddRange(
+            flag.Variants.Select(variant => ((JsonNode?)variant, (string[])["name", "configuration_value", "status_override"])));
         foreach (var kind in new[] { "user", "group", "percentile" })
         {
             string[] known = kind == "percentile" ? ["variant", "from", "to"] : ["variant", $"{kind}s"];
             places.AddRange(flag.Json["allocation"].Objects(kind).Select(entry => ((JsonNode?)entry, known)));
         }
 
-        places.AddRange(flag.FiltersOf(FilterKind.TimeWindow).Select(filter => (filter["parameters"], (string[])["Start", "End", "Recurrence"])));
+        places.AddRange(
+            flag.FiltersOf(FilterKind.TimeWindow).Select(filter => (filter["parameters"], (string[])["Start", "End", "Recurrence"])));
         foreach (var audience in flag.FiltersOf(FilterKind.Targeting).Select(filter => filter["parameters"].Field("Audience")))
         {
             places.Add((audience, ["Users", "Groups", FilterEdits.Rollout, "Exclusion"]));
@@ -54,7 +59,8 @@ internal static class FlagWarnings
         {
             foreach (var (name, _) in parent as JsonObject ?? [])
             {
-                if (!known.Contains(name, FlagNames.Comparer) && Array.Find(known, one => FlagNames.IsWithin(name, one, typos: 2)) is { } meant)
+                if (!known.Contains(name, FlagNames.Comparer)
+                    && Array.Find(known, one => FlagNames.IsWithin(name, one, typos: 2)) is { } meant)
                 {
                     yield return $"The field '{name}' has no effect. Write '{meant}'.";
                 }

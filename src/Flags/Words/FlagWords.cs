@@ -100,7 +100,8 @@ internal static class FlagWords
     private static List<(string? Variant, double Width)> Shares(List<PercentileAllocation> ranges)
     {
         var bounds = ranges.SelectMany(range => new[] { range.From, range.To }).Append(0).Append(100).Distinct().Order().ToList();
-        return [.. bounds.Zip(bounds.Skip(1), (from, to) => (ranges.Find(range => range.From <= from && to <= range.To)?.Variant, to - from))];
+        string? VariantOf(double from, double to) => ranges.Find(range => range.From <= from && to <= range.To)?.Variant;
+        return [.. bounds.Zip(bounds.Skip(1), (from, to) => (VariantOf(from, to), to - from))];
     }
 
     private static List<string> Names(IEnumerable<string>? users, IEnumerable<string>? groups)

@@ -58,7 +58,9 @@ internal static class TextFile
         }
     }
 
-    /// <summary>A stored value as text, with its line ends as they are: it can be a file as an editor saved it. Null if it is not text.</summary>
+    /// <summary>
+    /// A stored value as text, with its line ends as they are: it can be a file as an editor saved it. Null if it is not text.
+    /// </summary>
     public static string? TextOf(ReadOnlySpan<byte> value)
     {
         try

@@ -27,8 +27,9 @@ internal sealed class ChangeReads
     public ChangeReads(int maxRecords)
     {
         _maxRecords = maxRecords;
-        _pages = new(MaxKeptBytes, ReadPage, static (query, page) => BytesPerEntry + query.Prefixes.Bytes + page.Changes.Length + page.Authors.Length);
-        _records = new(MaxKeptBytes, ReadRecords, static (_, records) => BytesPerEntry + (records?.Sum(static record => record.Length) ?? 0));
+        _pages = new(
+            MaxKeptBytes, ReadPage, static (query, page) => BytesPerEntry + query.Prefixes.Bytes + page.Changes.Length + page.Authors.Length);
+        _records = new(MaxKeptBytes, ReadRecords, static (_, records) => BytesPerEntry + (records?.Sum(one => one.Length) ?? 0));
     }
 
     /// <summary>How often it has read the log.</summary>

@@ -16,7 +16,8 @@ internal sealed class PrefixIndex
 
     public bool IsEmpty => _byPrefix.Count == 0;
 
-    private Dictionary<byte[], HashSet<WaitingWatch>>.AlternateLookup<ReadOnlySpan<byte>> BySpan => _byPrefix.GetAlternateLookup<ReadOnlySpan<byte>>();
+    private Dictionary<byte[], HashSet<WaitingWatch>>.AlternateLookup<ReadOnlySpan<byte>> BySpan =>
+        _byPrefix.GetAlternateLookup<ReadOnlySpan<byte>>();
 
     public void Add(WaitingWatch watch)
     {
@@ -62,7 +63,8 @@ internal sealed class PrefixIndex
 
         foreach (var length in _lengths.Keys)
         {
-            if (length <= mutation.Key.Length && BySpan.TryGetValue(mutation.Key[..length], out var watches) && mutation.ChangesBelow(mutation.Key[..length]))
+            if (length <= mutation.Key.Length
+                && BySpan.TryGetValue(mutation.Key[..length], out var watches) && mutation.ChangesBelow(mutation.Key[..length]))
             {
                 found.AddRange(watches);
             }

@@ -13,7 +13,8 @@ internal readonly record struct Unchanged(StoreProgress Store, Revision Until)
         && earlier.FullCopies == later.FullCopies && earlier.Subscription.Equals(later.Subscription);
 
     /// <summary>The revision after which a watch must read the log of a View.</summary>
-    public Revision Skip(Revision cursor, View view) => Store is not null && Until > cursor && IsSameLog(Store, view.Progress) ? Until : cursor;
+    public Revision Skip(Revision cursor, View view) =>
+        Store is not null && Until > cursor && IsSameLog(Store, view.Progress) ? Until : cursor;
 }
 
 /// <summary>One request of a watch, while the <see cref="WatchRouter"/> looks for its next change.</summary>

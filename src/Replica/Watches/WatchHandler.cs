@@ -63,7 +63,8 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         for (Unchanged unchanged = default; ;)
         {
             var left = wait - time.GetElapsedTime(start);
-            var watch = left > TimeSpan.Zero ? new WaitingWatch(keyspace, prefixes, after.Revision, request.Requirement.OnBehalf is not null) : null;
+            var hasPrincipal = request.Requirement.OnBehalf is not null;
+            var watch = left > TimeSpan.Zero ? new WaitingWatch(keyspace, prefixes, after.Revision, hasPrincipal) : null;
             try
             {
                 if (watch is not null)
@@ -165,7 +166,8 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         ? Refuse(missing == ReadStatus.KeyspaceDeleted ? ReadStatus.KeyspaceNotFound : missing, node.Answer(view.Progress), null)
         : Answer(view, request, default, view.Position);
 
-    private WatchAnswer Read(View view, KeyspaceId keyspace, WatchRequest request, WatchPrefixes prefixes, LogPosition after, Unchanged unchanged)
+    private WatchAnswer Read(
+        View view, KeyspaceId keyspace, WatchRequest request, WatchPrefixes prefixes, LogPosition after, Unchanged unchanged)
     {
         var position = view.Position;
         if (after.History.Replaces(position.History) && !node.Store.Fence.IsDismissed(after.History))

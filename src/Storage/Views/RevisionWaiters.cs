@@ -79,7 +79,9 @@ public sealed class RevisionWaiters(int capacity)
         }
     }
 
-    /// <summary>Counts a caller that waits for something else than a revision, until <see cref="Leave()"/>. False if the room is full.</summary>
+    /// <summary>
+    /// Counts a caller that waits for something else than a revision, until <see cref="Leave()"/>. False if the room is full.
+    /// </summary>
     internal bool TryEnter()
     {
         lock (_gate)

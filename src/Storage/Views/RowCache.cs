@@ -86,7 +86,9 @@ internal sealed class RowCache
         _seen = sets == 0 ? [] : new uint[Math.Max(MinSeenSlots, BitOperations.RoundUpToPowerOf2((uint)capacity))];
     }
 
-    /// <summary>The default capacity for a process that may use so much memory. Full of the largest rows, it takes a sixteenth of that.</summary>
+    /// <summary>
+    /// The default capacity for a process that may use so much memory. Full of the largest rows, it takes a sixteenth of that.
+    /// </summary>
     public static int CapacityFor(long memoryBytes) => (int)Math.Clamp(memoryBytes / (16 * UnitBytes), 20_000, 2_000_000);
 
     /// <summary>False where none are kept: then there is no need to ask.</summary>
