@@ -10,7 +10,8 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
     /// <inheritdoc/>
     public IGatewayConnection Create(FoundGateway found) =>
         new GatewayConnection(
-            found.Gateway!, found.Probe!.Endpoint!, found.Probe.Hello!, found.Probe.IsSecured ? options : options with { Transport = null }, time, loggers);
+            found.Gateway!, found.Probe!.Endpoint!, found.Probe.Hello!, found.Probe.IsSecured ? options : options with { Transport = null },
+            StartClock.Unpaused(time), loggers);
 
     /// <inheritdoc/>
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)

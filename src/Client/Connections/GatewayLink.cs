@@ -207,7 +207,14 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
             return;
         }
 
-        var found = await _dialer.FindAsync(order, _stop.Token).ConfigureAwait(false);
+        Task<FoundGateway> finding;
+        using ((_time as StartClock)?.Pause(isLast: false))
+        {
+            // Not awaited here: the wait for an answer counts.
+            finding = _dialer.FindAsync(order, _stop.Token);
+        }
+
+        var found = await finding.ConfigureAwait(false);
         if (found.Gateway is not { } gateway)
         {
             _status = new(found.Problem, null, found.IsWrongCounterpart);
@@ -243,6 +250,7 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
     private async Task<Open?> OpenAsync(FoundGateway found, CancellationToken stop)
     {
         var gateway = found.Gateway!;
+        using var starting = (_time as StartClock)?.Pause(isLast: true);
         var connection = _dialer.Create(found);
         try
         {
