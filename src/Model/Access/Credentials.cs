@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -67,11 +68,19 @@ internal sealed class Credentials : IDisposable
     /// <summary>A token that proves who sends it (RFC 7519, ES256).</summary>
     public string CreateToken(DateTimeOffset now)
     {
-        var payload = new Dictionary<string, object>
+        // Not by the serializer, whose reflection every start of qs would pay for.
+        var payload = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(payload))
         {
-            ["sub"] = Principal, ["aud"] = Cluster, ["iat"] = now.ToUnixTimeSeconds(), ["exp"] = (now + TokenLife).ToUnixTimeSeconds(),
-        };
-        var signed = $"{Base64Url.EncodeToString("""{"alg":"ES256","typ":"JWT"}"""u8)}.{Base64Url.EncodeToString(JsonSerializer.SerializeToUtf8Bytes(payload))}";
+            json.WriteStartObject();
+            json.WriteString("sub", Principal);
+            json.WriteString("aud", Cluster);
+            json.WriteNumber("iat", now.ToUnixTimeSeconds());
+            json.WriteNumber("exp", (now + TokenLife).ToUnixTimeSeconds());
+            json.WriteEndObject();
+        }
+
+        var signed = $"{Base64Url.EncodeToString("""{"alg":"ES256","typ":"JWT"}"""u8)}.{Base64Url.EncodeToString(payload.WrittenSpan)}";
         return $"{signed}.{Base64Url.EncodeToString(_key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}";
     }
 
