@@ -17,6 +17,7 @@ internal sealed class Invocation : IAsyncDisposable
     private readonly ArrayBufferWriter<byte> _line = new();
     private readonly CancellationTokenSource _end;
     private readonly Lazy<QuicksilverClient> _client;
+    private readonly long _began;
     private bool _endsWithReader;
 
     public Invocation(IReadOnlyList<string> gateways, bool json, TimeSpan deadline, Surroundings around)
@@ -25,6 +26,7 @@ internal sealed class Invocation : IAsyncDisposable
         Json = json;
         Deadline = deadline;
         Around = around;
+        _began = Time.GetTimestamp();
         _end = CancellationTokenSource.CreateLinkedTokenSource(around.Interrupted);
         Cancellation = _end.Token;
         _client = new(() =>
@@ -35,7 +37,7 @@ internal sealed class Invocation : IAsyncDisposable
                 options.Gateways.Add(gateway);
             }
 
-            return new(options, TimeProvider.System, NullLoggerFactory.Instance);
+            return new(options, Time, NullLoggerFactory.Instance);
         });
     }
 
@@ -53,6 +55,12 @@ internal sealed class Invocation : IAsyncDisposable
     /// <summary>How long one operation may take; to be set before the client is used.</summary>
     public TimeSpan Deadline { get; set; }
 
+    /// <summary>The clock of <see cref="Deadline"/>, for whatever connects to the cluster.</summary>
+    public TimeProvider Time { get; } = new StartClock(TimeProvider.System);
+
+    /// <summary>Whether a failure may be due to <see cref="Deadline"/>. Retries end early if no time is left for another pause.</summary>
+    public bool MayHaveTimedOut => Time.GetElapsedTime(_began) >= Deadline / 2;
+
     public Surroundings Around { get; }
 
     public TextWriter Errors => Around.Errors;
@@ -67,12 +75,12 @@ internal sealed class Invocation : IAsyncDisposable
 
     public Stream Output => Around.Output;
 
-    public ClusterInspector Inspector => new(Gateways, TimeProvider.System, NullLoggerFactory.Instance) { Timeout = Deadline, Certificate = Certificate };
+    public ClusterInspector Inspector => new(Gateways, Time, NullLoggerFactory.Instance) { Timeout = Deadline, Certificate = Certificate };
 
-    public HubAdministrator HubAdministrator => new(Gateways, TimeProvider.System, NullLoggerFactory.Instance) { Certificate = Certificate };
+    public HubAdministrator HubAdministrator => new(Gateways, Time, NullLoggerFactory.Instance) { Certificate = Certificate };
 
     /// <summary>Owned by the caller.</summary>
-    public AdminConnection Connect() => new(Gateways, Certificate, TimeProvider.System, NullLoggerFactory.Instance);
+    public AdminConnection Connect() => new(Gateways, Certificate, Time, NullLoggerFactory.Instance);
 
     /// <summary>For a command that only reads: it ends as soon as its reader is gone. One that writes goes on, and its exit code tells how it went.</summary>
     public void EndWithReader()

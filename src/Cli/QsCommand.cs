@@ -147,6 +147,11 @@ public static class QsCommand
             return ExitCodes.Usage;
         }
 
+        if (around.OwnsProcess && (identity.Certificate ?? identity.Credentials) is not null && !Identity.NeedsSystemAuthorities(parsed))
+        {
+            SystemAuthorities.Skip(identity.Certificate is { } certificate ? CertificateFiles.Of(certificate) : null);
+        }
+
         var gateways = parsed.GetValue(common.Gateway) is { Length: > 0 } given
             ? given
             : (Variables.Find(GatewayVariable) ?? identity.DefaultGateway).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
@@ -228,9 +233,15 @@ public static class QsCommand
     private static int Complain(Invocation invocation, ParseResult parsed, QuicksilverException e)
     {
         var code = ExitCodes.For(e);
+        var message = e.Message;
+        if (e.Code is QuicksilverErrorCode.Unavailable or QuicksilverErrorCode.OutcomeUnknown && invocation.MayHaveTimedOut)
+        {
+            message += FormattableString.Invariant($" To wait longer than {invocation.Deadline.TotalSeconds:0.###} s, set --timeout.");
+        }
+
         if (e.OperationId is not { } id)
         {
-            Complain(invocation, e.Message);
+            Complain(invocation, message);
             return code;
         }
 
@@ -246,7 +257,7 @@ public static class QsCommand
         // The advice of the exception is for programs.
         var takesId = parsed.CommandResult.Command.Options.Any(static option => option.Name == ValueCommands.OperationIdName);
         var advice = takesId ? $"Run the same command again with {ValueCommands.OperationIdName} {id}." : "Look what is there, then run the command again.";
-        Complain(invocation, e.Message.Replace(CommitRetryPolicy.AskAgainWith(id), advice, StringComparison.Ordinal));
+        Complain(invocation, message.Replace(CommitRetryPolicy.AskAgainWith(id), advice, StringComparison.Ordinal));
         if (takesId && code == ExitCodes.Unknown)
         {
             invocation.Errors.WriteLine($"operation id: {id}");

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
@@ -38,7 +39,11 @@ public static class QuicksilverProcess
     /// Runs until a signal or a failure. Settings come from <c>--config FILE</c> (JSON), the environment (<c>Quicksilver__Role</c>)
     /// and the command line (<c>--Quicksilver:Role=hub</c>), later ones over earlier ones, read once. Returns the exit code.
     /// </summary>
-    public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter errors)
+    public static Task<int> RunAsync(string[] args, TextWriter output, TextWriter errors) =>
+        RunAsync(args, output, errors, ownsProcess: false);
+
+    /// <param name="ownsProcess">True if no code of an application runs beside the node.</param>
+    internal static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter errors, bool ownsProcess)
     {
         if (args is ["--help" or "-h" or "-?", ..])
         {
@@ -70,6 +75,13 @@ public static class QuicksilverProcess
             locate = key => file?.Locate(key, configuration);
             var settings = SettingsReader.Read(configuration, environment);
             LogSettings.Check(configuration);
+
+            // A membership store and a collector are the only servers outside of the cluster that a node connects to.
+            if (ownsProcess && settings.Nodes is [{ Certificate: { } certificate, Membership: null }] && !Telemetry.IsExported)
+            {
+                SystemAuthorities.Skip(certificate);
+            }
+
             if (settings.IsDevelopment)
             {
                 // Of all its nodes together; a single one looks at its own.

@@ -112,6 +112,7 @@ public sealed class UsageTests
         var (code, output, errors) = await Run("get", "flags", "a", "--gateway", _nowhere, "--timeout", "0.3");
         Assert.Equal((ExitCodes.Unavailable, ""), (code, output));
         Assert.Contains(_nowhere, errors, StringComparison.Ordinal);
+        Assert.Contains("To wait longer than 0.3 s, set --timeout.", errors, StringComparison.Ordinal);
     }
 
     [Fact]

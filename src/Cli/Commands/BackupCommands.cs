@@ -33,7 +33,7 @@ internal static class BackupCommands
             { directory, full, fullEvery, keep, follow },
             BackupPlaces.With(directory, async (parsed, run, place) =>
             {
-                var writer = new BackupWriter(run.Gateways, TimeProvider.System, NullLoggerFactory.Instance)
+                var writer = new BackupWriter(run.Gateways, run.Time, NullLoggerFactory.Instance)
                 {
                     Timeout = run.Deadline, Certificate = run.Certificate, FollowsRestore = parsed.GetValue(follow),
                     FullEvery = parsed.GetValue(fullEvery) is { } period ? Durations.Parse(period) : null,

@@ -69,7 +69,7 @@ internal static class ReplicationCommands
     private static async Task<int> SteerAsync(Invocation run, SteeringCommand command, NodeId? node, RegionName? region, Action<Invocation, List<NodeStatus>> show)
     {
         await using var connection = run.Connect();
-        var administrator = new ReplicationAdministrator(connection, run.Deadline, TimeProvider.System) { Warn = run.Warn };
+        var administrator = new ReplicationAdministrator(connection, run.Deadline, run.Time) { Warn = run.Warn };
         var outcomes = await administrator.RunAsync(command, node, region, run.Cancellation);
         var done = outcomes.Where(outcome => outcome.Problem is null).Select(outcome => outcome.Status!).ToList();
         if (run.Json)

@@ -81,7 +81,7 @@ internal static class ShardCommands
     private static async Task<int> ChangeAsync(Invocation run, RegionName region, ShardRequest request, bool isDryRun, bool checksDisk)
     {
         await using var connection = run.Connect();
-        var cluster = new ShardCluster(region, run.Client, connection, run.Deadline, TimeProvider.System);
+        var cluster = new ShardCluster(region, run.Client, connection, run.Deadline, run.Time);
         var move = new ShardMove(region, cluster, TimeProvider.System);
         var isWaiting = false;
         try

@@ -26,6 +26,9 @@ internal sealed record Surroundings(Stream Output, TextWriter Errors)
     /// </summary>
     public Action<int>? Exit { get; init; }
 
+    /// <summary>Whether the process is there for this run alone, which may then change what holds for all of the process.</summary>
+    public bool OwnsProcess { get; init; }
+
     public static Surroundings OfProcess(CancellationToken interrupted) => new(StandardStreams.OpenOutput(), StandardStreams.OpenErrors())
     {
         Width = Console.IsOutputRedirected ? null : TerminalWidth(),
@@ -33,6 +36,7 @@ internal sealed record Surroundings(Stream Output, TextWriter Errors)
         InputIsTyped = !Console.IsInputRedirected,
         Interrupted = interrupted,
         Exit = Environment.Exit,
+        OwnsProcess = true,
     };
 
     /// <summary>A terminal that does not say how wide it is, as in some containers, says 0.</summary>

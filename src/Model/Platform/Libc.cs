@@ -34,6 +34,9 @@ internal static class Libc
     [DllImport("libc", EntryPoint = "poll", SetLastError = true)]
     public static extern int Poll(ref Polled polled, nuint count, int milliseconds);
 
+    [DllImport("libc", EntryPoint = "setenv")]
+    public static extern int SetVariable(byte[] name, byte[] value, int overwrite);
+
     /// <summary>Linux only.</summary>
     [DllImport("libc", EntryPoint = "statx")]
     public static extern int Status(int directory, byte[] path, int flags, uint mask, [Out] byte[] status);
