@@ -129,6 +129,23 @@ public sealed class RaftNetworkTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task After_a_commit_notice_neither_side_waits_for_more()
+    {
+        var (asking, answering) = await ConnectAsync();
+        CommitNotice.Write(asking.Transport.Output, new(new(1), new(1)));
+        await asking.Transport.Output.FlushAsync(Stop);
+        await answering.Transport.Input.FillAsync(new byte[1 + CommittedRequest.Bytes], Stop);
+        var next = answering.Transport.Input.ReadAsync(Stop).AsTask();
+
+        _time.Advance(10 * Election);
+
+        Assert.False(asking.ConnectionClosed.IsCancellationRequested);
+        Assert.False(answering.ConnectionClosed.IsCancellationRequested);
+        await asking.Transport.Output.WriteAsync(new[] { Entries }, Stop);
+        Assert.Equal(new[] { Entries }, (await next).Buffer.ToArray());
+    }
+
+    [Fact]
     public async Task A_member_without_data_that_asks_whether_the_hub_is_new_is_told_of_once_and_hears_the_end()
     {
         _listener = await _network.BindAsync(_endpoint, Stop);

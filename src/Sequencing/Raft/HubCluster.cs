@@ -49,6 +49,9 @@ internal sealed class HubCluster : RaftCluster<RaftPeer>
 
     public Ballots Ballots { get; }
 
+    /// <summary>Whether all members know the <see cref="CommitNotice"/>.</summary>
+    public Func<bool> SendsNotices { get; init; } = static () => false;
+
     /// <summary>The membership that this member has applied.</summary>
     public HubConfiguration Applied => _members.Agreed;
 
@@ -129,6 +132,25 @@ internal sealed class HubCluster : RaftCluster<RaftPeer>
         if (HeldByMajority(term) is var held && held.Value > AuditTrail.LastCommittedEntryIndex)
         {
             await _log.CommitUpToAsync(held, cancellation).ConfigureAwait(false);
+        }
+
+        // Also if this answer has committed nothing: its sender may be the slower follower.
+        NotifyFollowers();
+    }
+
+    /// <summary>
+    /// Tells the followers that have the last entry that it is committed, so that they apply it while
+    /// this member does. An earlier entry needs no notice: the request with the next one has the commit index.
+    /// </summary>
+    private void NotifyFollowers()
+    {
+        var committed = _log.Committed;
+        if (committed == _log.Last && SendsNotices() && _log.TermOf(committed) is { } term)
+        {
+            foreach (var peer in Members)
+            {
+                peer.NotifyCommitted(new(committed, term));
+            }
         }
     }
 

@@ -19,6 +19,9 @@ internal sealed class RaftPeer(HubMember member, HubCluster cluster, RaftNetwork
     private IRaftClusterMember.ReplicationState _state;
     private volatile Acknowledgement? _acknowledged;
 
+    // The last entry that the member was told is committed.
+    private long _told;
+
     private sealed record Acknowledgement(long Term, LogIndex Index);
 
     public HubMember Member => member;
@@ -109,11 +112,22 @@ internal sealed class RaftPeer(HubMember member, HubCluster cluster, RaftNetwork
         var answer = await SendAsync(term, new(new(prevLogIndex), new(prevLogTerm)), list, new(commitIndex), token).ConfigureAwait(false);
         if (HubCluster.IsAccepted(answer.Value.Result))
         {
+            Volatile.Write(ref _told, Math.Min(commitIndex, prevLogIndex + entries.Count));
             _acknowledged = new(term, new(prevLogIndex + entries.Count));
             await cluster.OnAcknowledgedAsync(term, token).ConfigureAwait(false);
         }
 
         return answer;
+    }
+
+    /// <summary>Tells the member once that an entry of this leader is committed, if it has acknowledged the entry.</summary>
+    public void NotifyCommitted(RaftFloor entry)
+    {
+        var index = entry.Index.Value;
+        if (MatchIn(entry.Term.Value) >= entry.Index && Interlocked.Exchange(ref _told, index) < index)
+        {
+            _ = _channel.NotifyAsync(entry);
+        }
     }
 
     /// <summary>AppendEntries, whose answer counts for no commit.</summary>

@@ -55,7 +55,10 @@ internal sealed partial class RaftSession : IAsyncDisposable
             Card = Card,
         };
         var untilFault = new StartupLoggerFilter(machine.Fault, loggers);
-        _cluster = new(Self, _log, members, knownCommitted, _network, options.ElectionTimeout, time, untilFault.CreateLogger<RaftCluster>());
+        _cluster = new(Self, _log, members, knownCommitted, _network, options.ElectionTimeout, time, untilFault.CreateLogger<RaftCluster>())
+        {
+            SendsNotices = () => store.Progress.FeatureLevel >= CommitNotice.FeatureLevel,
+        };
         Failover = new(_cluster, _network, time, untilFault.CreateLogger<RaftNode>());
         Watch = new(options.Self, _cluster, _log, Failover, store, options.ElectionTimeout, time, _logger);
         Leader = new(_cluster, _log, _network, options.ElectionTimeout, time);
@@ -159,13 +162,15 @@ internal sealed partial class RaftSession : IAsyncDisposable
             return ProposeResult.NotProposed;
         }
 
+        // Checked before the entry is applied: the one that raises the feature level has no notice.
+        var needsRound = !_cluster.SendsNotices();
         var proposal = Interlocked.Increment(ref _proposals);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(leadership, _ended.Token, cancellation);
         try
         {
             await _cluster.ReplicateAsync(
                 new BinaryLogEntry { Content = entry, Term = term, CommandId = HubStateMachine.CommandKind }, linked.Token).ConfigureAwait(false);
-            if (_cluster.Members.Count > 1)
+            if (needsRound && _cluster.Members.Count > 1)
             {
                 _telling = TellFollowersAsync(proposal, leadership);
             }
@@ -183,6 +188,7 @@ internal sealed partial class RaftSession : IAsyncDisposable
     }
 
     /// <summary>
+    /// For a hub whose members may not know the <see cref="CommitNotice"/>.
     /// Followers learn what is committed with the next request. Where none is on its way they are told, or they would know, and serve, it
     /// only at the next heartbeat. At once: to wait for a next request first, by a timer of one millisecond, made what regions see of a
     /// follower four milliseconds older, and gained nothing that could be measured.

@@ -35,7 +35,7 @@ internal sealed class RaftStream(Stream inner, RequestWatch watch, Func<ReadOnly
         }
 
         watch.End();
-        _hasHalf = !Asks && length > 0;
+        _hasHalf = !Asks && length > 0 && !CommitNotice.IsAllOf(buffer.Span[..length]);
         if (!Asks && !_isGreeted && length > 0)
         {
             _isGreeted = true;
@@ -52,7 +52,7 @@ internal sealed class RaftStream(Stream inner, RequestWatch watch, Func<ReadOnly
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
         _hasHalf = false;
-        if (Asks && !buffer.IsEmpty)
+        if (Asks && !buffer.IsEmpty && !CommitNotice.IsAllOf(buffer.Span))
         {
             watch.Wait(buffer.Length, (RaftRequestKind)buffer.Span[0] is RaftRequestKind.Vote or RaftRequestKind.PreVote);
         }

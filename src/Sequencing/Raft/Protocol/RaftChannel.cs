@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
@@ -31,6 +32,28 @@ internal sealed class RaftChannel(EndPoint endpoint, RaftNetwork network) : IDis
         {
             Close();
             throw;
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    /// <summary>Sends a <see cref="CommitNotice"/> if there is a connection. Throws nothing: the next request tells the same.</summary>
+    public async Task NotifyAsync(RaftFloor committed)
+    {
+        await _turn.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            if (Volatile.Read(ref _connection) is { } connection)
+            {
+                CommitNotice.Write(connection.Transport.Output, committed);
+                await connection.Transport.Output.FlushAsync().ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            Close();
         }
         finally
         {

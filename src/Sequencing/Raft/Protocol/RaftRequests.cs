@@ -7,7 +7,7 @@ using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
-/// <summary>The first byte of a request. All but <see cref="Committed"/> are those of DotNext's TCP transport (docs/log-format.md).</summary>
+/// <summary>The first byte of a request. Those below 16 are those of DotNext's TCP transport (docs/log-format.md).</summary>
 internal enum RaftRequestKind : byte
 {
     Unspecified = 0,
@@ -17,6 +17,7 @@ internal enum RaftRequestKind : byte
     PreVote = 7,
     Synchronize = 9,
     Committed = 16,
+    CommitNotice = 17,
 }
 
 /// <summary>A request from one member to another, and how its answer is read.</summary>
@@ -161,4 +162,22 @@ internal sealed record CommittedRequest(RaftFloor Entry) : IRaftRequest<bool>
     }
 
     public bool ReadAnswer(ReadOnlySpan<byte> answer) => answer[0] != 0;
+}
+
+/// <summary>The leader tells a follower that an entry is committed. Unlike a request, it has no answer.</summary>
+internal static class CommitNotice
+{
+    /// <summary>From this level on, every member knows it. Older ones would close the connection.</summary>
+    public const int FeatureLevel = 5;
+
+    /// <summary>After the first byte it is a <see cref="CommittedRequest"/>.</summary>
+    public static void Write(IBufferWriter<byte> output, RaftFloor entry)
+    {
+        output.WriteByte((byte)RaftRequestKind.CommitNotice);
+        output.WritePosition(entry);
+    }
+
+    /// <summary>Whether the bytes of one read or write are a notice and nothing else.</summary>
+    public static bool IsAllOf(ReadOnlySpan<byte> bytes) =>
+        bytes.Length == 1 + CommittedRequest.Bytes && bytes[0] == (byte)RaftRequestKind.CommitNotice;
 }

@@ -116,6 +116,11 @@ internal sealed partial class RaftServer(HubCluster cluster, RaftNetwork network
                 output.WriteByte(cluster.OnCommitted(CommittedRequest.Read(scratch.Span).Entry) ? (byte)1 : (byte)0);
                 return null;
 
+            case RaftRequestKind.CommitNotice:
+                await input.FillAsync(scratch[..CommittedRequest.Bytes], cancellation).ConfigureAwait(false);
+                cluster.OnCommitted(CommittedRequest.Read(scratch.Span).Entry);
+                return null;
+
             default:
                 throw new MalformedDataException($"{(byte)kind} is not a kind of Raft request.");
         }
