@@ -1,31 +1,16 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Text.Json.Serialization;
 
 namespace Quicksilver.Flags;
 
-/// <summary>
-/// A change of a flag, which leaves all other fields as they are. <see cref="FlagEditor"/> applies it. As JSON it is an object such as
-/// <c>{"edit":"percent","share":25}</c>.
-/// </summary>
-[JsonPolymorphic(TypeDiscriminatorPropertyName = "edit")]
-[JsonDerivedType(typeof(Switch), "switch")]
-[JsonDerivedType(typeof(Percent), "percent")]
-[JsonDerivedType(typeof(Target), "target")]
-[JsonDerivedType(typeof(Schedule), "schedule")]
-[JsonDerivedType(typeof(RequireAll), "requireAll")]
-[JsonDerivedType(typeof(Variant), "variant")]
-[JsonDerivedType(typeof(RemoveVariant), "removeVariant")]
-[JsonDerivedType(typeof(Form), "form")]
+/// <summary>A change of a flag, which leaves all other fields as they are. <see cref="FlagEditor"/> applies it.</summary>
 internal abstract record FlagEdit
 {
-    /// <summary>For edits and forms.</summary>
+    /// <summary>For forms.</summary>
     public static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
     {
-        AllowOutOfOrderMetadataProperties = true,
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
-        Converters = { new JsonStringEnumConverter<Targeting>(JsonNamingPolicy.CamelCase, allowIntegerValues: false) },
     };
 
     public enum Targeting

@@ -7,9 +7,8 @@ namespace Quicksilver.Flags;
 /// <param name="State"><c>on</c>, <c>off</c> or <c>invalid</c>: the switch, whatever the filters select.</param>
 /// <param name="Now">Who has it now.</param>
 /// <param name="Later">The next changes by its schedule; for a flag that is off, who would have it.</param>
-/// <param name="ChangesAt">When <paramref name="Now"/> changes without a write; null if it does not within a year of a recurrence.</param>
 /// <param name="Variants">Who gets which variant; null without variants.</param>
-internal sealed record FlagDescription(string State, string Now, IReadOnlyList<string> Later, DateTimeOffset? ChangesAt, string? Variants)
+internal sealed record FlagDescription(string State, string Now, IReadOnlyList<string> Later, string? Variants)
 {
     private const int MaxChanges = 2;
     private const int MaxRecurrenceDays = 372;
@@ -25,12 +24,12 @@ internal sealed record FlagDescription(string State, string Now, IReadOnlyList<s
     {
         if (flag.Problem is { } problem)
         {
-            return new("invalid", $"Invalid: {problem}.", [], null, null);
+            return new("invalid", $"Invalid: {problem}.", [], null);
         }
 
         if (flag.Rules is not { } rules)
         {
-            return new("off", Sentence(FlagWords.Nobody), [], null, null);
+            return new("off", Sentence(FlagWords.Nobody), [], null);
         }
 
         var who = Who(rules, now);
@@ -39,12 +38,12 @@ internal sealed record FlagDescription(string State, string Now, IReadOnlyList<s
         var variants = FlagWords.Variants(rules.Definition);
         if (flag.IsEnabled)
         {
-            return new("on", Sentence(who), later, changes.Count == 0 ? null : changes[0].At, variants);
+            return new("on", Sentence(who), later, variants);
         }
 
         var isPlain = who == FlagWords.Everybody && later.Length == 0;
         string[] whenOn = isPlain ? [] : [string.Join(' ', later.Prepend($"If it is switched on: {Clause(who)}."))];
-        return new("off", Sentence(FlagWords.Nobody), whenOn, null, variants);
+        return new("off", Sentence(FlagWords.Nobody), whenOn, variants);
     }
 
     private static string Clause(string who) => who == FlagWords.Nobody ? "off for everybody" : $"on for {who}";

@@ -92,8 +92,9 @@ public sealed class FlagModelTests
         {
             var json = new RandomFlags(seed).Definition();
             json["id"] = "f";
-            var sent = JsonSerializer.Serialize<FlagEdit>(new FlagEdit.Form(FlagForm.Of(FlagDocument.Parse(json.ToJsonString()))), FlagEdit.Json);
-            var saved = FlagEditor.Apply("f", json.ToJsonString(), JsonSerializer.Deserialize<FlagEdit>(sent, FlagEdit.Json)!);
+            var sent = JsonSerializer.Serialize(FlagForm.Of(FlagDocument.Parse(json.ToJsonString())), FlagEdit.Json);
+            var form = JsonSerializer.Deserialize<FlagForm>(sent, FlagEdit.Json)!;
+            var saved = FlagEditor.Apply("f", json.ToJsonString(), new FlagEdit.Form(form));
             Assert.True(JsonNode.DeepEquals(json, JsonNode.Parse(saved.Text)), saved.Text);
         },
         iter: 100, threads: 1);
