@@ -32,11 +32,6 @@ internal sealed record TriedUser(string? User = null, string[]? Groups = null, s
         var value = result.Value is null ? null : Encoding.UTF8.GetString(result.Value);
         return new(result.IsEnabled, result.Reason, result.Variant, value, result.NeedsUser, result.Problem);
     }
-
-    private sealed class FixedTime(DateTimeOffset now) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => now.ToUniversalTime();
-    }
 }
 
 /// <summary>A <see cref="FlagResult"/> for the page.</summary>

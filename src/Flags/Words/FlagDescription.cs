@@ -99,9 +99,4 @@ internal sealed record FlagDescription(string State, string Now, IReadOnlyList<s
     private static IEnumerable<DateTimeOffset> Daily(DateTimeOffset first, DateTimeOffset now) => first.Year > LastYear
         ? [first]
         : Enumerable.Range(Math.Max(0, (now - first).Days), MaxRecurrenceDays).Select(day => first.AddDays(day));
-
-    private sealed class FixedTime(DateTimeOffset now) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => now;
-    }
 }
