@@ -33,6 +33,16 @@ internal static class Moment
         !TryParse(text, TimeProvider.System.GetUtcNow(), out var revision, out var time) ? throw new FormatException($"'{text}' is not {Forms}.")
             : revision ?? await history.FindRevisionAsync(time, cancellation);
 
+    /// <summary>The plan for a revision that does not exist yet is empty, as if nothing had changed.</summary>
+    public static void ThrowIfFuture(UndoPlan plan)
+    {
+        if (plan.Seen < plan.To)
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.NotYet, $"There is no revision {plan.To} yet: the last one is {plan.Seen}.");
+        }
+    }
+
     /// <summary>How a time is read that does not start with its year, such as <c>01/02/2026</c> or <c>1.5</c>. Otherwise null.</summary>
     public static DateTimeOffset? TimeIfAmbiguous(string text) =>
         text is not [_, _, _, _, '-', ..] && !Durations.TryParse(text, out _) && TryParse(text, DateTimeOffset.UnixEpoch, out var revision, out var time) && revision is null ? time : null;

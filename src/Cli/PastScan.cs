@@ -55,11 +55,7 @@ internal sealed class PastScan(IKeyspace keyspace, ScanOptions options, Revision
 
         // After the scan: so what was changed or deleted while it ran is in the plan.
         var plan = await keyspace.History.PlanUndoAsync(options.Prefix, at, cancellation);
-        if (plan.Seen < at)
-        {
-            throw new QuicksilverException(QuicksilverErrorCode.NotYet, $"There is no revision {at} yet: the last one is {plan.Seen}.");
-        }
-
+        Moment.ThrowIfFuture(plan);
         keys.UnionWith(plan.Steps.Where(step => step.Version is not null).Select(step => step.Key).Where(IsAsked));
         Lost = [.. plan.Lost.Where(IsAsked)];
         LostPrefixes = plan.LostPrefixes;

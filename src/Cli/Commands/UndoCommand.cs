@@ -30,6 +30,7 @@ internal static class UndoCommand
                 var history = run.Client.Keyspace(parsed.GetRequiredValue(keyspace)).History;
                 var revision = await Moment.FindAsync(parsed.GetRequiredValue(to)!, history, run.Cancellation);
                 var plan = await history.PlanUndoAsync(Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)), revision, run.Cancellation);
+                Moment.ThrowIfFuture(plan);
                 if (!parsed.GetValue(yes))
                 {
                     return await ShowAsync(run, plan);

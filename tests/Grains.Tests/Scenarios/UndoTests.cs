@@ -112,6 +112,9 @@ public sealed class UndoTests(AgedCluster aged)
         Assert.True(undone.ExitCode == 0, undone.Errors);
         Assert.Equal("a/1\told\tm\n", (await Cluster.QsAsync(Hub, "scan", "qs-past", "--metadata")).Output);
         Assert.Equal(0, (await Cluster.QsAsync(Hub, "undo", "qs-past", "", "--to", "0s")).ExitCode);
+        var future = await Cluster.QsAsync(Hub, "undo", "qs-past", "a/", "--to", "999999999", "--yes");
+        Assert.Equal((6, ""), (future.ExitCode, future.Output));
+        Assert.Matches("There is no revision 999999999 yet: the last one is [1-9]", future.Errors);
 
         Uri At(string node, string query) => new($"http://127.0.0.1:{Cluster.HttpPort(node)}/v1/qs-past/a/1?{query}");
     }
