@@ -202,6 +202,12 @@ public sealed class NodeStore : IDisposable
         }
     }
 
+    /// <summary>
+    /// The current View without a reference, for its members that need none; null once the store is disposed.
+    /// Not to be disposed. Counting a reference writes a cache line that all readers share.
+    /// </summary>
+    internal View? PeekView() => Volatile.Read(ref _disposed) == 0 ? Volatile.Read(ref _view) : null;
+
     /// <summary>Makes everything applied so far durable. Throws <see cref="StorageException"/>.</summary>
     public void Sync()
     {

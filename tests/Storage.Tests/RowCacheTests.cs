@@ -193,6 +193,27 @@ public sealed class RowCacheTests : IDisposable
     }
 
     [Fact]
+    public void A_view_without_a_reference_finds_only_rows_of_its_revision()
+    {
+        using var hub = new HubStore(_directory.Sub("hub"));
+        View PutAndCache(string value)
+        {
+            var put = Mutation.Put("k", Encoding.UTF8.GetBytes(value), "metadata"u8.ToArray(), TimeSpan.FromHours(1));
+            hub.ApplyOne(hub.Commands.Transaction(HubStore.Flags, [put]));
+            using var view = hub.Store.AcquireView();
+            Read(view, HubStore.Flags, "k");
+            return hub.Store.PeekView()!;
+        }
+
+        var before = PutAndCache("old");
+        Assert.Equal("old"u8, before.FindCached(HubStore.Flags, "k"u8).Value);
+        var after = PutAndCache("");
+        Assert.False(before.TryAcquire());
+        Assert.False(before.FindCached(HubStore.Flags, "k"u8).Found);
+        Assert.True(after.FindCached(HubStore.Flags, "k"u8) is { Found: true, Value.IsEmpty: true });
+    }
+
+    [Fact]
     public void The_drop_of_a_keyspace_takes_its_rows_and_leaves_those_of_others()
     {
         using var hub = new HubStore(_directory.Sub("hub"));

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -38,6 +39,31 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
             throw new ArgumentException($"The key has {key.Length} bytes; it must have 1 to {Limits.MaxKeyBytes}.", nameof(key));
         }
 
+        return TryGetCached(key, value) || TryGetStored(key, value);
+    }
+
+    /// <summary>False if the row cache alone cannot answer. Writes nothing that readers share, so threads do not slow each other.</summary>
+    /// <remarks>Compiled without a profile, as <see cref="RowCache.Find"/>.</remarks>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private bool TryGetCached(ReadOnlySpan<byte> key, IBufferWriter<byte> value)
+    {
+        var view = replica.PeekView();
+        var known = new KeyspaceId(Volatile.Read(ref _known));
+        var held = view.Progress.Subscription;
+
+        // As in Find: a row proves its keyspace only if the replica holds all of them.
+        var isHeld = held.IsAll ? known != KeyspaceId.Catalog : Holds(held) && view.RemembersKeyspace(known);
+        if (!isHeld || view.FindCached(known, key) is not { Found: true, IsReference: false } row)
+        {
+            return false;
+        }
+
+        Write(row.Value, value);
+        return true;
+    }
+
+    private bool TryGetStored(ReadOnlySpan<byte> key, IBufferWriter<byte> value)
+    {
         using var view = replica.AcquireView();
         try
         {

@@ -82,6 +82,22 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
     /// </summary>
     internal View AcquireView()
     {
+        var store = ReadableStore();
+        try
+        {
+            return store.AcquireView();
+        }
+        catch (ObjectDisposedException)
+        {
+            throw NotRunning();
+        }
+    }
+
+    /// <summary>The same without a reference: see <see cref="NodeStore.PeekView"/>.</summary>
+    internal View PeekView() => ReadableStore().PeekView() ?? throw NotRunning();
+
+    private NodeStore ReadableStore()
+    {
         var engines = Engines ?? throw NotRunning();
         if (engines.Node.IsEmpty)
         {
@@ -93,14 +109,7 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
             throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"The embedded replica cannot serve reads: {why}.");
         }
 
-        try
-        {
-            return engines.Store.AcquireView();
-        }
-        catch (ObjectDisposedException)
-        {
-            throw NotRunning();
-        }
+        return engines.Store;
     }
 
     private Exception NotRunning() => Volatile.Read(ref _isDisposed) != 0 ? new ObjectDisposedException(nameof(QuicksilverReplica)) : NotStarted();

@@ -122,6 +122,8 @@ internal sealed class RowCache
     public static ulong HashOf(ReadOnlySpan<byte> dataKey) => XxHash3.HashToUInt64(dataKey);
 
     /// <summary>The row as a View at a revision has it; none where that is to be asked of the database.</summary>
+    /// <remarks>Compiled without a profile: the runtime takes that while the cache is still empty, and would treat a hit as rare.</remarks>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public CachedRow Find(ReadOnlySpan<byte> dataKey, ulong hash, Revision at)
     {
         var place = PlaceOf(dataKey, hash, out var row);
@@ -276,6 +278,7 @@ internal sealed class RowCache
         return first;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private int PlaceOf(ReadOnlySpan<byte> dataKey, ulong hash, out CachedRow row)
     {
         var first = SetOf(hash) * Ways;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -87,6 +88,24 @@ public sealed class View : IDisposable
         return new(pinned);
     }
 
+    /// <summary>
+    /// The row, if the row cache has it. It reads only managed memory, so the caller needs no reference to this View.
+    /// No managed allocation.
+    /// </summary>
+    [SkipLocalsInit]
+    internal CachedRow FindCached(KeyspaceId keyspace, ReadOnlySpan<byte> key)
+    {
+        var hot = _database.Hot;
+        if (!hot.IsOn)
+        {
+            return default;
+        }
+
+        Span<byte> dataKey = stackalloc byte[SizeOfDataKey(key)];
+        StorageKeys.WriteData(dataKey, keyspace, key);
+        return hot.Find(dataKey, RowCache.HashOf(dataKey), Position.Revision);
+    }
+
     private PinnedRow Get(IntPtr options, KeyspaceId keyspace, ReadOnlySpan<byte> key)
     {
         Span<byte> dataKey = stackalloc byte[SizeOfDataKey(key)];
@@ -171,6 +190,9 @@ public sealed class View : IDisposable
 
         return pinned.Found;
     }
+
+    /// <summary>True if <see cref="HasKeyspace"/> has found the keyspace lately. The caller needs no reference to this View.</summary>
+    internal bool RemembersKeyspace(KeyspaceId keyspace) => _known.Has(keyspace);
 
     /// <summary>Where the log of a keyspace was cut, or null where all of it is there.</summary>
     public KeyspaceCut? FindCut(KeyspaceId keyspace)

@@ -213,6 +213,10 @@ public sealed class EmbeddedReplicaTests(SharedCluster shared) : IDisposable
                 },
                 "the row to be cached", Stop);
         }
+
+        await replica.Catalog.DeleteAsync("embedded-hot", Stop);
+        await ReachAsync(replica, replica.Session);
+        Assert.Equal(QuicksilverErrorCode.KeyspaceNotFound, Refused(keyspace, "k"));
     }
 
     [Fact]

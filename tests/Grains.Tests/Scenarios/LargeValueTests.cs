@@ -339,6 +339,12 @@ public sealed class LargeValueTests(SharedCluster shared) : IDisposable
         var keyspace = replica.Keyspace("large-local");
         Assert.True(keyspace.TryGet("k"u8, local));
         Assert.Equal(value, local.WrittenSpan.ToArray());
+
+        // The row cache has only the reference.
+        await Eventually.TrueAsync(() => replica.Engines!.Store.Database.Hot.Count > 0, "the row to be cached", Stop);
+        local.ResetWrittenCount();
+        Assert.True(keyspace.TryGet("k"u8, local));
+        Assert.Equal(value, local.WrittenSpan.ToArray());
         Assert.Equal(value, (await keyspace.GetAsync("k", cancellation: Stop))!.Value.ToArray());
         using var stream = new MemoryStream(value);
         await keyspace.PutAsync("k2", stream, cancellation: Stop);
