@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net;
+using System.Net.Security;
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
@@ -79,7 +80,8 @@ internal static class PrincipalCommands
             AllowAutoRedirect = false,
             SslOptions = new()
             {
-                RemoteCertificateValidationCallback = (_, certificate, chain, _) => PeerCertificate.IsOfNode(certificate, chain, credentials.Authorities, TimeProvider.System.GetUtcNow()),
+                RemoteCertificateValidationCallback = (stream, certificate, chain, _) => PeerCertificate.IsOfNode(
+                    certificate, chain, credentials.Authorities, TimeProvider.System.GetUtcNow(), ((SslStream)stream).TargetHostName),
             },
         });
         (http.Timeout, http.MaxResponseContentBufferSize) = (run.Deadline, MaxAnswerBytes);

@@ -121,18 +121,28 @@ internal sealed class PeerCertificate
     /// True if a server has shown a valid certificate of one of the authorities that names a node, at whatever address. Otherwise it throws
     /// <see cref="UntrustedNodeException"/>, the only way in which the reason gets from a handshake to its caller.
     /// </summary>
-    public static bool IsOfNode(X509Certificate? shown, X509Chain? sent, X509Certificate2Collection authorities, DateTimeOffset now)
+    /// <param name="host">If set, a proxy is accepted too: a server certificate of the authorities for this host name or address.</param>
+    public static bool IsOfNode(X509Certificate? shown, X509Chain? sent, X509Certificate2Collection authorities, DateTimeOffset now, string? host = null)
     {
         using var chain = ChainOf(sent?.ChainPolicy.ExtraStore ?? [], authorities, now);
         var problem = shown is not X509Certificate2 certificate ? "no certificate was sent"
             : !chain.Build(certificate) ? ChainProblems.Of(chain, now)
             : PeerName.Of(certificate) switch
             {
-                null => ChainProblems.NoName,
+                null when host is null => ChainProblems.NoName,
+                null => IsOfServer(certificate, host) ? null : $"the certificate is neither that of a node nor a server certificate for {host}",
                 { IsNode: false } name => $"the certificate is for the application {name}, not for a node",
                 _ => null,
             };
         return problem is null ? true : throw new UntrustedNodeException(problem);
+    }
+
+    private static bool IsOfServer(X509Certificate2 certificate, string host)
+    {
+        const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
+        var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().FirstOrDefault();
+        return (usages is null || usages.EnhancedKeyUsages[ServerAuthentication] is not null)
+            && certificate.MatchesHostname(host, allowWildcards: true, allowCommonName: false);
     }
 
     private static X509Chain ChainOf(X509Certificate2Collection between, X509Certificate2Collection authorities, DateTimeOffset now)
