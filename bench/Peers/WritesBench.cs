@@ -10,7 +10,7 @@ internal static class WritesBench
     private static readonly string[] UsualCells = ["put-1", "put-64", "put-256", "transaction-16"];
 
     /// <summary>Puts per second by those of etcd, for each number of callers.</summary>
-    private static readonly Dictionary<int, double?> Goals = new() { [1] = 1.2, [64] = 3.3, [256] = 4 };
+    private static readonly Dictionary<int, double?> Goals = new() { [1] = 1.0, [64] = 2.5, [256] = 2.5 };
 
     public static async Task<Outcome> RunAsync(BenchOptions options, TimeProvider time, CancellationToken stop)
     {

@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Client.Protocol;
 using Quicksilver.Model;
 
 namespace Quicksilver.Api;
@@ -27,6 +28,7 @@ public static class ApiEndpoints
     {
         services.AddSingleton(node);
         services.AddSingleton<NodeAnswers>();
+        services.AddSingleton<FrameApi>();
         services.AddHttpApi<IApiNode>();
         services.AddGrpc(options =>
         {
@@ -99,6 +101,10 @@ public static class ApiEndpoints
         else if (isOfApi)
         {
             await http.HandleAsync(context, raw).ConfigureAwait(false);
+        }
+        else if (raw == FrameFormat.Path)
+        {
+            await context.RequestServices.GetRequiredService<FrameApi>().HandleAsync(context).ConfigureAwait(false);
         }
         else if (raw == "*")
         {

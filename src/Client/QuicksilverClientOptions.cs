@@ -67,6 +67,15 @@ public sealed class QuicksilverClientOptions
     /// </summary>
     public string? Credentials { get; set; }
 
+    /// <summary>
+    /// With <see cref="Credentials"/>: after its first calls the client sends them over one long-lived connection, if node and proxies permit it.
+    /// Default true, which is faster. False: each call is a gRPC request, which a proxy can log and balance.
+    /// </summary>
+    public bool UseFrames { get; set; } = true;
+
+    /// <summary>A session starts only once its frames are open, so that a test knows how its calls travel.</summary>
+    internal bool RequiresFrames { get; init; }
+
     /// <summary>Most bytes of values that one read of many keys returns: a node does not hold more for whoever asks.</summary>
     internal long MaxReadBytes { get; init; } = long.MaxValue;
 
@@ -124,6 +133,9 @@ public sealed class QuicksilverClientOptions
             : null;
     }
 
-    internal GatewayLinkOptions ToLinkOptions(PeerTransport? transport = null) =>
-        new() { Gateways = Gateways.Count > 0 ? [.. Gateways] : [DefaultGateway], ResponseTimeout = ResponseTimeout, Transport = transport };
+    internal GatewayLinkOptions ToLinkOptions(PeerTransport? transport = null) => new()
+    {
+        Gateways = Gateways.Count > 0 ? [.. Gateways] : [DefaultGateway], ResponseTimeout = ResponseTimeout, Transport = transport,
+        UseFrames = UseFrames, RequiresFrames = RequiresFrames,
+    };
 }

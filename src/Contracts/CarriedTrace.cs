@@ -23,6 +23,18 @@ public static class CarriedTrace
             ? context
             : default;
 
+    /// <summary>The trace of this flow as headers of a call that is not a grain call; null where it is not traced.</summary>
+    internal static IEnumerable<KeyValuePair<string, object>>? Headers => RequestContext.Get(Parent) is null ? null : RequestContext.Entries.Where(IsTrace);
+
+    /// <summary>As <see cref="Set"/>, with the trace in the headers of a call that is served. Nothing changes if they have none.</summary>
+    internal static void Continue(Func<string, string?> header)
+    {
+        if (header(Parent) is { } parent && ActivityContext.TryParse(parent, header(State), isRemote: true, out var trace))
+        {
+            Set(trace);
+        }
+    }
+
     /// <summary>Whether an entry of a request context belongs to the trace.</summary>
     internal static bool IsTrace(KeyValuePair<string, object> entry) => entry is { Key: Parent or State, Value: string };
 

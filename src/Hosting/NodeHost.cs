@@ -61,6 +61,8 @@ public sealed partial class NodeHost : IAsyncDisposable
     /// <summary>The services of the node's silo.</summary>
     public IServiceProvider Services => _silo.Services;
 
+    internal IServiceProvider HttpServices => _app.Services;
+
     internal Storage.NodeStore Store => _engines.Node.Store;
 
     public NodeStatus Status => _engines.Monitor.Status;

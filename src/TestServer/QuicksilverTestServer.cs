@@ -32,6 +32,8 @@ public sealed class QuicksilverTestServer : IAsyncDisposable
         _client = new(() => new(new() { Gateways = { Gateway }, Deadline = Patience }, TimeProvider.System, NullLoggerFactory.Instance));
     }
 
+    internal NodeHost Node => _node ?? throw new InvalidOperationException("The server is stopped.");
+
     /// <summary>The value for <c>ConnectionStrings:quicksilver</c>. It stays the same across restarts.</summary>
     public string ConnectionString => $"http://127.0.0.1:{_settings.Ports.Http}";
 

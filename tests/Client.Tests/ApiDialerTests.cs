@@ -28,7 +28,8 @@ public sealed class ApiDialerTests : IDisposable
         using var credentials = Credentials.Create("shop", new(1, 2), []);
         var file = _directory.Sub("shop.key");
         File.WriteAllText(file, credentials.ToString());
-        _dialer = new(options, new(file, authorities: null, TimeProvider.System, NullLoggerFactory.Instance), TimeProvider.System);
+        var loggers = NullLoggerFactory.Instance;
+        _dialer = new(options, new(file, authorities: null, TimeProvider.System, loggers), TimeProvider.System, loggers);
         var hello = new GatewayHello("", "", NodeId.Parse("eu-0"), RegionName.Parse("eu"), NodeRole.Replica, [gateway]);
         _found = new(gateway, new(ProbeResult.Quicksilver, hello, "", new(IPAddress.None, 0)));
     }

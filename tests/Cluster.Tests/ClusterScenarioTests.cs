@@ -75,19 +75,28 @@ public sealed class ClusterScenarioTests(SharedProcessCluster shared)
         }
     });
 
+    /// <summary>One session has a certificate. The other, and watches that share their waits at the node, have credentials and use frames.</summary>
     [Fact]
-    public Task A_region_node_killed_while_it_applies_resumes_at_its_own_revision_and_no_session_goes_back() => UnderWritersAsync("region", async (cluster, load) =>
+    public async Task A_region_node_killed_while_it_applies_resumes_at_its_own_revision_and_no_session_goes_back()
     {
-        const int reads = 1_200;
-        var clients = new[] { "hub-0", "eu-0", "us-0" }.ToDictionary(place => place, place => cluster.Connect(Patience, place));
-        await clients["hub-0"].Catalog.CreateAsync("hops", cancellation: Stop);
-        var session = new HoppingSession(1, clients, "hops", keys: 20);
+        await using var framed = await FramedClients.CreateAsync(await shared.ReadyAsync(Stop), "hops", Patience);
+        s_equalAt = null;
+        await UnderWritersAsync("region", (cluster, load) => KillRegionAsync(cluster, load, framed));
+    }
+
+    private static async Task<int> KillRegionAsync(ProcessCluster cluster, Load load, FramedClients framed)
+    {
+        const int reads = 800;
+        string[] places = ["hub-0", "eu-0", "us-0"];
+        var clients = places.ToDictionary(place => place, place => cluster.Connect(Patience, place));
+        HoppingSession[] sessions = [new(1, clients, "hops", keys: 20), new(2, places.ToDictionary(place => place, framed.Connect), "hops", keys: 20)];
+        await framed.WatchAsync("eu-0", watches: 3);
         var seen = (await cluster.StatusAsync("eu-0", Stop)).Position.Revision;
         long read = 0;
-        var walking = Task.Run(() => session.RunAsync(reads, () => Interlocked.Increment(ref read), Stop), Stop);
-        await Eventually.TrueAsync(() => Interlocked.Read(ref read) >= reads / 6 || walking.IsCompleted, "reads of the session", Stop, Patience);
+        var walking = Task.WhenAll(sessions.Select(session => Task.Run(() => session.RunAsync(reads, () => Interlocked.Increment(ref read), Stop), Stop)));
+        await Eventually.TrueAsync(() => Interlocked.Read(ref read) >= reads / 4 || walking.IsCompleted, "reads of the sessions", Stop, Patience);
         await load.ProgressAsync(Progress, Stop);
-        Assert.False(walking.IsCompleted, "The session has ended before the node was killed.");
+        Assert.False(walking.IsCompleted, "The sessions have ended before the node was killed.");
         await cluster.Nodes.KillAsync("eu-0", Stop);
         cluster.Start("eu-0");
         await cluster.ReadyAsync(Stop);
@@ -95,15 +104,17 @@ public sealed class ClusterScenarioTests(SharedProcessCluster shared)
         Assert.True(status.Position.Revision >= seen, $"eu-0 was at {seen} before it died, and came back at {status.Position.Revision}.");
         Assert.Equal(0, status.FullCopies);
         await walking;
-        var steps = session.TakeSteps();
+        List<SessionStep> steps = [.. sessions.SelectMany(session => session.TakeSteps())];
         Assert.Empty(new SessionGuarantees().Check(steps));
+        var writes = steps.FindAll(step => step.Kind != SessionStepKind.Read);
+        await framed.HaveHeardAsync(writes);
         foreach (var client in clients.Values)
         {
             await client.DisposeAsync();
         }
 
-        return 1 + steps.Count(step => step.Kind != SessionStepKind.Read);
-    });
+        return writes.Count;
+    }
 
     [Fact]
     public Task A_leader_that_was_paused_while_another_was_elected_answers_no_stale_read() => UnderWritersAsync("pause", async (cluster, load) =>

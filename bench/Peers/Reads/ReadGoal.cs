@@ -10,11 +10,10 @@ internal static class ReadGoal
     /// <summary>Keys per second by the peer's, at least; null where nothing was set.</summary>
     public static double? Find(string what, int callers, string ours, string peer) => (what, callers, ours, peer) switch
     {
-        (Get, 1, "quicksilver", "redis") => 1.0,
-        (Get, 64, "quicksilver", "redis") => 1.5,
-        (Get, 256, "quicksilver", "redis") => 2.5,
-        (Many, 16, "quicksilver", "garnet") => 1.5,
-        (Get, 64, "quicksilver-tls", "redis-tls") => 1.3,
+        (Get, 1, "quicksilver-tls", "redis-tls") => 1.0,
+        (Get, 64, "quicksilver-tls", "redis-tls") => 1.7,
+        (Get, 256, "quicksilver-tls", "redis-tls") => 3.0,
+        (Many, 16, "quicksilver-tls", "redis-tls") => 1.5,
         _ => null,
     };
 

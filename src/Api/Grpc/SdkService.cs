@@ -13,7 +13,12 @@ namespace Quicksilver.Api;
 /// <summary>Answers the .NET client that has credentials: what it asks goes to the node as it is, with the name of who asks.</summary>
 internal sealed class SdkService(IApiNode node) : Node.NodeBase
 {
-    private ValueTask<NodeCaller> FindAsync(ServerCallContext context, int? writes = 0) => node.CallAsync(context.GetHttpContext(), writes);
+    /// <summary>Not async, so that the trace stays set in the method that calls it.</summary>
+    private ValueTask<NodeCaller> FindAsync(ServerCallContext context, int? writes = 0)
+    {
+        CarriedTrace.Continue(context.RequestHeaders.GetValue);
+        return node.CallAsync(context.GetHttpContext(), writes);
+    }
 
     private static ReadRequirement Require(Requirement? asked, NodeCaller caller) =>
         asked.ToRequirement(caller.Principal, caller.Credential);

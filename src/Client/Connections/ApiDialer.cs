@@ -2,7 +2,9 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
+using Microsoft.Extensions.Logging;
 using Quicksilver.Client.Protocol;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -24,18 +26,24 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     private readonly GatewayLinkOptions _options;
     private readonly CredentialFiles _credentials;
     private readonly TimeProvider _time;
+    private readonly ILoggerFactory _loggers;
 
-    public ApiDialer(GatewayLinkOptions options, CredentialFiles credentials, TimeProvider time)
+    public ApiDialer(GatewayLinkOptions options, CredentialFiles credentials, TimeProvider time, ILoggerFactory loggers)
     {
-        (_options, _credentials, _time) = (options, credentials, time);
+        (_options, _credentials, _time, _loggers) = (options, credentials, time, loggers);
     }
 
-    private HttpClient NewPool() => new(new TokenHandler(this)
+    private HttpClient NewPool(string gateway, bool followsRedirects = true) => new(new TokenHandler(this)
     {
         InnerHandler = new SocketsHttpHandler
         {
             EnableMultipleHttp2Connections = true, ConnectTimeout = _options.ProbeTimeout, KeepAlivePingDelay = PingAfter, KeepAlivePingTimeout = PingTimeout,
-            SslOptions = new() { RemoteCertificateValidationCallback = (_, certificate, chain, _) => PeerCertificate.IsOfNode(certificate, chain, _credentials.Authorities, _time.GetUtcNow()) },
+            AllowAutoRedirect = followsRedirects,
+            SslOptions = new()
+            {
+                RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
+                    PeerCertificate.IsOfNode(certificate, chain, _credentials.Authorities, _time.GetUtcNow(), GatewayAddress.Parse(gateway).Host),
+            },
         },
     });
 
@@ -48,8 +56,10 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         }
     }
 
-    private Node.NodeClient NodeAt(string gateway, HttpClient pool) =>
-        new(GrpcChannel.ForAddress($"{(_credentials.Authorities.Count > 0 ? "https" : "http")}://{gateway}", new() { HttpClient = pool, MaxReceiveMessageSize = Limits.MaxMessageBytes }));
+    private Uri AddressOf(string gateway) => new($"{(_credentials.Authorities.Count > 0 ? "https" : "http")}://{gateway}");
+
+    private CallInvoker UnaryCallsTo(string gateway, HttpClient pool) =>
+        GrpcChannel.ForAddress(AddressOf(gateway), new() { HttpClient = pool, MaxReceiveMessageSize = Limits.MaxMessageBytes }).CreateCallInvoker();
 
     /// <inheritdoc/>
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)
@@ -67,10 +77,11 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
 
     private async Task<Probe> AskAsync(string gateway, CancellationToken stop)
     {
-        using var pool = NewPool();
+        using var pool = NewPool(gateway);
         try
         {
-            var hello = await NodeAt(gateway, pool).HelloAsync(new(), deadline: (_time.GetUtcNow() + _options.ProbeTimeout).UtcDateTime, cancellationToken: stop).ConfigureAwait(false);
+            var node = new Node.NodeClient(UnaryCallsTo(gateway, pool));
+            var hello = await node.HelloAsync(new(), deadline: (_time.GetUtcNow() + _options.ProbeTimeout).UtcDateTime, cancellationToken: stop).ConfigureAwait(false);
             return new(
                 ProbeResult.Quicksilver, new("", "", NodeId.Parse(hello.Node), RegionName.Parse(hello.Region), (NodeRole)(byte)hello.Role, [gateway]), "", new(IPAddress.None, 0));
         }
@@ -95,24 +106,36 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     /// <inheritdoc/>
     public IGatewayConnection Create(FoundGateway found)
     {
-        var pool = NewPool();
-        return new Connection(found, pool, new(NodeAt(found.Gateway!, pool), _options.ResponseTimeout, _time), _options, _time);
+        var gateway = found.Gateway!;
+        var pool = NewPool(gateway);
+        var unary = UnaryCallsTo(gateway, pool);
+        var frames = _options.UseFrames
+            ? new FrameCarrier(
+                AddressOf(gateway), NewPool(gateway, followsRedirects: false), () => _credentials.Token, _time, _loggers.CreateLogger<FrameCarrier>())
+            : null;
+        var calls = new GrpcCalls(new(frames is null ? unary : unary.Intercept(frames)), _options.ResponseTimeout, _time);
+        return new Connection(found, pool, frames, calls, _options, _time);
     }
 
     public void Dispose() => _credentials.Dispose();
 
     /// <summary>A session with one node. Owns the pool, whose connections come and go.</summary>
-    private sealed class Connection(FoundGateway found, HttpClient pool, GrpcCalls calls, GatewayLinkOptions options, TimeProvider time)
-        : IGatewayConnection
+    private sealed class Connection(
+        FoundGateway found, HttpClient pool, FrameCarrier? frames, GrpcCalls calls, GatewayLinkOptions options, TimeProvider time) : IGatewayConnection
     {
         // Not disposed: callbacks of calls may still register or run after this is closed. It holds nothing that has to be given back.
         private readonly CancellationTokenSource _lost = new();
         private Task _heartbeat = Task.CompletedTask;
 
-        public Task<LinkSession> OpenAsync(CancellationToken stop)
+        public async Task<LinkSession> OpenAsync(CancellationToken stop)
         {
+            if (options.RequiresFrames && await frames!.StartAsync().WaitAsync(stop).ConfigureAwait(false) is { } problem)
+            {
+                throw new IOException(problem);
+            }
+
             _heartbeat = BeatAsync();
-            return Task.FromResult(new LinkSession(calls, found.Probe!.Hello!, found.Gateway!, _lost.Token));
+            return new(calls, found.Probe!.Hello!, found.Gateway!, _lost.Token);
         }
 
         private async Task BeatAsync()
@@ -127,6 +150,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         {
             await _lost.CancelAsync().ConfigureAwait(false);
             await _heartbeat.ConfigureAwait(false);
+            await (frames?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
             pool.Dispose();
         }
     }

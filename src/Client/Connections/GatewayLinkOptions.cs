@@ -41,6 +41,12 @@ public sealed record GatewayLinkOptions
     /// <summary>What proves who this side is, and the gateway; null without TLS. Owned by whoever made it.</summary>
     internal PeerTransport? Transport { get; init; }
 
+    /// <inheritdoc cref="QuicksilverClientOptions.UseFrames"/>
+    internal bool UseFrames { get; init; } = true;
+
+    /// <inheritdoc cref="QuicksilverClientOptions.RequiresFrames"/>
+    internal bool RequiresFrames { get; init; }
+
     private static readonly TimeSpan MaxTime = TimeSpan.FromDays(1);
 
     /// <summary>What is wrong with these options, or null.</summary>

@@ -5,6 +5,8 @@ using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Grpc.Health.V1;
 using Grpc.Net.Client;
+using Microsoft.Extensions.Logging;
+using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 
@@ -35,12 +37,15 @@ public sealed class NginxTests(SharedCluster shared) : IDisposable
         _directory.Dispose();
     }
 
-    private async Task<ChildProcess> StartAsync(int node)
+    private async Task<ChildProcess> StartAsync(int node, Func<string, string>? change = null)
     {
         Assert.SkipUnless(File.Exists(Nginx), "No proxy was tried: this needs nginx (apt-get install nginx).");
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var now = TimeProvider.System.GetUtcNow();
-        using var certificate = new CertificateRequest("CN=flags.example.com", key, HashAlgorithmName.SHA256).CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddIpAddress(IPAddress.Loopback);
+        using var certificate = new CertificateRequest("CN=flags.example.com", key, HashAlgorithmName.SHA256) { CertificateExtensions = { names.Build() } }
+            .CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
         var manual = string.Join('\n', Document.Read("docs/proxies.md").Blocks().Single(block => block.Language == "nginx").Lines)
             .Replace("127.0.0.1:8080", $"127.0.0.1:{node}", StringComparison.Ordinal)
             .Replace("listen 8443", $"listen 127.0.0.1:{_port}", StringComparison.Ordinal)
@@ -48,7 +53,7 @@ public sealed class NginxTests(SharedCluster shared) : IDisposable
         var temporary = string.Concat("client_body proxy fastcgi uwsgi scgi".Split(' ').Select(kind => $"{kind}_temp_path {_directory.Sub(kind)};"));
         foreach (var (name, text) in new[]
         {
-            ("certificate.pem", certificate.ExportCertificatePem()), ("key.pem", key.ExportPkcs8PrivateKeyPem()), ("passwords", "ann:{PLAIN}secret\n"), ("quicksilver.conf", manual),
+            ("certificate.pem", certificate.ExportCertificatePem()), ("key.pem", key.ExportPkcs8PrivateKeyPem()), ("passwords", "ann:{PLAIN}secret\n"), ("quicksilver.conf", change?.Invoke(manual) ?? manual),
             ("nginx.conf", $"daemon off; master_process off; pid {_directory.Sub("pid")}; events {{}} http {{ access_log off; {temporary} gzip on; gzip_types application/octet-stream; gzip_min_length 1; include quicksilver.conf; }}"),
         })
         {
@@ -119,6 +124,49 @@ public sealed class NginxTests(SharedCluster shared) : IDisposable
             new() { Keyspace = "nginx", Key = ByteString.CopyFromUtf8("grpc"), Value = ByteString.CopyFromUtf8("on") }, cancellationToken: Stop);
         Assert.Equal(Quicksilver.Api.V1.CommitResponse.Types.Status.Committed, written.Status);
         Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, (await new Health.HealthClient(channel).CheckAsync(new(), cancellationToken: Stop)).Status);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_client_with_credentials_uses_frames_through_the_proxy_or_gRPC_if_that_drops_the_upgrade(bool passesUpgrade)
+    {
+        var name = passesUpgrade ? "framed" : "unary";
+        await using var nginx = await StartAsync(shared.Cluster.HttpPort("hub"), manual => manual
+            .Replace("server_name flags.example.com", "server_name 127.0.0.1", StringComparison.Ordinal)
+            .Replace("Upgrade $http_upgrade", passesUpgrade ? "Upgrade $http_upgrade" : "Upgrade \"\"", StringComparison.Ordinal));
+        await shared.Cluster.QsAsync("hub", "keyspace", "create", name);
+        var added = await shared.Cluster.QsAsync("hub", "access", "add", name, "--read", name, "--write", $"{name}/own/");
+        var file = _directory.Sub("app.key");
+        await File.WriteAllTextAsync(file, added.Output + await File.ReadAllTextAsync(_directory.Sub("certificate.pem"), Stop), Stop);
+        var log = new LogLines();
+        using var loggers = LoggerFactory.Create(logging => logging.SetMinimumLevel(LogLevel.Debug).AddProvider(log));
+        await using var client = new QuicksilverClient(
+            new() { Gateways = { $"127.0.0.1:{_port}" }, Credentials = file, Deadline = Eventually.Deadline }, TimeProvider.System, loggers);
+        var keyspace = client.Keyspace(name);
+        await Eventually.TrueAsync(
+            async () => await keyspace.GetAsync("absent", cancellation: Stop) is null
+                && log.Has(passesUpgrade ? "are sent as frames" : "a proxy does not pass upgrades"),
+            "the upgrade", Stop);
+
+        foreach (var value in new[] { "small", new string('x', 300_000) })
+        {
+            await keyspace.PutAsync("own/key", value, cancellation: Stop);
+            Assert.Equal(value, (await keyspace.GetAsync("own/key", cancellation: Stop))?.Text);
+        }
+
+        var denied = await Assert.ThrowsAsync<QuicksilverException>(async () => await keyspace.PutAsync("other", "v", cancellation: Stop));
+        Assert.Equal((QuicksilverErrorCode.AccessDenied, !passesUpgrade), (denied.Code, log.Has("sent by gRPC")));
+
+        // A token replaces the password only where the node checks it. The certificate is not for another name.
+        foreach (var path in new[] { "/metrics", "/quicksilver.sdk.v1.Node%2Fa%2FB/../metrics", "/status", "/quicksilver.sdk.v1.Node/frames" })
+        {
+            using var refused = await SendAsync(401, "GET", path, null, ("Host", "127.0.0.1"), ("Authorization", "Bearer wrong"));
+        }
+
+        var misnamed = await QsRun.StartAsync("access", "whoami", "--credentials", file, "--gateway", $"localhost:{_port}");
+        Assert.Contains("nor a server certificate for localhost", misnamed.Errors, StringComparison.Ordinal);
+        Assert.Equal(0, (await QsRun.StartAsync("access", "whoami", "--credentials", file, "--gateway", $"127.0.0.1:{_port}")).ExitCode);
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -142,6 +143,29 @@ public sealed class TraceTests : IDisposable
         var failed = Root(Traces.Get, "read");
         Assert.Equal(ActivityStatusCode.Error, failed.Status);
         Assert.Equal("NotYet", failed.GetTagItem("error.type"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_node_continues_the_trace_of_a_client_with_credentials(bool usesFrames)
+    {
+        var (cluster, name) = (_shared.Cluster, usesFrames ? "traced-frames" : "traced-unary");
+        using var directory = new TempDirectory();
+        await cluster.QsAsync("hub", "keyspace", "create", name);
+        await File.WriteAllTextAsync(directory.Sub("key"), (await cluster.QsAsync("hub", "access", "add", name, "--read", name)).Output, Stop);
+        var options = new QuicksilverClientOptions
+        {
+            Gateways = { $"127.0.0.1:{cluster.HttpPort("hub")}" }, Credentials = directory.Sub("key"), Deadline = Eventually.Deadline,
+            UseFrames = usesFrames, RequiresFrames = usesFrames,
+        };
+        await using var client = new QuicksilverClient(options, TimeProvider.System, NullLoggerFactory.Instance);
+        await client.Keyspace(name).GetAsync("k", cancellation: Stop);
+        await client.Keyspace(name).GetAsync("k", cancellation: Stop);
+        await IsAsync(Root(Traces.Get, name), """
+            quicksilver.get
+              quicksilver.serve.read hub
+            """);
     }
 
     [Fact]

@@ -3,7 +3,12 @@ namespace Quicksilver.Grains.Tests.Table;
 internal enum Caller
 {
     SdkWithCertificate,
+
+    /// <summary>By unary gRPC calls.</summary>
     SdkWithCredentials,
+
+    /// <summary>With credentials, over an upgraded connection.</summary>
+    SdkOverFrames,
     Http,
     Grpc,
     Consul,

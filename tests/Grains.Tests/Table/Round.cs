@@ -146,6 +146,7 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
         {
             Caller.SdkWithCertificate => SdkCaller.WithCertificate(at, identity),
             Caller.SdkWithCredentials => SdkCaller.WithCredentials(at, identity),
+            Caller.SdkOverFrames => SdkCaller.OverFrames(at, identity),
             Caller.Http => new HttpCaller(at, identity),
             Caller.Grpc => new GrpcCaller(at, identity),
             Caller.Consul => new ConsulCaller(at, identity),

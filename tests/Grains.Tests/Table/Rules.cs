@@ -19,7 +19,7 @@ internal static class Rules
             cell => cell.State == State.Empty || cell is { Caller: Caller.Embedded, Credential: Credential.Revoked }),
         new(
             "the .NET client connects with a revoked key or certificate", QuicksilverErrorCode.NotAGateway,
-            cell => cell is { Credential: Credential.Revoked, Caller: Caller.SdkWithCertificate or Caller.SdkWithCredentials }),
+            cell => cell is { Credential: Credential.Revoked, Caller: Caller.SdkWithCertificate or Caller.SdkWithCredentials or Caller.SdkOverFrames }),
         new(
             "the key or secret was revoked, also while the node was paused or low on disk", QuicksilverErrorCode.CredentialsNeeded,
             cell => cell.Credential == Credential.Revoked),

@@ -10,7 +10,11 @@ internal class SdkCaller(IQuicksilverClient client) : ICaller
 {
     public static SdkCaller WithCertificate(NodeAddress at, Identity identity) => Connect(at.Gateway, new() { Certificate = identity.CertificateFile });
 
-    public static SdkCaller WithCredentials(NodeAddress at, Identity identity) => Connect(at.Http, new() { Credentials = identity.CredentialsFile });
+    public static SdkCaller WithCredentials(NodeAddress at, Identity identity) =>
+        Connect(at.Http, new() { Credentials = identity.CredentialsFile, UseFrames = false });
+
+    public static SdkCaller OverFrames(NodeAddress at, Identity identity) =>
+        Connect(at.Http, new() { Credentials = identity.CredentialsFile, RequiresFrames = true });
 
     private static SdkCaller Connect(int port, QuicksilverClientOptions options)
     {

@@ -1,0 +1,115 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using Google.Protobuf;
+using Grpc.Core;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client.Protocol;
+
+/// <summary>A frame is the length of its head (2 bytes) and of its body (4 bytes), little-endian, then a <see cref="FrameHead"/>, then the body.</summary>
+internal static class FrameFormat
+{
+    /// <summary>Where a connection is upgraded. It is beside the methods of the service, so that a proxy can treat all alike.</summary>
+    public const string Path = "/quicksilver.sdk.v1.Node/frames";
+
+    /// <summary>The value of the header <c>Upgrade</c>. A change that an older side cannot ignore needs a new one.</summary>
+    public const string Protocol = "quicksilver-frames/1";
+
+    public const int PrefixBytes = 6;
+    public const int MaxHeadBytes = 16 * 1024;
+
+    /// <summary>Small, so that no frame delays the next one for long. A larger request is a unary call; a larger response is sent in parts.</summary>
+    public const int MaxBodyBytes = 64 * 1024;
+
+    public const int MaxFrameBytes = PrefixBytes + MaxHeadBytes + MaxBodyBytes;
+
+    /// <summary>Calls of one connection that the client has not got the answer to.</summary>
+    public const int MaxCalls = 1_024;
+
+    /// <summary>
+    /// Takes the first frame from a buffer; false if it is not complete. Throws <see cref="MalformedDataException"/>, for a wrong size as soon as
+    /// the prefix is there.
+    /// </summary>
+    /// <param name="body">A part of the buffer.</param>
+    public static bool TryRead(ref ReadOnlySequence<byte> buffer, out FrameHead head, out ReadOnlySequence<byte> body)
+    {
+        (head, body) = (null!, default);
+        if (buffer.Length < PrefixBytes)
+        {
+            return false;
+        }
+
+        Span<byte> prefix = stackalloc byte[PrefixBytes];
+        buffer.Slice(0, PrefixBytes).CopyTo(prefix);
+        var (headBytes, bodyBytes) = (BinaryPrimitives.ReadUInt16LittleEndian(prefix), BinaryPrimitives.ReadUInt32LittleEndian(prefix[2..]));
+        if (headBytes > MaxHeadBytes || bodyBytes > MaxBodyBytes)
+        {
+            throw new MalformedDataException(
+                $"A frame has a head of {headBytes} bytes and a body of {bodyBytes}; the limits are {MaxHeadBytes} and {MaxBodyBytes}.");
+        }
+
+        if (buffer.Length < PrefixBytes + headBytes + bodyBytes)
+        {
+            return false;
+        }
+
+        try
+        {
+            head = FrameHead.Parser.ParseFrom(buffer.Slice(PrefixBytes, headBytes));
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            throw new MalformedDataException("The head of a frame is not a message of frames.proto.");
+        }
+
+        body = buffer.Slice(PrefixBytes + headBytes, bodyBytes);
+        buffer = buffer.Slice(body.End);
+        return true;
+    }
+
+    /// <summary>Writes a frame without its body, and returns where the body begins.</summary>
+    public static int WriteHead(Span<byte> target, FrameHead head, int bodyBytes)
+    {
+        var headBytes = head.CalculateSize();
+        BinaryPrimitives.WriteUInt16LittleEndian(target, (ushort)headBytes);
+        BinaryPrimitives.WriteInt32LittleEndian(target[2..], bodyBytes);
+        head.WriteTo(target.Slice(PrefixBytes, headBytes));
+        return PrefixBytes + headBytes;
+    }
+
+    /// <summary>Parses a request or response. Throws <see cref="InvalidProtocolBufferException"/>.</summary>
+    public static T ReadBody<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> body) => marshaller.ContextualDeserializer(new Body(body));
+
+    public static void AddFields(this FrameHead head, Metadata? metadata)
+    {
+        for (var i = 0; i < metadata?.Count; i++)
+        {
+            head.Fields.Add(new FrameField { Name = metadata[i].Key, Value = metadata[i].Value });
+        }
+    }
+
+    /// <summary>Throws <see cref="MalformedDataException"/> for a name that gRPC does not permit.</summary>
+    public static Metadata ToMetadata(this FrameHead head)
+    {
+        if (head.Fields.Count == 0)
+        {
+            return Metadata.Empty;
+        }
+
+        try
+        {
+            return [.. head.Fields.Select(field => new Metadata.Entry(field.Name, field.Value))];
+        }
+        catch (ArgumentException)
+        {
+            throw new MalformedDataException("A field of a frame has an invalid name.");
+        }
+    }
+
+    private sealed class Body(ReadOnlySequence<byte> bytes) : DeserializationContext
+    {
+        public override int PayloadLength => (int)bytes.Length;
+
+        public override ReadOnlySequence<byte> PayloadAsReadOnlySequence() => bytes;
+    }
+}

@@ -1,0 +1,63 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Api;
+using Quicksilver.Client;
+using Quicksilver.Client.Protocol;
+using Quicksilver.Model;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Hosting.Tests.Frames;
+
+/// <summary>A hub of one with the keyspace <c>frames</c>, whose key <c>large</c> has the largest value that is stored in one piece.</summary>
+public sealed class FrameNode : IAsyncLifetime
+{
+    private QuicksilverTestServer _server = null!;
+
+    public Uri Endpoint => _server.Endpoint;
+
+    internal uint Keyspace { get; private set; }
+
+    internal byte[] Large { get; } = [.. Enumerable.Range(0, Limits.MaxValueBytes).Select(i => (byte)(i % 251))];
+
+    internal IQuicksilverClient Admin => _server.Client;
+
+    public async ValueTask InitializeAsync()
+    {
+        _server = await QuicksilverTestServer.StartAsync();
+        await Admin.Catalog.CreateAsync("frames");
+        await Admin.Catalog.CreateAsync(AccessRows.Keyspace.Value);
+        await Admin.Keyspace("frames").PutAsync("large", Large);
+        using var raw = await RawFrames.UpgradeAsync(Endpoint);
+        await raw.SendAsync(RawFrames.Call(1, "Resolve", new ResolveRequest { Name = "frames", Requirement = Newest }));
+        Keyspace = ResolveResponse.Parser.ParseFrom((await raw.ReceiveOrEndAsync())!.Value.Body).Keyspace.Id;
+    }
+
+    private static Requirement Newest => new Contracts.ReadRequirement(Contracts.ReadConsistency.Session, default, default, false).ToWire();
+
+    internal GetManyRequest Get(string key) =>
+        new() { Requirement = Newest, Keyspace = Keyspace, Keys = Contracts.ReadBlocks.PackKeys([Key.From(key)]).ToBytes() };
+
+    /// <summary>Waits for a minute, because nothing has its prefix.</summary>
+    internal WatchRequest Watch() => new()
+    {
+        Requirement = Newest, Keyspace = Keyspace, Prefix = Google.Protobuf.ByteString.CopyFromUtf8("nothing"), MaxBytes = Limits.MaxBatchBytes,
+        After = Admin.Session!.Value.Position.ToWire(), MaxWaitMs = 60_000,
+    };
+
+    internal FrameServices ServicesWith(TimeProvider time, AnswerMemory memory)
+    {
+        var node = _server.Node.HttpServices.GetRequiredService<IApiNode>();
+        return new(node, FrameMethods.Of(node), memory, time, NullLogger.Instance);
+    }
+
+    /// <summary>Creates or replaces a principal that may read, with a new key.</summary>
+    internal async Task<Credentials> GrantAsync(string principal, int? maxCalls = null)
+    {
+        var credentials = Credentials.Create(principal, Admin.Session!.Value.Cluster, []);
+        var rule = new AccessRule { Keys = [credentials.PublicKey], Grants = [new(AccessRight.Read, "frames", default)], MaxCalls = maxCalls };
+        await Admin.Keyspace(AccessRows.Keyspace.Value).PutAsync(AccessRows.PrincipalPrefix + principal, rule.ToString());
+        return credentials;
+    }
+
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
+}

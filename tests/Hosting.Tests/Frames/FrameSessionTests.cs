@@ -1,0 +1,180 @@
+using System.Net;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Api;
+using Quicksilver.Client.Protocol;
+using Quicksilver.Model;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Hosting.Tests.Frames;
+
+/// <summary>
+/// Goal: a node judges each frame as it does a gRPC call, and no client can take its memory or delay others. Method: the test sends frames to a real
+/// node by hand; limits of time are reached on a fake clock.
+/// </summary>
+public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
+{
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    private static (FrameKind, int, StatusCode) Shown(FrameHead head) => (head.Kind, (int)head.Id, (StatusCode)head.Status);
+
+    private static byte[] Cancel(ulong id) => RawFrames.BytesOf(new() { Kind = FrameKind.Cancel, Id = id });
+
+    [Theory]
+    [InlineData("the limits are")]
+    [InlineData("not a message of frames.proto")]
+    [InlineData("kind 99 is not expected")]
+    [InlineData("the same id")]
+    [InlineData("calls whose answers are not read")]
+    public async Task A_frame_that_breaks_the_protocol_ends_the_connection_with_the_reason(string why)
+    {
+        using var client = await RawFrames.UpgradeAsync(node.Endpoint);
+        await client.SendAsync(why switch
+        {
+            // Only the prefix: the node does not wait for 4 GiB.
+            "the limits are" => [[0, 0, 255, 255, 255, 255]],
+            "not a message of frames.proto" => [[2, 0, 0, 0, 0, 0, 255, 255]],
+            "kind 99 is not expected" => [RawFrames.BytesOf(new() { Kind = (FrameKind)99 })],
+            "the same id" => [RawFrames.Call(1, "Watch", node.Watch()), RawFrames.Call(1, "Ping")],
+            _ => Enumerable.Range(0, FrameFormat.MaxCalls + 1).Select(id => RawFrames.Call((ulong)id, "Watch", node.Watch())),
+        });
+        var close = await client.ReceiveAsync();
+        Assert.Equal(FrameKind.Close, close.Kind);
+        Assert.Contains(why, close.Detail, StringComparison.Ordinal);
+        while (await client.ReceiveOrEndAsync() is { } cancelled)
+        {
+            Assert.Equal(StatusCode.Cancelled, (StatusCode)cancelled.Head.Status);
+        }
+    }
+
+    [Fact]
+    public async Task A_request_that_is_no_upgrade_is_told_what_the_path_needs()
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        using var response = await http.GetAsync(new Uri(node.Endpoint, FrameFormat.Path), Stop);
+        Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
+        Assert.Contains(FrameFormat.Protocol, await response.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_waiting_unknown_or_invalid_call_affects_no_other()
+    {
+        using var client = await RawFrames.UpgradeAsync(node.Endpoint);
+        await client.SendAsync(
+            RawFrames.Call(1, "Watch", node.Watch()), RawFrames.Call(2, "FromTheFuture"),
+            RawFrames.BytesOf(new() { Kind = FrameKind.Call, Id = 3, Method = "GetMany" }, [255]), RawFrames.Call(4, "GetMany", node.Get("absent")));
+        Assert.Equal((FrameKind.Error, 2, StatusCode.Unimplemented), Shown(await client.ReceiveAsync()));
+        Assert.Equal((FrameKind.Error, 3, StatusCode.InvalidArgument), Shown(await client.ReceiveAsync()));
+        Assert.Equal((FrameKind.Answer, 4, StatusCode.OK), Shown(await client.ReceiveAsync()));
+        await client.SendAsync(Cancel(77), Cancel(1));
+        Assert.Equal((FrameKind.Error, 1, StatusCode.Cancelled), Shown(await client.ReceiveAsync()));
+    }
+
+    [Fact]
+    public async Task Expiry_removal_and_limits_hold_for_each_call_of_a_connection()
+    {
+        using var client = await RawFrames.UpgradeAsync(node.Endpoint);
+        var id = 0UL;
+        async Task<FrameHead> GetAsync(string token = "")
+        {
+            await client.SendAsync(RawFrames.Call(++id, "GetMany", node.Get("absent"), token));
+            return await client.ReceiveAsync();
+        }
+
+        var now = TimeProvider.System.GetUtcNow();
+        using var first = await node.GrantAsync("shop", maxCalls: 1);
+        Assert.Contains("expired", (await GetAsync(first.CreateToken(now.AddHours(-1)))).Detail, StringComparison.Ordinal);
+        Assert.Contains("expired", (await GetAsync()).Detail, StringComparison.Ordinal);
+        Assert.Equal(FrameKind.Answer, (await GetAsync(first.CreateToken(now))).Kind);
+
+        // Of two calls that wait, one is beyond the limit. The other gives its place back with its answer.
+        await client.SendAsync(RawFrames.Call(101, "Watch", node.Watch()), RawFrames.Call(102, "Watch", node.Watch()));
+        var refused = await client.ReceiveAsync();
+        Assert.Equal((StatusCode.ResourceExhausted, "Overloaded"), ((StatusCode)refused.Status, refused.ToMetadata().GetValue("quicksilver-error")));
+        await client.SendAsync(Cancel(101), Cancel(102));
+        Assert.Equal(StatusCode.Cancelled, (StatusCode)(await client.ReceiveAsync()).Status);
+        Assert.Equal(FrameKind.Answer, (await GetAsync()).Kind);
+
+        using var second = await node.GrantAsync("shop");
+        Assert.Equal(StatusCode.Unauthenticated, (StatusCode)(await GetAsync()).Status);
+        Assert.Equal(FrameKind.Answer, (await GetAsync(second.CreateToken(now))).Kind);
+    }
+
+    [Fact]
+    public async Task A_client_that_does_not_read_gets_bounded_memory_and_small_answers_pass_the_large_ones()
+    {
+        const int Calls = 100;
+        using var client = await RawFrames.UpgradeAsync(node.Endpoint);
+        await client.SendAsync(Enumerable.Range(1, Calls).Select(id => RawFrames.Call((ulong)id, "GetMany", node.Get("large"))));
+
+        // The calls start in their order, so by the time of this one the large answers wait or are refused.
+        await client.SendAsync(RawFrames.Call(1_000, "Commit", Put("sent")));
+        await Eventually.TrueAsync(async () => await node.Admin.Keyspace("frames").GetAsync("sent", cancellation: Stop) is not null, "the put", Stop);
+
+        var ends = new List<FrameHead>();
+        var body = new List<byte>();
+        while (ends.Count <= Calls && await client.ReceiveOrEndAsync() is var (head, bytes))
+        {
+            if (head.Id != 1_000 && !ends.Exists(end => end is { Kind: FrameKind.Answer, Id: not 1_000 }))
+            {
+                body.AddRange(bytes);
+            }
+
+            ends.AddRange(head.Kind == FrameKind.Part ? [] : [head]);
+        }
+
+        Assert.True(ReadResponse.Parser.ParseFrom([.. body]).Block.Span.IndexOf(node.Large) >= 0);
+        Assert.All(ends.Where(end => end.Kind == FrameKind.Error), end => Assert.Equal(StatusCode.Unavailable, (StatusCode)end.Status));
+        Assert.InRange(ends.Count(end => end.Kind == FrameKind.Answer), FrameSession.MaxUnsentBytes / Limits.MaxValueBytes, 60);
+        Assert.NotEqual(1_000UL, ends[^1].Id);
+    }
+
+    private CommitRequest Put(string key)
+    {
+        var command = new ByteWriter();
+        var now = new LogTime(TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds());
+        CommandWriter.WriteTransaction(command, new(node.Keyspace), new Client.OperationIds().Next(now), [], [Mutation.Put(key, "v"u8.ToArray())]);
+        return new() { IsTransactions = true, Keyspace = node.Keyspace, Commands = CommandBatch.Pack([command.WrittenMemory]).ToBytes() };
+    }
+
+    [Theory]
+    [InlineData("stalled")]
+    [InlineData("no complete frame came")]
+    [InlineData("The token is refused")]
+    [InlineData("the node is stopping")]
+    public async Task A_connection_without_use_is_closed_and_its_memory_is_given_back(string why)
+    {
+        const int Bytes = 64 * Limits.MaxValueBytes;
+        var (time, memory) = (new FakeTimeProvider(), new AnswerMemory(Bytes));
+        var (client, stream) = await RawFrames.PairAsync();
+        using var stopping = new CancellationTokenSource();
+        using (client)
+        await using (stream)
+        {
+            var running = new FrameSession(stream, FrameSender.Of(new DefaultHttpContext()), node.ServicesWith(time, memory))
+                .RunAsync(stream.Dispose, stopping.Token);
+            await client.SendAsync(why switch
+            {
+                "stalled" => Enumerable.Range(1, 30).Select(id => RawFrames.Call((ulong)id, "GetMany", node.Get("large"))),
+                "no complete frame came" => [RawFrames.Call(1, "Ping"), RawFrames.Call(2, "Ping")[..^1]],
+                _ => [RawFrames.Call(1, "Ping", token: why == "The token is refused" ? "wrong" : "")],
+            });
+            await client.ReceiveAsync();
+            await (why == "the node is stopping" ? stopping.CancelAsync() : Task.CompletedTask);
+            await Eventually.TrueAsync(
+                () =>
+                {
+                    time.Advance(FrameSession.CheckPeriod);
+                    return running.IsCompleted;
+                },
+                "the end of the connection", Stop);
+            await running;
+            await Eventually.TrueAsync(() => memory.TryTake(Bytes) is not null, "the memory of the answers", Stop);
+            if (why != "stalled")
+            {
+                Assert.Contains(why, (await client.ReceiveAsync()).Detail, StringComparison.Ordinal);
+            }
+        }
+    }
+}
