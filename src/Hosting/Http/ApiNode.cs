@@ -80,8 +80,15 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     public void OnWatch(HttpContext request) => request.Features.Get<PrincipalLimits.Admission>()?.CountAsWatch();
 
     /// <inheritdoc/>
-    public async ValueTask CheckAsync(HttpContext request) =>
-        request.Features.Set(new Sender(await AuthenticateAsync(request).ConfigureAwait(false)));
+    public async ValueTask CheckAsync(HttpContext request)
+    {
+        // A watch asks for each event, and a new feature makes the request look up all others again.
+        var caller = await AuthenticateAsync(request).ConfigureAwait(false);
+        if (request.Features.Get<Sender>() is not { } known || known.Caller != caller)
+        {
+            request.Features.Set(new Sender(caller));
+        }
+    }
 
     /// <inheritdoc/>
     public async ValueTask<NodeCaller> CallAsync(HttpContext request, int? writes)
