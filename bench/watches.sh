@@ -1,12 +1,37 @@
 #!/usr/bin/env bash
-# Measures 5,000 applications that load and follow a keyspace over HTTP at one node of a region: the node's memory, its CPU beside puts
-# that they do not follow, and the time until all have a put.
-# Starts three hub nodes and two regions on this machine. Options go to the load generator: --count 5000, --keys 1000, --puts 20,
-# --unrelated 20, --distinct. QS_NODE=FILE measures another build of the node.
+# Measures applications that load and follow a keyspace over HTTP at the published node of a region, behind a hub of one: the node's CPU
+# beside puts that they do not follow, the time until all have a put, and its memory.
+#   bench/watches.sh [--no-build] [--node FILE] [--cells equal-5000x5,prefix-5000,principal-500] [--keys 10] [--puts 7] [--unrelated 20]
+# --node adds the executable of another published node, in a cluster of its own; the two take turns.
 set -euo pipefail
+nodes=(artifacts/peers/node/Quicksilver.Orleans.Silo) options=() build=1
+while [ $# -gt 0 ]; do
+    case $1 in
+        --no-build) build= ;;
+        --node) nodes+=("$(realpath "${2:?--node needs the executable of a node}")"); shift ;;
+        --help | -h) exec sed -n '2,5s/^# //p' "${BASH_SOURCE[0]}" ;;
+        *) options+=("$1") ;;
+    esac
+    shift
+done
+
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-options=("$@")
-set --
-source bench/cluster.bash
-node=$(grep -o '{[^}]*"node": *"eu-0"[^}]*}' <(tr -d '\n' <"$data/cluster.json"))
-"$load" watches --url "http://$(grep -o '"http": *"[^"]*"' <<<"$node" | cut -d'"' -f4)" --pid "$(grep -o '"pid": *[0-9]*' <<<"$node" | grep -o '[0-9]*')" "${options[@]}"
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+if [ -n "$build" ]; then
+    dotnet build bench/Load -c Release --nologo -v quiet -clp:ErrorsOnly
+    dotnet build infra/local/LocalCluster -c Release --nologo -v quiet -clp:ErrorsOnly
+    dotnet publish src/Silo -c Release --nologo -v quiet -clp:ErrorsOnly -p:PublishReadyToRun=true -o artifacts/peers/node
+fi
+
+cluster=artifacts/bin/LocalCluster/release/LocalCluster
+directory="$(mktemp -d /tmp/quicksilver-bench-XXXXXX)"
+trap 'for data in "$directory"/*/; do "$cluster" down --data "$data" >/dev/null || true; done; rm -rf "$directory"' EXIT
+for i in "${!nodes[@]}"; do
+    started=$("$cluster" up --hubs 1 --regions eu --data "$directory/$i" --base-port $((32100 + 8 * i)) --executable "${nodes[i]}")
+    read -r _ _ _ _ _ _ http _ pid < <(grep '^eu-0 ' <<<"$started")
+    options+=(--url "http://$http" --pid "$pid")
+done
+
+# The generator shares the processors with the node, so it reads on the thread that polls the sockets.
+DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT=1 \
+    artifacts/bin/Load/release/Quicksilver.Load watches "${options[@]}"
