@@ -77,6 +77,9 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
 
     internal RequestExecutor Requests { get; }
 
+    /// <summary>Null while the link is down.</summary>
+    internal LinkSession? Connection => _link.Current;
+
     internal CommitExecutor Commits { get; }
 
     internal bool MergesReads { get; }

@@ -47,6 +47,27 @@ public sealed class ApiStreamTests
     }
 
     [Fact]
+    public async Task Silence_counts_from_the_last_event_and_a_waiting_stream_can_be_disposed()
+    {
+        var time = new FakeTimeProvider();
+        var told = Channel.CreateUnbounded<string>();
+        var events = Pulse.OfAsync(told.Reader.ReadAllAsync(Stop), time, Stop).GetAsyncEnumerator(Stop);
+        var next = events.MoveNextAsync().AsTask();
+        time.Advance(Pulse.Period / 2);
+        told.Writer.TryWrite("a");
+        Assert.True(await next);
+
+        var silent = events.MoveNextAsync();
+        time.Advance(Pulse.Period * 0.9);
+        Assert.False(silent.IsCompleted);
+        time.Advance(Pulse.Period * 0.1);
+        Assert.Equal((true, null), (await silent, events.Current));
+
+        Assert.False(events.MoveNextAsync().AsTask().IsCompleted);
+        await events.DisposeAsync();
+    }
+
+    [Fact]
     public async Task Events_that_are_there_cost_no_timer()
     {
         var told = Channel.CreateUnbounded<string>();

@@ -34,23 +34,18 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
         node.OnWatch(context);
         var isForBrowsers = HttpRules.WantsEvents(context.Request);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.ApplicationStopping);
-        var events = client.Keyspace(keyspace).WatchAsync(options, stop.Token).GetAsyncEnumerator(stop.Token);
-        var next = events.MoveNextAsync().AsTask();
+        var watch = client.Keyspace(keyspace).WatchAsync(options, stop.Token);
+        var events = Pulse.OfAsync(watch, time, stop.Token).GetAsyncEnumerator(stop.Token);
+        await using var closing = events.ConfigureAwait(false);
         try
         {
-            for (var (unsent, hasEvent) = (0L, false); ; hasEvent = true)
+            for (var (unsent, hasEvent) = (0L, false); ;)
             {
-                while (await Pulse.IsSilentAsync(next, time, stop.Token).ConfigureAwait(false))
+                var next = events.MoveNextAsync();
+                if (unsent >= MaxUnsentBytes || (unsent > 0 && !next.IsCompleted))
                 {
-                    await node.CheckAsync(context).ConfigureAwait(false);
-                    if (!await StartAsync(context, isForBrowsers).ConfigureAwait(false))
-                    {
-                        return;
-                    }
-
-                    // An empty line before the first ID makes some clients forget the one that they came with.
-                    context.Response.BodyWriter.Write(!isForBrowsers ? "\n"u8 : hasEvent ? ":\n\n"u8 : ":\n"u8);
                     await context.Response.BodyWriter.FlushAsync(stop.Token).ConfigureAwait(false);
+                    unsent = 0;
                 }
 
                 if (!await next.ConfigureAwait(false))
@@ -68,18 +63,13 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
                     return;
                 }
 
-                unsent += Write(context.Response.BodyWriter, events.Current, isForBrowsers);
+                var (output, told) = (context.Response.BodyWriter, events.Current);
+                unsent += told is null ? WritePulse(output, isForBrowsers, hasEvent) : Write(output, told, isForBrowsers);
+                hasEvent |= told is not null;
                 if (share is not null)
                 {
                     // Before the next page is read: a client that reads slowly holds one page, which is counted.
-                    await context.Response.BodyWriter.FlushAsync(stop.Token).ConfigureAwait(false);
-                    unsent = 0;
-                }
-
-                next = events.MoveNextAsync().AsTask();
-                if (!next.IsCompleted || unsent >= MaxUnsentBytes)
-                {
-                    await context.Response.BodyWriter.FlushAsync(stop.Token).ConfigureAwait(false);
+                    await output.FlushAsync(stop.Token).ConfigureAwait(false);
                     unsent = 0;
                 }
             }
@@ -91,13 +81,6 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
             {
                 throw new QuicksilverException(QuicksilverErrorCode.Unavailable, "The node is shutting down. Continue the watch at another one.");
             }
-        }
-        finally
-        {
-            // A watch may not be disposed while it looks for its next event.
-            await stop.CancelAsync().ConfigureAwait(false);
-            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await events.DisposeAsync().ConfigureAwait(false);
         }
     }
 
@@ -129,6 +112,14 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
         }
 
         return !HttpMethods.IsHead(context.Request.Method);
+    }
+
+    /// <summary>An empty line before the first ID makes some clients forget the one that they came with.</summary>
+    private static long WritePulse(IBufferWriter<byte> output, bool isForBrowsers, bool hasEvent)
+    {
+        var pulse = !isForBrowsers ? "\n"u8 : hasEvent ? ":\n\n"u8 : ":\n"u8;
+        output.Write(pulse);
+        return pulse.Length;
     }
 
     /// <summary>Returns about how many bytes it wrote.</summary>

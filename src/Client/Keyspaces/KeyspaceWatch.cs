@@ -135,11 +135,29 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             yield return new WatchEvent.Progress(cursor);
         }
 
+        using var local = OpenLocal(cursor, cancellation);
         for (var isLagging = false; ;)
         {
             // Who resumes hears at once whether there is anything, also of a cluster where nothing changes.
             var wait = isResumed ? TimeSpan.Zero : cursor.Position.Revision >= known ? MaxWait : isLagging ? LagWait : TimeSpan.Zero;
-            var answer = await AskAsync(cursor.Keyspace, cursor.Cluster, cursor.Position, wait, cancellation).ConfigureAwait(false);
+            WatchAnswer? answer = null;
+            if (local is not null && wait == MaxWait && !client.Requests.IsClosed)
+            {
+                while (!local.TryAnswer(cursor.Position, out answer))
+                {
+                    await local.WaitAsync().ConfigureAwait(false);
+                }
+            }
+
+            if (answer is null)
+            {
+                answer = await AskAsync(cursor.Keyspace, cursor.Cluster, cursor.Position, wait, cancellation).ConfigureAwait(false);
+            }
+            else
+            {
+                client.SessionState.Learn(answer.Context, answer.To);
+            }
+
             isLagging = answer.To.Revision <= cursor.Position.Revision;
             switch (answer.Status)
             {
@@ -266,16 +284,29 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     private Task<KeyspaceInfo> ResolveAsync(CancellationToken cancellation) =>
         TryAgainAsync(() => keyspace.ResolveAsync(ReadOptions.Session, client.Requests.Begin(), cancellation), cancellation);
 
+    /// <summary>Null unless the node is in this process.</summary>
+    private ILocalWatch? OpenLocal(WatchCursor cursor, CancellationToken cancellation)
+    {
+        if (client.Connection is not { Node: ILocalWatches node } connection)
+        {
+            return null;
+        }
+
+        var requirement = client.SessionState.Require(ReadOptions.Session) with { Cluster = cursor.Cluster };
+        return node.Open(cursor.Keyspace, NewRequest(requirement, null, MaxWait, client.Requests.Begin()), connection.Lost, cancellation);
+    }
+
+    private WatchRequest NewRequest(ReadRequirement requirement, LogPosition? after, TimeSpan maxWait, Deadline deadline) =>
+        new(requirement, new(_prefixes[0]), after, Limits.MaxBatchBytes, deadline.Left / 2 < maxWait ? deadline.Left / 2 : maxWait)
+        {
+            WithAuthors = options.WithAuthors, MorePrefixes = _prefixes.PackMore(),
+        };
+
     private async Task<WatchAnswer> AskAsync(KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, CancellationToken cancellation)
     {
         var requirement = client.SessionState.Require(ReadOptions.Session) with { Cluster = cluster };
         var answer = await ReadAsync(
-            (node, deadline) =>
-            {
-                var wait = deadline.Left / 2 < maxWait ? deadline.Left / 2 : maxWait;
-                var request = new WatchRequest(requirement, new(_prefixes[0]), after, Limits.MaxBatchBytes, wait) { WithAuthors = options.WithAuthors, MorePrefixes = _prefixes.PackMore() };
-                return node.WatchAsync(id, request);
-            },
+            (node, deadline) => node.WatchAsync(id, NewRequest(requirement, after, maxWait, deadline)),
             cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {

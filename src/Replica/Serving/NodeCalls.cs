@@ -1,4 +1,5 @@
 using System.Text;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Policies;
@@ -11,7 +12,8 @@ namespace Quicksilver.Grains;
 /// Answers what applications ask of this node. The grains come here with what came over the wire, and an application that has the node in its own
 /// process without them. Holds no state.
 /// </summary>
-public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler watches, HistoryHandler history, CommitHandler commits) : INodeCalls
+public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler watches, HistoryHandler history, CommitHandler commits)
+    : INodeCalls, ILocalWatches
 {
     private readonly AccessGate _access = new(node);
     private readonly AuditHandler _audit = new(node, reads);
@@ -172,6 +174,10 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
     /// <inheritdoc/>
     public ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation) => watches.NextAsync(
         keyspace, request, (hub, stop) => hub.GetGrain<IKeyspaceGrain>(keyspace.Value).Watch(request with { MaxWait = TimeSpan.Zero }, stop), cancellation);
+
+    /// <inheritdoc/>
+    ILocalWatch ILocalWatches.Open(KeyspaceId keyspace, WatchRequest request, CancellationToken lost, CancellationToken cancellation) =>
+        watches.Open(keyspace, request, lost, cancellation);
 
     /// <inheritdoc/>
     public async ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation)

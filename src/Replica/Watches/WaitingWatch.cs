@@ -1,3 +1,4 @@
+using System.Threading.Tasks.Sources;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Storage;
@@ -17,43 +18,75 @@ internal readonly record struct Unchanged(StoreProgress Store, Revision Until)
         Store is not null && Until > cursor && IsSameLog(Store, view.Progress) ? Until : cursor;
 }
 
-/// <summary>One request of a watch, while the <see cref="WatchRouter"/> looks for its next change.</summary>
-/// <param name="after">Changes up to this revision do not wake it.</param>
+/// <summary>A watch in the <see cref="WatchRouter"/>: for one request, or for the life of a <see cref="LocalWatch"/>.</summary>
 /// <param name="hasPrincipal">Whether a change of access rights wakes it.</param>
-internal sealed class WaitingWatch(KeyspaceId keyspace, WatchPrefixes prefixes, Revision after, bool hasPrincipal)
+internal sealed class WaitingWatch(KeyspaceId keyspace, WatchPrefixes prefixes, bool hasPrincipal) : IValueTaskSource
 {
-    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private const int Idle = 0;
+    private const int Waiting = 1;
+    private const int Woken = 2;
+
+    private ManualResetValueTaskSourceCore<bool> _wait = new() { RunContinuationsAsynchronously = true };
+    private int _state;
 
     public KeyspaceId Keyspace => keyspace;
 
     public WatchPrefixes Prefixes => prefixes;
 
-    public Revision After => after;
-
     public bool HasPrincipal => hasPrincipal;
 
-    /// <summary>Set by the router when it lets go of the watch.</summary>
+    /// <summary>Changes up to this revision do not wake it; null unless it is armed. Under the router's lock.</summary>
+    public Revision? After { get; set; }
+
+    /// <summary>Whether the router's index has it. Under the router's lock.</summary>
+    public bool IsIndexed { get; set; }
+
+    /// <summary>Set by the router when it stops looking for the watch's next change.</summary>
     public Unchanged Unchanged { get; set; }
 
     /// <summary>Whether its time ended the wait. A timer can fire a little before the clock says so.</summary>
     public bool IsTimedOut { get; private set; }
 
-    public void Wake() => _ended.TrySetResult();
+    public void Wake()
+    {
+        if (Interlocked.Exchange(ref _state, Woken) == Waiting)
+        {
+            _wait.SetResult(true);
+        }
+    }
+
+    public CancellationTokenRegistration WakeOn(CancellationToken token) =>
+        token.UnsafeRegister(static watch => ((WaitingWatch)watch!).Wake(), this);
+
+    /// <summary>Forgets that it was woken. Not while it waits.</summary>
+    public void Reset() => Interlocked.Exchange(ref _state, Idle);
+
+    /// <summary>Returns when it is woken, or at once if it was since the last <see cref="Reset"/>.</summary>
+    public ValueTask WaitAsync()
+    {
+        _wait.Reset();
+        return Interlocked.CompareExchange(ref _state, Waiting, Idle) == Idle ? new(this, _wait.Version) : default;
+    }
 
     /// <summary>Returns when it is woken, the time is over or it is cancelled. Never throws: most waits end by their time.</summary>
     public async ValueTask WaitAsync(TimeSpan timeout, TimeProvider time, CancellationToken cancellation, CancellationToken stopping)
     {
-        using var timer = time.CreateTimer(TimeOut, this, timeout, Timeout.InfiniteTimeSpan);
-        using var cancelled = cancellation.UnsafeRegister(Wake, this);
-        using var stopped = stopping.UnsafeRegister(Wake, this);
-        await _ended.Task.ConfigureAwait(false);
+        using var timer = time.CreateTimer(static watch => ((WaitingWatch)watch!).TimeOut(), this, timeout, Timeout.InfiniteTimeSpan);
+        using var cancelled = WakeOn(cancellation);
+        using var stopped = WakeOn(stopping);
+        await WaitAsync().ConfigureAwait(false);
     }
 
-    private static void Wake(object? watch) => ((WaitingWatch)watch!).Wake();
+    public void GetResult(short token) => _wait.GetResult(token);
 
-    private static void TimeOut(object? watch)
+    public ValueTaskSourceStatus GetStatus(short token) => _wait.GetStatus(token);
+
+    public void OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        _wait.OnCompleted(continuation, state, token, flags);
+
+    private void TimeOut()
     {
-        ((WaitingWatch)watch!).IsTimedOut = true;
-        Wake(watch);
+        IsTimedOut = true;
+        Wake();
     }
 }

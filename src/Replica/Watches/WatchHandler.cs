@@ -64,12 +64,12 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         {
             var left = wait - time.GetElapsedTime(start);
             var hasPrincipal = request.Requirement.OnBehalf is not null;
-            var watch = left > TimeSpan.Zero ? new WaitingWatch(keyspace, prefixes, after.Revision, hasPrincipal) : null;
+            var watch = left > TimeSpan.Zero ? new WaitingWatch(keyspace, prefixes, hasPrincipal) : null;
             try
             {
                 if (watch is not null)
                 {
-                    Router.Add(watch);
+                    Router.Arm(watch, after.Revision);
                 }
 
                 var (from, skipped) = (after, unchanged);
@@ -118,6 +118,40 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
 
             cancellation.ThrowIfCancellationRequested();
             (unchanged, wait) = (watch.Unchanged, watch.IsTimedOut ? TimeSpan.Zero : wait);
+        }
+    }
+
+    /// <summary>For a caller in this process, whose request is well-formed.</summary>
+    internal LocalWatch Open(KeyspaceId keyspace, WatchRequest request, CancellationToken lost, CancellationToken cancellation)
+    {
+        var watch = new WaitingWatch(keyspace, WatchPrefixes.Of(request), hasPrincipal: request.Requirement.OnBehalf is not null);
+        var permitted = request with
+        {
+            Requirement = request.Requirement with { Consistency = ReadConsistency.Eventual },
+            MaxWait = request.MaxWait < options.MaxWait ? request.MaxWait : options.MaxWait,
+        };
+        return new(this, watch, permitted, node.Store.Watches, time, options.Stopping, lost, cancellation);
+    }
+
+    /// <summary>The answer from the newest View, after the same checks as in <see cref="NextAsync"/>; null unless it is Ok.</summary>
+    internal WatchAnswer? TryRead(WaitingWatch watch, WatchRequest request, LogPosition after, Unchanged unchanged)
+    {
+        try
+        {
+            using var view = reads.TryAdmit(request.Requirement);
+            if (view is null || _access.RefusesCredential(view, request.Requirement))
+            {
+                return null;
+            }
+
+            var (keyspace, prefixes) = (watch.Keyspace, watch.Prefixes);
+            var answer = Judge(view, keyspace, request, prefixes) ?? Read(view, keyspace, request, prefixes, after, unchanged);
+            return answer.Status == ReadStatus.Ok ? answer : null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The request that follows reports the cause.
+            return null;
         }
     }
 

@@ -7,7 +7,7 @@ namespace Quicksilver.Grains;
 /// <summary>
 /// Reads each new record of the change log once, and wakes only the watches that it concerns. It runs while watches wait.
 ///
-/// Invariant: a watch is added before it reads the log itself. Its own read then covers all that the router had scanned, and the router
+/// Invariant: a watch is armed before it reads the log itself. Its own read then covers all that the router had scanned, and the router
 /// all that follows, so no change falls between them. Whatever the router cannot rule out wakes the watch, which then reads for itself.
 /// </summary>
 internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, TimeProvider time)
@@ -28,17 +28,27 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
     /// <summary>How far the log is scanned; none while no watch waits.</summary>
     public Revision Scanned => Volatile.Read(ref _scanned)?.Position.Revision ?? Revision.None;
 
-    public void Add(WaitingWatch watch)
+    public WakeQueue Queue { get; } = new();
+
+    /// <summary>The next change after a revision will wake the watch, once. Returns what was scanned since it was last armed.</summary>
+    public Unchanged Arm(WaitingWatch watch, Revision after)
     {
         lock (_gate)
         {
-            if (!_byKeyspace.TryGetValue(watch.Keyspace, out var index))
+            Disarm(watch, UpToScanned);
+            watch.After = after;
+            if (!watch.IsIndexed)
             {
-                _byKeyspace[watch.Keyspace] = index = new();
+                if (!_byKeyspace.TryGetValue(watch.Keyspace, out var index))
+                {
+                    _byKeyspace[watch.Keyspace] = index = new();
+                }
+
+                index.Add(watch);
+                _all.Add(watch);
+                watch.IsIndexed = true;
             }
 
-            index.Add(watch);
-            _all.Add(watch);
             if (_scanned is null)
             {
                 _scanned = store.Progress;
@@ -46,6 +56,8 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
                 // The loop outlives the request that starts it, and must not keep its trace.
                 ThreadPool.UnsafeQueueUserWorkItem(static router => _ = router.RunAsync(), this, preferLocal: false);
             }
+
+            return watch.Unchanged;
         }
     }
 
@@ -54,26 +66,30 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
     {
         lock (_gate)
         {
-            Release(watch, _scanned is null ? default : new(_scanned, _scanned.Position.Revision));
+            Disarm(watch, UpToScanned);
+            if (!_all.Remove(watch))
+            {
+                return;
+            }
+
+            watch.IsIndexed = false;
+            var index = _byKeyspace[watch.Keyspace];
+            index.Remove(watch);
+            if (index.IsEmpty)
+            {
+                _byKeyspace.Remove(watch.Keyspace);
+            }
         }
     }
 
-    private bool Release(WaitingWatch watch, Unchanged unchanged)
+    private Unchanged UpToScanned => _scanned is null ? default : new(_scanned, _scanned.Position.Revision);
+
+    private static void Disarm(WaitingWatch watch, Unchanged unchanged)
     {
-        if (!_all.Remove(watch))
+        if (watch.After is not null)
         {
-            return false;
+            (watch.After, watch.Unchanged) = (null, unchanged);
         }
-
-        var index = _byKeyspace[watch.Keyspace];
-        index.Remove(watch);
-        if (index.IsEmpty)
-        {
-            _byKeyspace.Remove(watch.Keyspace);
-        }
-
-        watch.Unchanged = unchanged;
-        return true;
     }
 
     /// <summary>Ends at the first change that finds no watch. In between it holds nothing of the store.</summary>
@@ -203,27 +219,42 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
     {
         foreach (var watch in _found)
         {
-            if (watch.After < revision && Release(watch, new(view.Progress, new(revision.Value - 1))))
+            if (watch.After is { } after && after < revision)
             {
-                _woken++;
-                watch.Wake();
+                Wake(watch, new(view.Progress, new(revision.Value - 1)), _found.Count);
             }
         }
 
         _found.Clear();
     }
 
+    /// <summary>The watches keep what was scanned before: they need not read it, and the log may no longer have it.</summary>
     private void WakeAll(StoreProgress? scanned)
     {
         foreach (var watch in _all)
         {
-            _woken++;
-            watch.Wake();
+            if (watch.After is not null)
+            {
+                Wake(watch, UpToScanned, _all.Count);
+            }
         }
 
-        _all.Clear();
-        _byKeyspace.Clear();
         _found.Clear();
         _scanned = scanned;
+    }
+
+    /// <param name="together">About how many watches are woken with it.</param>
+    private void Wake(WaitingWatch watch, Unchanged unchanged, int together)
+    {
+        Disarm(watch, unchanged);
+        _woken++;
+        if (together > WakeQueue.BatchSize)
+        {
+            Queue.Add(watch);
+        }
+        else
+        {
+            watch.Wake();
+        }
     }
 }
