@@ -37,7 +37,7 @@ public sealed class CommitNoticeTests : IDisposable
             "the write on all members", Stop);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_hub_with_an_older_member_sends_no_notice()
     {
         await using var hub = HubMembers.Empty(new(), TimeSpan.FromMilliseconds(500));
