@@ -142,6 +142,10 @@ public sealed class CommandTests
         ["tests/Upgrade.Tests/Released/add.sh COMMIT"] = "Adds files to this repository, when a build is released.",
         ["dotnet build tests/Storage.Tests -c Release"] = "A part of what test.sh builds.",
         ["dotnet pack Quicksilver.Orleans.sln -c Release -o artifacts/packages"] = "Packages_have_documentation_symbols_and_true_metadata",
+        ["dotnet pack Quicksilver.Orleans.sln -c Release -o artifacts/packages -p:Precompile=true"] =
+            "Precompiled_tools_install_and_work_and_so_does_their_fallback",
+        ["dotnet pack src/Cli -c Release -o packages -p:Precompile=true -p:ToolPlatforms=linux-x64"] =
+            "Precompiled_tools_install_and_work_and_so_does_their_fallback",
         ["QS_WRITE_GOLDEN=1 dotnet run --project tests/Architecture.Tests"] = "The_contract_is_the_one_in_the_manifest",
         ["git diff src/Contracts/contract-manifest.txt"] = "Shows a person what the command before it has written.",
         ["bench/local.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
@@ -151,6 +155,7 @@ public sealed class CommandTests
         ["bench/peers.sh --api"] = "Measures for minutes, beside an etcd that tests do without.",
         ["protoc -I src/Api/Protos --python_out=. --grpc_python_out=. --plugin=protoc-gen-grpc_python=$(which grpc_python_plugin) quicksilver/v1/quicksilver.proto"] = "A_client_in_another_language_is_generated_and_works_as_the_manual_shows",
         ["bench/compare.sh CHECKOUT"] = "Measures for minutes, and nothing else may run meanwhile.",
+        ["bench/start.sh CHECKOUT"] = "Compiles for minutes, and nothing else may run while it measures.",
         ["bench/failover.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/hosts.sh"] = "Measures for minutes, as root.",
         ["bench/wan.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
