@@ -1,5 +1,4 @@
 using Quicksilver.Model;
-using Quicksilver.Storage.Native;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Storage.Tests;
@@ -151,89 +150,6 @@ public sealed class RaftLogStoreTests : IDisposable
         CutOff(WriteAheadLog(crashed), 20);
         using var again = Open(crashed);
         Assert.Equal(3, again.Log.ReadAll().Count());
-    }
-
-    /// <summary>Appends small entries until the write-ahead log is padded; returns the last index.</summary>
-    private static int AppendUntilPadded(RaftLogStore log)
-    {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux has padding.");
-        const int Count = 2 * WalPadding.CheckPeriod;
-        for (var index = 1; index <= Count; index++)
-        {
-            Append(log, index, index, 1, At(index - 1, index == 1 ? 0 : 1), sync: index == Count);
-        }
-
-        return Count;
-    }
-
-    [Fact]
-    public void Small_entries_do_not_grow_a_padded_file_and_are_there_after_a_crash()
-    {
-        var path = _directory.Sub("hub");
-        using var opened = Open(path);
-        var padded = AppendUntilPadded(opened.Log);
-        var length = new FileInfo(WriteAheadLog(path)).Length;
-        for (var index = padded + 1; index <= 3 * padded; index++)
-        {
-            Append(opened.Log, index, index, 1, At(index - 1, 1), sync: index == 3 * padded);
-        }
-
-        Assert.Equal(length, new FileInfo(WriteAheadLog(path)).Length);
-        using var again = Open(Crash(path));
-        Assert.Equal(3 * padded, again.Log.ReadAll().Count());
-    }
-
-    [Fact]
-    public void Padding_in_a_closed_file_hides_nothing_of_the_next_one()
-    {
-        var path = _directory.Sub("hub");
-        using var opened = Open(path);
-        var last = AppendUntilPadded(opened.Log);
-        var closed = Path.GetFileName(WriteAheadLog(path));
-
-        // Starts the next file. The entries are still in the closed one only.
-        opened.Log.SaveVotes(new(new(1), null));
-        opened.Store.Database.Flush(ColumnFamily.Meta);
-        using (var early = Open(Crash(path)))
-        {
-            Assert.Equal(last, early.Log.ReadAll().Count());
-        }
-
-        // As if the file had been closed between the check and the padding.
-        Append(opened.Log, last + 1, last + 1, 1, At(last, 1));
-        var crashed = Crash(path);
-        File.AppendAllBytes(Path.Combine(crashed, "db", closed), [.. Enumerable.Repeat(WalPadding.Filler, 64 << 10)]);
-        using var again = Open(crashed);
-        Assert.Equal(last + 1, again.Log.ReadAll().Count());
-    }
-
-    [Fact]
-    public void A_write_that_a_power_cut_lost_in_the_padding_ends_the_log()
-    {
-        const int BlockBytes = 32 << 10;
-        var path = _directory.Sub("hub");
-        using var opened = Open(path);
-        var last = AppendUntilPadded(opened.Log);
-        var synced = File.ReadAllBytes(WriteAheadLog(path));
-        void AppendBytes(int index, int bytes) =>
-            opened.Log.Append([new(new(index), new(1), 1, false, new byte[bytes])], At(index - 1, 1), replacedTo: null);
-        int End() => File.ReadAllBytes(WriteAheadLog(path)).AsSpan().TrimEnd(synced[^1]).Length;
-
-        // Two entries fill the first block of the file, so that the third starts the second block, where a reader can resume.
-        var start = End();
-        AppendBytes(last + 1, 1000);
-        var overhead = End() - start - 1000;
-        AppendBytes(last + 2, BlockBytes - End() - overhead - 5);
-        AppendBytes(last + 3, 1000);
-
-        var crashed = Crash(path);
-        using (var file = File.OpenWrite(WriteAheadLog(crashed)))
-        {
-            file.Write(synced.AsSpan(0, BlockBytes));
-        }
-
-        using var again = Open(crashed);
-        Assert.Equal(last, again.Log.ReadAll().Count());
     }
 
     [Fact]

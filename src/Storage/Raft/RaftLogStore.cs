@@ -21,7 +21,6 @@ public sealed class RaftLogStore : IRaftLogStore
     private readonly NodeStore _store;
     private readonly DurableMark _mark;
     private readonly WriteBatchBuilder _batch = new();
-    private readonly WalPadding _padding = new();
     private readonly Lock _voting = new();
     private long _votesNumber;
 
@@ -226,7 +225,6 @@ public sealed class RaftLogStore : IRaftLogStore
                 _mark.LowerTo(before);
             }
 
-            _padding.BeforeAppend(_store.Database.Path);
             _store.Database.Write(_batch);
         });
     }
