@@ -112,7 +112,7 @@ internal sealed class RaftPeer(HubMember member, HubCluster cluster, RaftNetwork
         var answer = await SendAsync(term, new(new(prevLogIndex), new(prevLogTerm)), list, new(commitIndex), token).ConfigureAwait(false);
         if (HubCluster.IsAccepted(answer.Value.Result))
         {
-            Volatile.Write(ref _told, Math.Min(commitIndex, prevLogIndex + entries.Count));
+            TryRaiseTold(Math.Min(commitIndex, prevLogIndex + entries.Count));
             _acknowledged = new(term, new(prevLogIndex + entries.Count));
             await cluster.OnAcknowledgedAsync(term, token).ConfigureAwait(false);
         }
@@ -123,11 +123,23 @@ internal sealed class RaftPeer(HubMember member, HubCluster cluster, RaftNetwork
     /// <summary>Tells the member once that an entry of this leader is committed, if it has acknowledged the entry.</summary>
     public void NotifyCommitted(RaftFloor entry)
     {
-        var index = entry.Index.Value;
-        if (MatchIn(entry.Term.Value) >= entry.Index && Interlocked.Exchange(ref _told, index) < index)
+        if (MatchIn(entry.Term.Value) >= entry.Index && TryRaiseTold(entry.Index.Value))
         {
             _ = _channel.NotifyAsync(entry);
         }
+    }
+
+    private bool TryRaiseTold(long index)
+    {
+        for (var told = Volatile.Read(ref _told); told < index; told = Volatile.Read(ref _told))
+        {
+            if (Interlocked.CompareExchange(ref _told, index, told) == told)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>AppendEntries, whose answer counts for no commit.</summary>
