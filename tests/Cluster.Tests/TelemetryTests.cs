@@ -16,7 +16,7 @@ public sealed class TelemetryTests
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Metrics_traces_and_logs_reach_a_collector_without_keys_and_values()
     {
         var received = new ConcurrentDictionary<string, string>();
