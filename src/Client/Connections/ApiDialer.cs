@@ -150,7 +150,11 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         {
             await _lost.CancelAsync().ConfigureAwait(false);
             await _heartbeat.ConfigureAwait(false);
-            await (frames?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+            if (frames is not null)
+            {
+                await frames.DisposeAsync().ConfigureAwait(false);
+            }
+
             pool.Dispose();
         }
     }

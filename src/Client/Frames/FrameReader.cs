@@ -23,7 +23,7 @@ internal static class FrameReader
         {
             while (true)
             {
-                var reading = new ReadBeforeWork(input.ReadAsync(stop).ConfigureAwait(false).GetAwaiter(), work);
+                var reading = new ReadBeforeWork(input.ReadAsync(stop), work);
                 work = null;
                 var result = await reading;
                 var buffer = result.Buffer;
@@ -68,8 +68,7 @@ internal static class FrameReader
     /// Awaits a read, and then gives the thread to the work of the last frame. That saves waking another thread, which is a large part of a lone
     /// call. The loop no longer needs this thread: it goes on wherever the read completes.
     /// </summary>
-    private readonly struct ReadBeforeWork(ConfiguredValueTaskAwaitable<ReadResult>.ConfiguredValueTaskAwaiter read, IThreadPoolWorkItem? work)
-        : ICriticalNotifyCompletion
+    private readonly struct ReadBeforeWork(ValueTask<ReadResult> read, IThreadPoolWorkItem? work) : ICriticalNotifyCompletion
     {
         public bool IsCompleted
         {
@@ -83,14 +82,14 @@ internal static class FrameReader
 
         public ReadBeforeWork GetAwaiter() => this;
 
-        public ReadResult GetResult() => read.GetResult();
+        public ReadResult GetResult() => read.Result;
 
         public void OnCompleted(Action continuation) => throw new NotSupportedException();
 
         public void UnsafeOnCompleted(Action continuation)
         {
             var next = work;
-            read.UnsafeOnCompleted(continuation);
+            read.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(continuation);
             next?.Execute();
         }
     }
