@@ -44,7 +44,7 @@ internal sealed class FrameApi(IApiNode node, AnswerMemory memory, IHostApplicat
         // Each call has its own trace, or none.
         Activity.Current = null;
         context.Response.Headers.Upgrade = FrameFormat.Protocol;
-        var session = new FrameSession(await upgrade.UpgradeAsync().ConfigureAwait(false), FrameSender.Of(context), _services.Value);
+        using var session = new FrameSession(await upgrade.UpgradeAsync().ConfigureAwait(false), FrameSender.Of(context), _services.Value);
         await session.RunAsync(context.Abort, lifetime.ApplicationStopping).ConfigureAwait(false);
     }
 }

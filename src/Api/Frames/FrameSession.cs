@@ -13,7 +13,7 @@ namespace Quicksilver.Api;
 /// The node's side of one upgraded connection.
 /// Invariant: its memory is bounded, whatever the client does: by the number of calls, the size of a frame, and the bytes of unsent responses.
 /// </summary>
-internal sealed partial class FrameSession
+internal sealed partial class FrameSession : IDisposable
 {
     /// <summary>Beyond this, responses that are not small are refused until the client has read the others.</summary>
     public const int MaxUnsentBytes = 32 * 1024 * 1024;
@@ -35,8 +35,6 @@ internal sealed partial class FrameSession
     private readonly Stream _stream;
     private readonly FrameServices _services;
     private readonly FrameWriter _writer;
-
-    // Not disposed: a write that fails late still cancels it. It holds nothing that has to be given back.
     private readonly CancellationTokenSource _ended = new();
 
     private readonly Lock _gate = new();
@@ -95,6 +93,9 @@ internal sealed partial class FrameSession
             await written.ConfigureAwait(false);
         }
     }
+
+    /// <summary>After <see cref="RunAsync"/>.</summary>
+    public void Dispose() => _ended.Dispose();
 
     private void End() => _ = _ended.CancelAsync();
 

@@ -152,8 +152,8 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
         using (client)
         await using (stream)
         {
-            var running = new FrameSession(stream, FrameSender.Of(new DefaultHttpContext()), node.ServicesWith(time, memory))
-                .RunAsync(stream.Dispose, stopping.Token);
+            using var session = new FrameSession(stream, FrameSender.Of(new DefaultHttpContext()), node.ServicesWith(time, memory));
+            var running = session.RunAsync(stream.Dispose, stopping.Token);
             await client.SendAsync(why switch
             {
                 "stalled" => Enumerable.Range(1, 30).Select(id => RawFrames.Call((ulong)id, "GetMany", node.Get("large"))),
