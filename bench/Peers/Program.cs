@@ -7,7 +7,6 @@ using Quicksilver.Peers.Results;
 var reads = new Option<bool>("--reads") { Description = "Measures reads at a region, beside Redis and Garnet, with and without TLS." };
 var api = new Option<bool>("--api") { Description = "Measures reads by the SDK, over HTTP and over gRPC, beside etcd." };
 var http = new Option<bool>("--http") { Description = "Measures HTTP gets by wrk, beside an empty Kestrel handler." };
-var cli = new Option<bool>("--cli") { Description = "Measures the processor time of qs get." };
 var propagation = new Option<bool>("--propagation") { Description = "Measures when a put is seen at a copy, beside etcd, Redis and NATS." };
 var chart = new Option<string?>("--chart") { Description = "Measures nothing: draws a file of --results as SVG, beside that file." };
 var only = new Option<string[]>("--only") { Description = "The peers, with commas between them. bench/README.md lists them." };
@@ -31,7 +30,7 @@ var empty = new Command(EmptyServer.Command, "Answers every HTTP request on loop
 empty.SetAction((parsed, stop) => EmptyServer.RunAsync(parsed.GetValue(port), stop));
 var root = new RootCommand("Measures Quicksilver and its peers in turn on one machine. Without a choice of benchmark: writes to three members, beside etcd.")
 {
-    reads, api, http, cli, propagation, chart, only, cells, node, results, noBuild, rounds, seconds, warmup, settle, data, keys, writes, puts, empty,
+    reads, api, http, propagation, chart, only, cells, node, results, noBuild, rounds, seconds, warmup, settle, data, keys, writes, puts, empty,
 };
 root.SetAction(async (parsed, stop) =>
 {
@@ -69,7 +68,7 @@ return await root.Parse(args).InvokeAsync(new() { ProcessTerminationTimeout = Ti
 
 async Task<Outcome> MeasureAsync(ParseResult parsed, CancellationToken stop)
 {
-    Option<bool>[] kinds = [reads, api, http, cli, propagation];
+    Option<bool>[] kinds = [reads, api, http, propagation];
     if (kinds.Where(kind => parsed.GetValue(kind)).ToList() is [var first, var second, ..])
     {
         throw new UsageException($"{first.Name} and {second.Name} are two benchmarks; run one at a time.");
@@ -95,7 +94,6 @@ async Task<Outcome> MeasureAsync(ParseResult parsed, CancellationToken stop)
     {
         return await (parsed.GetValue(reads) || parsed.GetValue(api) ? new ReadsBench(options, parsed.GetValue(api), parsed.GetValue(writes), time).RunAsync(stop)
             : parsed.GetValue(http) ? HttpBench.RunAsync(options, time, stop)
-            : parsed.GetValue(cli) ? CliBench.RunAsync(options, time, stop)
             : parsed.GetValue(propagation) ? PropagationBench.RunAsync(options, parsed.GetValue(puts), time, stop)
             : WritesBench.RunAsync(options, time, stop));
     }
