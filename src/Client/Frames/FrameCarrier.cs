@@ -69,10 +69,14 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
         {
             var began = time.GetTimestamp();
             var (why, isLasting) = await TryConnectionAsync().ConfigureAwait(false);
-            if (!_stop.IsCancellationRequested)
+            if (_firstTry.Task.IsCompleted || _stop.IsCancellationRequested)
             {
                 // Most connections end because their node stops, and the link says that already.
-                LogUnary(logger, _firstTry.Task.IsCompleted ? LogLevel.Debug : LogLevel.Information, node.Authority, why);
+                LogEnded(logger, node.Authority, why);
+            }
+            else
+            {
+                LogUnary(logger, node.Authority, why);
             }
 
             _firstTry.TrySetResult(why);
@@ -153,6 +157,9 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
     [LoggerMessage(1, LogLevel.Debug, "Calls to {Gateway} are sent as frames")]
     private static partial void LogFrames(ILogger logger, string gateway);
 
-    [LoggerMessage(EventId = 2, Message = "Calls to {Gateway} are sent by gRPC, which is slower than frames: {Why}")]
-    private static partial void LogUnary(ILogger logger, LogLevel level, string gateway, string why);
+    [LoggerMessage(2, LogLevel.Information, "Calls to {Gateway} are sent by gRPC, which is slower than frames: {Why}")]
+    private static partial void LogUnary(ILogger logger, string gateway, string why);
+
+    [LoggerMessage(3, LogLevel.Debug, "No connection for frames to {Gateway}: {Why}")]
+    private static partial void LogEnded(ILogger logger, string gateway, string why);
 }
