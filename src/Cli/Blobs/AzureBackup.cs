@@ -177,7 +177,7 @@ internal sealed class AzureBackup(BlobContainerClient container, string prefix, 
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
         {
-            throw new IOException($"Cannot {verb} {NameOf(file)}: {Explain(e, verb)}", e);
+            throw new IOException($"Cannot {verb} {NameOf(file)}: {BlobCalls.FindUntrusted(e) ?? Explain(e, verb)}", e);
         }
     }
 

@@ -202,7 +202,7 @@ internal sealed class S3Backup(IAmazonS3 client, string bucket, string prefix, B
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
         {
-            throw new IOException($"Cannot {verb} {NameOf(file)}: {Explain(e, verb)}", e);
+            throw new IOException($"Cannot {verb} {NameOf(file)}: {BlobCalls.FindUntrusted(e) ?? Explain(e, verb)}", e);
         }
     }
 

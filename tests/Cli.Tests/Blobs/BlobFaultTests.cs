@@ -1,4 +1,9 @@
 using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Amazon.S3;
 using Quicksilver.Cli.Blobs;
@@ -89,6 +94,25 @@ public sealed class BlobFaultTests : IAsyncLifetime
             Assert.DoesNotContain("SECRET", failed.Message, StringComparison.Ordinal);
             Assert.Equal((fault, attempts, fault == Fault.Archived), (fault, seen, failed is ArchivedFileException));
         }
+    }
+
+    [Fact]
+    public async Task An_untrusted_certificate_of_the_storage_is_named()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var now = TimeProvider.System.GetUtcNow();
+        using var certificate = new CertificateRequest("CN=storage", key, HashAlgorithmName.SHA256).CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var url = new UriBuilder(_storage.AzurePlace) { Scheme = "https", Port = ((IPEndPoint)listener.LocalEndpoint).Port }.ToString();
+        await using var errors = new StringWriter();
+        var running = Task.Run(() => QsCommand.RunAsync(["backup", "verify", url, "--timeout", "60"], Stream.Null, errors), Stop);
+
+        // One handshake only: a second attempt would wait for its timeout.
+        await using var tls = new SslStream(new NetworkStream(await listener.AcceptSocketAsync(Stop), ownsSocket: true));
+        _ = await Record.ExceptionAsync(() => tls.AuthenticateAsServerAsync(certificate));
+        Assert.Equal(ExitCodes.Error, await running.WaitAsync(Eventually.Deadline, Stop));
+        Assert.Contains("the certificate of the storage is not trusted", errors.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
