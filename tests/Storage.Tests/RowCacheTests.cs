@@ -121,6 +121,16 @@ public sealed class RowCacheTests : IDisposable
     }
 
     [Fact]
+    public void The_sizes_follow_a_small_heap()
+    {
+        const long Heap = 96 << 20;
+        Assert.Equal(Heap / 16, (long)RowCache.CapacityFor(Heap) * RowCache.UnitBytes);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        GC.KeepAlive(new RowCache(RowCache.MaxCapacityFor(Heap)));
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, Heap / 8, Heap / 3);
+    }
+
+    [Fact]
     public async Task Reads_beside_changes_are_what_the_database_has()
     {
         const int seed = 7;

@@ -114,7 +114,7 @@ public sealed record NodeSettings
     public int HotRows { get; init; } = DefaultHotRows;
 
     /// <summary>
-    /// One for each 16 KiB of the memory that this process may use, at least 20,000 and at most 2,000,000: with rows of 150 bytes an
+    /// One for each 16 KiB of the memory that this process may use, at least 1,000 and at most 2,000,000: with rows of 150 bytes an
     /// eightieth of it, with the largest that enter a fifteenth, where it is more than the least. Reads of 64 rows that are all there are three
     /// to four times as fast (docs/performance.md).
     /// </summary>

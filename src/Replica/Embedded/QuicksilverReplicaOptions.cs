@@ -48,7 +48,8 @@ public sealed class QuicksilverReplicaOptions
 
     /// <summary>
     /// About how many of the rows that are read most are kept in the application's heap; a row counts once for each KiB. Null, the default:
-    /// one for each 16 KiB of the memory that the heap may use, 20,000 to 2,000,000. 0 to 10,000,000; 0: none.
+    /// one for each 16 KiB of the memory that the heap may use, 1,000 to 2,000,000. 0 to 10,000,000, and at most one for
+    /// each 128 bytes of that memory; 0: none.
     /// </summary>
     public int? HotRows { get; set; }
 
@@ -144,7 +145,8 @@ public sealed class QuicksilverReplicaOptions
         Require(nameof(ReturnAfter), ReturnAfter, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
         Require(nameof(RetentionMaxAge), RetentionMaxAge, TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
         Require(nameof(BlockCacheBytes), BlockCacheBytes, 8L << 20, 1L << 40);
-        Require(nameof(HotRows), HotRows ?? 0, 0, 10_000_000);
+        var memory = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        Require(nameof(HotRows), HotRows ?? 0, 0, Storage.RowCache.MaxCapacityFor(memory));
         Require(nameof(MinFreeDiskBytes), MinFreeDiskBytes ?? 0, 0, 1L << 50);
         Require(nameof(MaxWaiters), MaxWaiters, 1, 10_000_000);
         Require(nameof(ScrubBytesPerSecond), ScrubBytesPerSecond, 0, 1L << 40);
@@ -153,7 +155,7 @@ public sealed class QuicksilverReplicaOptions
         {
             Certificate = Certificate is null ? null : CertificateFiles.Of(Certificate, CertificateKey, Authorities),
             BlockCacheBytes = BlockCacheBytes,
-            HotRows = HotRows ?? Storage.RowCache.CapacityFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
+            HotRows = HotRows ?? Storage.RowCache.CapacityFor(memory),
             MinFreeDiskBytes = MinFreeDiskBytes,
             MaxWaiters = MaxWaiters,
             Patience = Patience,
