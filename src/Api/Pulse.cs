@@ -1,4 +1,5 @@
 using System.Threading.Tasks.Sources;
+using Microsoft.AspNetCore.Http;
 
 namespace Quicksilver.Api;
 
@@ -8,25 +9,32 @@ internal static class Pulse
     /// <summary>Proxies end a response that is silent for long, and a client that is gone is found out only by writing to it.</summary>
     public static readonly TimeSpan Period = TimeSpan.FromSeconds(15);
 
+    /// <summary>Credentials are checked at each pulse, and a stream must end within 5 s of their expiry or removal.</summary>
+    public static readonly TimeSpan PeriodWithCredentials = TimeSpan.FromSeconds(4);
+
+    public static TimeSpan PeriodFor(HttpRequest request) =>
+        request.Headers.Authorization.Count > 0 || request.Query.ContainsKey("ticket") ? PeriodWithCredentials : Period;
+
     /// <summary>
-    /// The events of a stream, and null after each <see cref="Period"/> without one. Unlike other enumerators, this one may be disposed
+    /// The events of a stream, and null after each period without one. Unlike other enumerators, this one may be disposed
     /// while it waits. It ends by <paramref name="cancellation"/> only, not by a token of the enumeration.
     /// </summary>
-    public static IAsyncEnumerable<T?> OfAsync<T>(IAsyncEnumerable<T> stream, TimeProvider time, CancellationToken cancellation)
-        where T : class => new Pulsed<T>(stream, time, cancellation);
+    public static IAsyncEnumerable<T?> OfAsync<T>(IAsyncEnumerable<T> stream, TimeSpan period, TimeProvider time, CancellationToken cancellation)
+        where T : class => new Pulsed<T>(stream, period, time, cancellation);
 
-    private sealed class Pulsed<T>(IAsyncEnumerable<T> stream, TimeProvider time, CancellationToken cancellation) : IAsyncEnumerable<T?>
+    private sealed class Pulsed<T>(IAsyncEnumerable<T> stream, TimeSpan period, TimeProvider time, CancellationToken cancellation)
+        : IAsyncEnumerable<T?>
         where T : class
     {
         public IAsyncEnumerator<T?> GetAsyncEnumerator(CancellationToken cancellationToken = default)
         {
             var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            return new Enumerator<T>(stream.GetAsyncEnumerator(stop.Token), stop, time);
+            return new Enumerator<T>(stream.GetAsyncEnumerator(stop.Token), stop, period, time);
         }
     }
 
     /// <summary>Not an iterator, whose wait with a time limit would allocate two tasks and a timer for each event of each watch.</summary>
-    private sealed class Enumerator<T>(IAsyncEnumerator<T> events, CancellationTokenSource stop, TimeProvider time)
+    private sealed class Enumerator<T>(IAsyncEnumerator<T> events, CancellationTokenSource stop, TimeSpan period, TimeProvider time)
         : IAsyncEnumerator<T?>, IValueTaskSource<bool>
         where T : class
     {
@@ -73,7 +81,7 @@ internal static class Pulse
                     _waitingSince = time.GetTimestamp();
                     if (!_isTimerSet)
                     {
-                        SetTimer(Period);
+                        SetTimer(period);
                     }
 
                     return new(this, _wait.Version);
@@ -153,7 +161,7 @@ internal static class Pulse
                     return;
                 }
 
-                if (Period - time.GetElapsedTime(since) is var left && left > Tolerance)
+                if (period - time.GetElapsedTime(since) is var left && left > Tolerance)
                 {
                     SetTimer(left);
                     return;

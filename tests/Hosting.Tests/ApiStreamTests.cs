@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Api;
 using Quicksilver.Model;
@@ -29,7 +30,7 @@ public sealed class ApiStreamTests
     {
         var time = new FakeTimeProvider();
         var told = Channel.CreateUnbounded<string>();
-        var events = Pulse.OfAsync(told.Reader.ReadAllAsync(Stop), time, Stop).GetAsyncEnumerator(Stop);
+        var events = Pulse.OfAsync(told.Reader.ReadAllAsync(Stop), Pulse.Period, time, Stop).GetAsyncEnumerator(Stop);
         for (var i = 0; i < 2; i++)
         {
             var next = events.MoveNextAsync();
@@ -51,7 +52,7 @@ public sealed class ApiStreamTests
     {
         var time = new FakeTimeProvider();
         var told = Channel.CreateUnbounded<string>();
-        var events = Pulse.OfAsync(told.Reader.ReadAllAsync(Stop), time, Stop).GetAsyncEnumerator(Stop);
+        var events = Pulse.OfAsync(told.Reader.ReadAllAsync(Stop), Pulse.Period, time, Stop).GetAsyncEnumerator(Stop);
         var next = events.MoveNextAsync().AsTask();
         time.Advance(Pulse.Period / 2);
         told.Writer.TryWrite("a");
@@ -67,13 +68,28 @@ public sealed class ApiStreamTests
         await events.DisposeAsync();
     }
 
+    [Theory]
+    [InlineData("Bearer token", "")]
+    [InlineData(null, "?watch&ticket=t")]
+    public async Task A_silent_stream_with_credentials_is_checked_within_five_seconds(string? authorization, string query)
+    {
+        var time = new FakeTimeProvider();
+        var request = new DefaultHttpContext { Request = { Headers = { Authorization = authorization }, QueryString = new(query) } }.Request;
+        var silent = Channel.CreateUnbounded<string>().Reader.ReadAllAsync(Stop);
+        await using var events = Pulse.OfAsync(silent, Pulse.PeriodFor(request), time, Stop).GetAsyncEnumerator(Stop);
+        var next = events.MoveNextAsync();
+        time.Advance(TimeSpan.FromSeconds(4.5));
+        Assert.True(next.IsCompleted);
+        Assert.True(await next);
+    }
+
     [Fact]
     public async Task Events_that_are_there_cost_no_timer()
     {
         var told = Channel.CreateUnbounded<string>();
         Assert.All(new[] { "a", "b", "c" }, text => Assert.True(told.Writer.TryWrite(text)));
         told.Writer.Complete();
-        Assert.Equal(["a", "b", "c"], await Pulse.OfAsync(told.Reader.ReadAllAsync(Stop), new NoTimers(), Stop).ToListAsync(Stop));
+        Assert.Equal(["a", "b", "c"], await Pulse.OfAsync(told.Reader.ReadAllAsync(Stop), Pulse.Period, new NoTimers(), Stop).ToListAsync(Stop));
     }
 
     private sealed class NoTimers : TimeProvider

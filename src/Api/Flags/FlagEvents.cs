@@ -31,7 +31,7 @@ internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider tim
         long? told = null;
         try
         {
-            await foreach (var next in Pulse.OfAsync(watch, time, stop.Token).ConfigureAwait(false))
+            await foreach (var next in Pulse.OfAsync(watch, Pulse.PeriodFor(context.Request), time, stop.Token).ConfigureAwait(false))
             {
                 var rights = await caller.FindRightsAsync().ConfigureAwait(false);
                 if (!response.HasStarted)

@@ -139,7 +139,8 @@ internal sealed partial class GrpcService(IApiNode node, AnswerMemory memory, IH
         var cursor = request.Cursor;
         try
         {
-            await foreach (var told in Pulse.OfAsync(client.Keyspace(request.Keyspace).WatchAsync(options, stop.Token), time, stop.Token).ConfigureAwait(false))
+            var watch = client.Keyspace(request.Keyspace).WatchAsync(options, stop.Token);
+            await foreach (var told in Pulse.OfAsync(watch, Pulse.PeriodFor(context.GetHttpContext().Request), time, stop.Token).ConfigureAwait(false))
             {
                 await node.CheckAsync(context.GetHttpContext()).ConfigureAwait(false);
                 var response = told is null ? Messages.ToSignOfLife(cursor) : Messages.ToResponse(told, request.WithoutLargeValues);

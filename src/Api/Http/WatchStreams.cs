@@ -35,7 +35,7 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
         var isForBrowsers = HttpRules.WantsEvents(context.Request);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.ApplicationStopping);
         var watch = client.Keyspace(keyspace).WatchAsync(options, stop.Token);
-        var events = Pulse.OfAsync(watch, time, stop.Token).GetAsyncEnumerator(stop.Token);
+        var events = Pulse.OfAsync(watch, Pulse.PeriodFor(context.Request), time, stop.Token).GetAsyncEnumerator(stop.Token);
         await using var closing = events.ConfigureAwait(false);
         try
         {
