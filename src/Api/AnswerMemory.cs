@@ -30,19 +30,15 @@ internal sealed class AnswerMemory(long maxBytes)
         : null;
 
     /// <summary>Counts bytes until the result is disposed.</summary>
-    public IDisposable Take(long bytes) => TryTake(bytes) ?? throw new QuicksilverException(
-        QuicksilverErrorCode.Overloaded, "The node has no memory for this answer: other callers have not read theirs yet. Try again, or ask for fewer keys.")
-    {
-        RetryAfter = TimeSpan.FromSeconds(1),
-    };
-
-    /// <summary>As <see cref="Take(long)"/>, but null where others have taken too much.</summary>
-    public IDisposable? TryTake(long bytes)
+    public IDisposable Take(long bytes)
     {
         if (Interlocked.Add(ref _taken, bytes) > maxBytes)
         {
             Interlocked.Add(ref _taken, -bytes);
-            return null;
+            throw new QuicksilverException(QuicksilverErrorCode.Overloaded, "The node has no memory for this answer: other callers have not read theirs yet. Try again, or ask for fewer keys.")
+            {
+                RetryAfter = TimeSpan.FromSeconds(1),
+            };
         }
 
         return new Share(this, bytes);

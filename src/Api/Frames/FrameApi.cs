@@ -9,13 +9,13 @@ using Quicksilver.Model;
 namespace Quicksilver.Api;
 
 /// <summary>What all connections with frames share.</summary>
-internal sealed record FrameServices(IApiNode Node, FrameMethods Methods, AnswerMemory Memory, TimeProvider Time, ILogger Logger);
+internal sealed record FrameServices(IApiNode Node, FrameMethods Methods, TimeProvider Time, ILogger Logger);
 
 /// <summary>Upgrades a connection of the HTTP port to frames.</summary>
-internal sealed class FrameApi(IApiNode node, AnswerMemory memory, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<FrameApi> logger)
+internal sealed class FrameApi(IApiNode node, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<FrameApi> logger)
 {
     // Only when it is needed: binding the methods would delay the start of every node.
-    private readonly Lazy<FrameServices> _services = new(() => new(node, FrameMethods.Of(node), memory, time, logger));
+    private readonly Lazy<FrameServices> _services = new(() => new(node, FrameMethods.Of(node), time, logger));
 
     public async Task HandleAsync(HttpContext context)
     {

@@ -27,16 +27,12 @@ internal sealed class FrameCall : ServerCallContext, IThreadPoolWorkItem, IDispo
 
     public object Request { get; }
 
-    /// <summary>The share of <see cref="AnswerMemory"/> that its response has.</summary>
-    public IDisposable? Memory { get; set; }
-
     public void Execute() => _ = _session.AnswerAsync(this);
 
     public void Cancel() => _ = _cancelled.CancelAsync();
 
     public void Dispose()
     {
-        Memory?.Dispose();
         _ending.Run();
         _session.Forget(Id);
     }

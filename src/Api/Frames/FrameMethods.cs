@@ -1,5 +1,6 @@
 using System.Buffers;
 using Google.Protobuf;
+using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Quicksilver.Client.Protocol;
 
@@ -32,6 +33,9 @@ internal sealed class FrameMethods : ServiceBinderBase
     {
         public string FullName => method.FullName;
 
+        public bool HasSideEffects =>
+            Node.Descriptor.FindMethodByName(method.Name).GetOptions()?.IdempotencyLevel != MethodOptions.Types.IdempotencyLevel.NoSideEffects;
+
         public object Parse(in ReadOnlySequence<byte> request) => FrameFormat.ReadBody(method.RequestMarshaller, request);
 
         public async ValueTask<IMessage> CallAsync(object request, ServerCallContext context) =>
@@ -42,6 +46,9 @@ internal sealed class FrameMethods : ServiceBinderBase
 internal interface IFrameMethod
 {
     string FullName { get; }
+
+    /// <summary>True unless <c>sdk.proto</c> says otherwise.</summary>
+    bool HasSideEffects { get; }
 
     /// <summary>Throws <see cref="InvalidProtocolBufferException"/>.</summary>
     object Parse(in ReadOnlySequence<byte> request);

@@ -15,8 +15,8 @@ namespace Quicksilver.Api;
 /// </summary>
 internal sealed partial class FrameSession : IDisposable
 {
-    /// <summary>Beyond this, responses that are not small are refused until the client has read the others.</summary>
-    public const int MaxUnsentBytes = 32 * 1024 * 1024;
+    /// <summary>Beyond this, responses that are not small are left to gRPC until the client has read the others.</summary>
+    public const int MaxUnsentBytes = 4 * 1024 * 1024;
 
     private const int SmallResponseBytes = 4 * 1024;
     private const int MaxDetailLength = 2_000;
@@ -256,15 +256,13 @@ internal sealed partial class FrameSession : IDisposable
         {
             var response = await call.Target.CallAsync(call.Request, call).ConfigureAwait(false);
             var bytes = response.CalculateSize();
-            if (TryReserve(call, bytes))
+            if (bytes <= (_writer.UnsentBytes < MaxUnsentBytes ? FrameFormat.MaxBodyBytes : SmallResponseBytes))
             {
                 _writer.Add(new() { Kind = FrameKind.Answer, Id = call.Id }, response, bytes, call);
             }
             else
             {
-                // Not Overloaded, which would say that a write has not happened.
-                var full = new Status(StatusCode.Unavailable, "The node has no memory for this response until earlier ones have been read.");
-                _writer.Add(ErrorOf(call.Id, new(full)), held: call);
+                _writer.Add(new() { Kind = FrameKind.TooLarge, Id = call.Id, MayRepeat = !call.Target.HasSideEffects }, held: call);
             }
         }
         catch (Exception e)
@@ -273,16 +271,6 @@ internal sealed partial class FrameSession : IDisposable
         }
 
         _writer.Flush();
-    }
-
-    private bool TryReserve(FrameCall call, int bytes)
-    {
-        if (bytes > SmallResponseBytes && _writer.UnsentBytes >= MaxUnsentBytes)
-        {
-            return false;
-        }
-
-        return bytes <= FrameFormat.MaxBodyBytes || (call.Memory = _services.Memory.TryTake(bytes)) is not null;
     }
 
     private RpcException ToError(FrameCall call, Exception e)

@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Net;
+using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging;
@@ -23,6 +25,10 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
     /// <summary>After a connection that has lasted this long, the pauses begin anew.</summary>
     private static readonly TimeSpan Stable = TimeSpan.FromMinutes(1);
 
+    /// <summary>After a large response the next ones are probably large too, and the node would produce each of them twice.</summary>
+    private static readonly TimeSpan UnaryAfterLarge = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<IMethod, long> _hadLargeResponse = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource<string?> _firstTry = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _gate = new();
@@ -33,10 +39,14 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
     {
-        if (_connection?.TryCall(context.Method, request, context.Options) is { } response)
+        if (_hadLargeResponse.TryGetValue(context.Method, out var at) && time.GetElapsedTime(at) < UnaryAfterLarge)
         {
-            return new(
-                response, static _ => Task.FromResult(Metadata.Empty), static _ => Status.DefaultSuccess, static _ => Metadata.Empty, static _ => { }, this);
+            return CallOf(CallUnaryAsync(request, context, continuation));
+        }
+
+        if (_connection?.TryCall(context.Method, request, context.Options) is { } framed)
+        {
+            return CallOf(AwaitFrameAsync(framed, request, context, continuation));
         }
 
         if (Interlocked.Increment(ref _unaryCalls) == CallsBeforeFrames)
@@ -45,6 +55,46 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
         }
 
         return continuation(request, context);
+    }
+
+    private AsyncUnaryCall<T> CallOf<T>(Task<T> response) =>
+        new(response, static _ => Task.FromResult(Metadata.Empty), static _ => Status.DefaultSuccess, static _ => Metadata.Empty, static _ => { }, this);
+
+    private async Task<TResponse> AwaitFrameAsync<TRequest, TResponse>(
+        Task<TResponse> framed, TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncUnaryCallContinuation<TRequest, TResponse> unary)
+        where TRequest : class
+        where TResponse : class
+    {
+        try
+        {
+            return await framed.ConfigureAwait(false);
+        }
+        catch (ResponseTooLargeException e)
+        {
+            _hadLargeResponse[context.Method] = time.GetTimestamp();
+            if (!e.MayRepeat)
+            {
+                throw;
+            }
+        }
+
+        return await CallUnaryAsync(request, context, unary).ConfigureAwait(false);
+    }
+
+    private async Task<TResponse> CallUnaryAsync<TRequest, TResponse>(
+        TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> unary)
+        where TRequest : class
+        where TResponse : class
+    {
+        using var call = unary(request, context);
+        var response = await call.ResponseAsync.ConfigureAwait(false);
+        if (((IMessage)response).CalculateSize() > FrameFormat.MaxBodyBytes)
+        {
+            _hadLargeResponse[context.Method] = time.GetTimestamp();
+        }
+
+        return response;
     }
 
     /// <summary>Begins to keep a connection open. Returns null once the first one is, or why it could not be opened.</summary>

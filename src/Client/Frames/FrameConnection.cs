@@ -35,9 +35,6 @@ internal sealed class FrameConnection : IDisposable
     // Why no new calls start; null while they do.
     private string? _closing;
 
-    // Only the reading loop uses it.
-    private PartialAnswer? _partial;
-
     /// <param name="stream">Is disposed with this.</param>
     /// <param name="token">Returns the same instance until the token is renewed.</param>
     public FrameConnection(Stream stream, Func<string> token, TimeProvider time)
@@ -67,7 +64,6 @@ internal sealed class FrameConnection : IDisposable
             End(e.Message);
         }
 
-        _partial?.Dispose();
         lock (_gate)
         {
             foreach (var call in _calls.Values)
@@ -157,10 +153,7 @@ internal sealed class FrameConnection : IDisposable
             case FrameKind.Open:
                 _opened.TrySetResult();
                 return null;
-            case FrameKind.Part:
-                (_partial ??= new(head.Id)).Append(head.Id, body);
-                return null;
-            case FrameKind.Answer or FrameKind.Error:
+            case FrameKind.Answer or FrameKind.TooLarge or FrameKind.Error:
                 return OnAnswer(head, body);
             case FrameKind.Close:
                 lock (_gate)
@@ -190,12 +183,9 @@ internal sealed class FrameConnection : IDisposable
             var status = head.Status == (int)StatusCode.OK ? StatusCode.Unknown : (StatusCode)head.Status;
             call.Refuse(new(new(status, head.Detail), head.ToMetadata()));
         }
-        else if (_partial?.Id == head.Id)
+        else if (head.Kind == FrameKind.TooLarge)
         {
-            using var whole = _partial;
-            _partial = null;
-            whole.Append(head.Id, body);
-            call.Accept(new(whole.Bytes));
+            call.Refuse(new ResponseTooLargeException(head.MayRepeat));
         }
         else
         {

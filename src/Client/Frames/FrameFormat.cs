@@ -18,7 +18,7 @@ internal static class FrameFormat
     public const int PrefixBytes = 6;
     public const int MaxHeadBytes = 16 * 1024;
 
-    /// <summary>Small, so that no frame delays the next one for long. A larger request is a unary call; a larger response is sent in parts.</summary>
+    /// <summary>Small, so that no frame delays the next one for long. A call with a larger request or response is left to gRPC.</summary>
     public const int MaxBodyBytes = 64 * 1024;
 
     public const int MaxFrameBytes = PrefixBytes + MaxHeadBytes + MaxBodyBytes;

@@ -305,8 +305,11 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     private async Task<WatchAnswer> AskAsync(KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, CancellationToken cancellation)
     {
         var requirement = client.SessionState.Require(ReadOptions.Session) with { Cluster = cluster };
+
+        // With credentials the node is told of a cancellation: the request counts against the limit of its principal while it waits.
         var answer = await ReadAsync(
-            (node, deadline) => node.WatchAsync(id, NewRequest(requirement, after, maxWait, deadline)),
+            (node, deadline) => node.WatchAsync(
+                id, NewRequest(requirement, after, maxWait, deadline), node is Protocol.GrpcCalls ? cancellation : default),
             cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {

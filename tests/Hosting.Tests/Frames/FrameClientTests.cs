@@ -5,7 +5,6 @@ using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Client.Protocol;
-using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests.Frames;
@@ -60,14 +59,13 @@ public sealed class FrameClientTests : IAsyncLifetime
         FrameHead[] calls = [await _node.ReceiveAsync(), await _node.ReceiveAsync(), await _node.ReceiveAsync()];
         Assert.Equal(["first", "", "second"], calls.Select(call => call.Token));
 
-        var parts = new ReadResponse { Problem = "in parts" }.ToByteArray();
-        await _node.SendAsync(RawFrames.BytesOf(new() { Kind = FrameKind.Part, Id = calls[0].Id }, parts.AsSpan(0, 4)), Answer(calls[2].Id, "third"));
+        await _node.SendAsync(Answer(calls[2].Id, "third"));
         Assert.Equal("third", (await third).Problem);
         await _node.SendAsync(
             RawFrames.BytesOf(new() { Kind = FrameKind.Error, Id = calls[1].Id, Status = 8, Fields = { new FrameField { Name = "a", Value = "b" } } }),
-            RawFrames.BytesOf(new() { Kind = FrameKind.Answer, Id = calls[0].Id }, parts.AsSpan(4)));
+            Answer(calls[0].Id, "first"));
         var error = await Assert.ThrowsAsync<RpcException>(() => second);
-        Assert.Equal((StatusCode.ResourceExhausted, "b", "in parts"), (error.StatusCode, error.Trailers.GetValue("a"), (await first).Problem));
+        Assert.Equal((StatusCode.ResourceExhausted, "b", "first"), (error.StatusCode, error.Trailers.GetValue("a"), (await first).Problem));
     }
 
     [Fact]
@@ -128,17 +126,14 @@ public sealed class FrameClientTests : IAsyncLifetime
     [Theory]
     [InlineData("unknown kind")]
     [InlineData("was not made")]
-    [InlineData("more than")]
     [InlineData("the limits are")]
     public async Task A_node_that_breaks_the_protocol_ends_the_connection(string why)
     {
         var call = TryCall();
-        var part = RawFrames.BytesOf(new() { Kind = FrameKind.Part, Id = 1 }, new byte[FrameFormat.MaxBodyBytes]);
         await _node.SendAsync(why switch
         {
             "unknown kind" => [RawFrames.BytesOf(new() { Kind = (FrameKind)99 })],
             "was not made" => [Answer(7, "")],
-            "more than" => Enumerable.Repeat(part, (Limits.MaxMessageBytes / FrameFormat.MaxBodyBytes) + 1),
             _ => ["HTTP/1.1 502 Bad Gateway\r\n"u8.ToArray()],
         });
         Assert.Equal(StatusCode.Unavailable, await StatusOfAsync(call));
@@ -170,6 +165,46 @@ public sealed class FrameClientTests : IAsyncLifetime
             },
             "the second upgrade", Stop);
         Assert.True(_time.GetElapsedTime(start) >= TimeSpan.FromMinutes(2));
+    }
+
+    [Fact]
+    public async Task A_read_with_a_large_response_is_repeated_by_gRPC_and_a_write_is_not()
+    {
+        var (node, stream) = await RawFrames.PairAsync();
+        using var closing = node;
+        await using var carrier = new FrameCarrier(new("http://127.0.0.1:1"), new(new Upgrading(stream)), () => _token, _time, NullLogger.Instance);
+        var opening = carrier.StartAsync();
+        await node.SendAsync(RawFrames.BytesOf(await node.ReceiveAsync()));
+        Assert.Null(await opening);
+        var context = new ClientInterceptorContext<ReadResponse, ReadResponse>(s_echo, null, default);
+        Task<ReadResponse> CallAsync() => carrier
+            .AsyncUnaryCall(new(), context, (_, _) => new(Task.FromResult(new ReadResponse { Problem = "unary" }), null!, null!, null!, () => { }))
+            .ResponseAsync.WaitAsync(Eventually.Deadline, Stop);
+
+        foreach (var mayRepeat in new[] { true, false })
+        {
+            var call = CallAsync();
+            await node.SendAsync(RawFrames.BytesOf(new() { Kind = FrameKind.TooLarge, Id = (await node.ReceiveAsync()).Id, MayRepeat = mayRepeat }));
+            Assert.Equal(mayRepeat ? null : StatusCode.Unavailable, (await Record.ExceptionAsync(() => call) as RpcException)?.StatusCode);
+
+            // The next call of the method does not try a frame, and one a second later does.
+            Assert.Equal("unary", (await CallAsync()).Problem);
+            _time.Advance(TimeSpan.FromSeconds(1));
+        }
+    }
+
+    private sealed class Upgrading(Stream stream) : HttpMessageHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            Task.FromResult(new HttpResponseMessage(HttpStatusCode.SwitchingProtocols) { Content = new Duplex(stream) });
+
+        /// <summary>The stream of <see cref="StreamContent"/> can only be read.</summary>
+        private sealed class Duplex(Stream stream) : StreamContent(stream)
+        {
+            private readonly Stream _stream = stream;
+
+            protected override Task<Stream> CreateContentReadStreamAsync(CancellationToken cancellationToken) => Task.FromResult(_stream);
+        }
     }
 
     private sealed class NotFound : HttpMessageHandler

@@ -8,7 +8,7 @@ using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests.Frames;
 
-/// <summary>A hub of one with the keyspace <c>frames</c>, whose key <c>large</c> has the largest value that is stored in one piece.</summary>
+/// <summary>A hub of one with the keyspace <c>frames</c>, whose key <c>medium</c> just fits into a frame, and <c>large</c> does not.</summary>
 public sealed class FrameNode : IAsyncLifetime
 {
     private QuicksilverTestServer _server = null!;
@@ -17,8 +17,6 @@ public sealed class FrameNode : IAsyncLifetime
 
     internal uint Keyspace { get; private set; }
 
-    internal byte[] Large { get; } = [.. Enumerable.Range(0, Limits.MaxValueBytes).Select(i => (byte)(i % 251))];
-
     internal IQuicksilverClient Admin => _server.Client;
 
     public async ValueTask InitializeAsync()
@@ -26,7 +24,8 @@ public sealed class FrameNode : IAsyncLifetime
         _server = await QuicksilverTestServer.StartAsync();
         await Admin.Catalog.CreateAsync("frames");
         await Admin.Catalog.CreateAsync(AccessRows.Keyspace.Value);
-        await Admin.Keyspace("frames").PutAsync("large", Large);
+        await Admin.Keyspace("frames").PutAsync("medium", new byte[FrameFormat.MaxBodyBytes - 1_000]);
+        await Admin.Keyspace("frames").PutAsync("large", new byte[FrameFormat.MaxBodyBytes]);
         using var raw = await RawFrames.UpgradeAsync(Endpoint);
         await raw.SendAsync(RawFrames.Call(1, "Resolve", new ResolveRequest { Name = "frames", Requirement = Newest }));
         Keyspace = ResolveResponse.Parser.ParseFrom((await raw.ReceiveOrEndAsync())!.Value.Body).Keyspace.Id;
@@ -44,10 +43,10 @@ public sealed class FrameNode : IAsyncLifetime
         After = Admin.Session!.Value.Position.ToWire(), MaxWaitMs = 60_000,
     };
 
-    internal FrameServices ServicesWith(TimeProvider time, AnswerMemory memory)
+    internal FrameServices ServicesWith(TimeProvider time)
     {
         var node = _server.Node.HttpServices.GetRequiredService<IApiNode>();
-        return new(node, FrameMethods.Of(node), memory, time, NullLogger.Instance);
+        return new(node, FrameMethods.Of(node), time, NullLogger.Instance);
     }
 
     /// <summary>Creates or replaces a principal that may read, with a new key.</summary>

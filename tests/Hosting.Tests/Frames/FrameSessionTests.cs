@@ -1,6 +1,7 @@
 using System.Net;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Api;
 using Quicksilver.Client.Protocol;
@@ -101,33 +102,56 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
         Assert.Equal(FrameKind.Answer, (await GetAsync(second.CreateToken(now))).Kind);
     }
 
-    [Fact]
-    public async Task A_client_that_does_not_read_gets_bounded_memory_and_small_answers_pass_the_large_ones()
+    /// <summary>A soak test, because it depends on the real clock: the node would wait 3 s for a change.</summary>
+    [Theory(Explicit = true)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_cancelled_watch_gives_its_place_back_at_once(bool usesFrames)
     {
-        const int Calls = 100;
-        using var client = await RawFrames.UpgradeAsync(node.Endpoint);
-        await client.SendAsync(Enumerable.Range(1, Calls).Select(id => RawFrames.Call((ulong)id, "GetMany", node.Get("large"))));
+        using var directory = new TempDirectory();
+        using var credentials = await node.GrantAsync($"watcher-{(usesFrames ? "frames" : "unary")}", maxCalls: 1);
+        await File.WriteAllTextAsync(directory.Sub("key"), credentials.ToString(), Stop);
+        await using var client = new Client.QuicksilverClient(
+            new() { Gateways = { node.Endpoint.Authority }, Credentials = directory.Sub("key"), UseFrames = usesFrames, RequiresFrames = usesFrames },
+            TimeProvider.System, NullLoggerFactory.Instance);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(Stop);
+        await using var watch = client.Keyspace("frames").WatchAsync(cancellation: cancellation.Token).GetAsyncEnumerator(cancellation.Token);
+        Assert.True(await watch.MoveNextAsync());
+        cancellation.CancelAfter(TimeSpan.FromMilliseconds(300));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await watch.MoveNextAsync());
+        Assert.Null(await client.Keyspace("frames").GetAsync("absent", new() { Deadline = TimeSpan.FromSeconds(1) }, Stop));
+    }
 
-        // The calls start in their order, so by the time of this one the large answers wait or are refused.
-        await client.SendAsync(RawFrames.Call(1_000, "Commit", Put("sent")));
+    [Fact]
+    public async Task A_large_response_is_left_to_gRPC_so_that_it_delays_no_other()
+    {
+        using var client = await RawFrames.UpgradeAsync(node.Endpoint);
+        await client.SendAsync(RawFrames.Call(1, "GetMany", node.Get("large")));
+        var (head, body) = Assert.NotNull(await client.ReceiveOrEndAsync());
+        Assert.Equal((FrameKind.TooLarge, true, 0), (head.Kind, head.MayRepeat, body.Length));
+        Assert.True(node.ServicesWith(TimeProvider.System).Methods.Find("Commit")!.HasSideEffects);
+    }
+
+    [Fact]
+    public async Task A_client_that_does_not_read_gets_bounded_memory()
+    {
+        const int Calls = 1_000;
+        using var client = await RawFrames.UpgradeAsync(node.Endpoint);
+        await client.SendAsync(Enumerable.Range(1, Calls).Select(id => RawFrames.Call((ulong)id, "GetMany", node.Get("medium"))));
+
+        // The calls start in their order, so by the time of this one the other answers wait.
+        await client.SendAsync(RawFrames.Call(0, "Commit", Put("sent")));
         await Eventually.TrueAsync(async () => await node.Admin.Keyspace("frames").GetAsync("sent", cancellation: Stop) is not null, "the put", Stop);
 
-        var ends = new List<FrameHead>();
-        var body = new List<byte>();
-        while (ends.Count <= Calls && await client.ReceiveOrEndAsync() is var (head, bytes))
+        var kinds = new List<FrameKind>();
+        while (kinds.Count <= Calls)
         {
-            if (head.Id != 1_000 && !ends.Exists(end => end is { Kind: FrameKind.Answer, Id: not 1_000 }))
-            {
-                body.AddRange(bytes);
-            }
-
-            ends.AddRange(head.Kind == FrameKind.Part ? [] : [head]);
+            kinds.Add((await client.ReceiveAsync()).Kind);
         }
 
-        Assert.True(ReadResponse.Parser.ParseFrom([.. body]).Block.Span.IndexOf(node.Large) >= 0);
-        Assert.All(ends.Where(end => end.Kind == FrameKind.Error), end => Assert.Equal(StatusCode.Unavailable, (StatusCode)end.Status));
-        Assert.InRange(ends.Count(end => end.Kind == FrameKind.Answer), FrameSession.MaxUnsentBytes / Limits.MaxValueBytes, 60);
-        Assert.NotEqual(1_000UL, ends[^1].Id);
+        // Beside the node's limit, the buffers of the two sockets hold some.
+        Assert.Equal([FrameKind.Answer, FrameKind.TooLarge], kinds.Distinct());
+        Assert.InRange(kinds.Count(kind => kind == FrameKind.Answer), FrameSession.MaxUnsentBytes / FrameFormat.MaxBodyBytes, Calls / 2);
     }
 
     private CommitRequest Put(string key)
@@ -143,20 +167,19 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
     [InlineData("no complete frame came")]
     [InlineData("The token is refused")]
     [InlineData("the node is stopping")]
-    public async Task A_connection_without_use_is_closed_and_its_memory_is_given_back(string why)
+    public async Task A_connection_without_use_is_closed(string why)
     {
-        const int Bytes = 64 * Limits.MaxValueBytes;
-        var (time, memory) = (new FakeTimeProvider(), new AnswerMemory(Bytes));
+        var time = new FakeTimeProvider();
         var (client, stream) = await RawFrames.PairAsync();
         using var stopping = new CancellationTokenSource();
         using (client)
         await using (stream)
         {
-            using var session = new FrameSession(stream, FrameSender.Of(new DefaultHttpContext()), node.ServicesWith(time, memory));
+            using var session = new FrameSession(stream, FrameSender.Of(new DefaultHttpContext()), node.ServicesWith(time));
             var running = session.RunAsync(stream.Dispose, stopping.Token);
             await client.SendAsync(why switch
             {
-                "stalled" => Enumerable.Range(1, 30).Select(id => RawFrames.Call((ulong)id, "GetMany", node.Get("large"))),
+                "stalled" => Enumerable.Range(1, 500).Select(id => RawFrames.Call((ulong)id, "GetMany", node.Get("medium"))),
                 "no complete frame came" => [RawFrames.Call(1, "Ping"), RawFrames.Call(2, "Ping")[..^1]],
                 _ => [RawFrames.Call(1, "Ping", token: why == "The token is refused" ? "wrong" : "")],
             });
@@ -170,7 +193,6 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
                 },
                 "the end of the connection", Stop);
             await running;
-            await Eventually.TrueAsync(() => memory.TryTake(Bytes) is not null, "the memory of the answers", Stop);
             if (why != "stalled")
             {
                 Assert.Contains(why, (await client.ReceiveAsync()).Detail, StringComparison.Ordinal);
