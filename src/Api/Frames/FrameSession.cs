@@ -15,7 +15,7 @@ namespace Quicksilver.Api;
 /// </summary>
 internal sealed partial class FrameSession : IDisposable
 {
-    /// <summary>Beyond this, responses that are not small are left to gRPC until the client has read the others.</summary>
+    /// <summary>Beyond this, responses of reads that are not small are left to gRPC until the client has read the others.</summary>
     public const int MaxUnsentBytes = 4 * 1024 * 1024;
 
     private const int SmallResponseBytes = 4 * 1024;
@@ -256,7 +256,8 @@ internal sealed partial class FrameSession : IDisposable
         {
             var response = await call.Target.CallAsync(call.Request, call).ConfigureAwait(false);
             var bytes = response.CalculateSize();
-            if (bytes <= (_writer.UnsentBytes < MaxUnsentBytes ? FrameFormat.MaxBodyBytes : SmallResponseBytes))
+            var isBacklogged = bytes > SmallResponseBytes && _writer.UnsentBytes >= MaxUnsentBytes && !call.Target.HasSideEffects;
+            if (bytes <= FrameFormat.MaxBodyBytes && !isBacklogged)
             {
                 _writer.Add(new() { Kind = FrameKind.Answer, Id = call.Id }, response, bytes, call);
             }

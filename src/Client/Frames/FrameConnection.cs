@@ -82,7 +82,7 @@ internal sealed class FrameConnection : IDisposable
     {
         var message = (IMessage)request!;
         var bytes = message.CalculateSize();
-        if (bytes > FrameFormat.MaxBodyBytes || options.CancellationToken.IsCancellationRequested)
+        if (bytes > FrameFormat.MaxRequestBytes || options.CancellationToken.IsCancellationRequested)
         {
             return null;
         }

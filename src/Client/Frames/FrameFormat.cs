@@ -21,6 +21,12 @@ internal static class FrameFormat
     /// <summary>Small, so that no frame delays the next one for long. A call with a larger request or response is left to gRPC.</summary>
     public const int MaxBodyBytes = 64 * 1024;
 
+    /// <summary>
+    /// A client sends no larger request as a frame. So the outcomes of a merged write nearly always fit into one, also with a reason
+    /// for each; otherwise they would be unknown.
+    /// </summary>
+    public const int MaxRequestBytes = 16 * 1024;
+
     public const int MaxFrameBytes = PrefixBytes + MaxHeadBytes + MaxBodyBytes;
 
     /// <summary>Calls of one connection that the client has not got the answer to.</summary>

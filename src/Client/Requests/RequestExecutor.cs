@@ -38,8 +38,8 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
         where TAnswer : class, IReadAnswer => ReadAsync((_, node) => call(node), null, session, read, deadline, cancellation);
 
     /// <summary>
-    /// The loop of every read; <see cref="ReadRetryPolicy"/> decides. A cancellation is not sent to the node: a read ends there by itself,
-    /// and the means to send it would cost every call.
+    /// The loop of every read; <see cref="ReadRetryPolicy"/> decides. A cancellation is not sent to the node, except by a watch
+    /// with credentials: a read ends there by itself, and the means to send it would cost every call.
     /// </summary>
     /// <param name="keyspace">
     /// Is looked up for <paramref name="call"/>. If it is not null, only Ok is returned, and the session has seen it.
@@ -73,6 +73,10 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
             {
                 // A link does not know what it was wanted for.
                 throw new QuicksilverException(e.Code, e.Message, WriteOutcome.NotAWrite, e);
+            }
+            catch (Grpc.Core.RpcException e) when (cancellation.IsCancellationRequested)
+            {
+                throw new OperationCanceledException(e.Status.Detail, e, cancellation);
             }
             catch (Exception e) when (e is not (QuicksilverException or OutOfMemoryException) && !cancellation.IsCancellationRequested)
             {

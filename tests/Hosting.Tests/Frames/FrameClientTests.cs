@@ -92,7 +92,7 @@ public sealed class FrameClientTests : IAsyncLifetime
     [Fact]
     public async Task A_large_request_and_one_too_many_are_left_to_gRPC_and_all_others_fail_with_the_connection()
     {
-        Assert.Null(TryCall(bytes: FrameFormat.MaxBodyBytes));
+        Assert.Null(TryCall(bytes: FrameFormat.MaxRequestBytes));
         var calls = Enumerable.Range(0, FrameFormat.MaxCalls).Select(_ => TryCall()).ToList();
         Assert.Null(TryCall());
         _node.Dispose();

@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Api;
@@ -36,17 +37,27 @@ public sealed class FrameNode : IAsyncLifetime
     internal GetManyRequest Get(string key) =>
         new() { Requirement = Newest, Keyspace = Keyspace, Keys = Contracts.ReadBlocks.PackKeys([Key.From(key)]).ToBytes() };
 
-    /// <summary>Waits for a minute, because nothing has its prefix.</summary>
-    internal WatchRequest Watch() => new()
-    {
-        Requirement = Newest, Keyspace = Keyspace, Prefix = Google.Protobuf.ByteString.CopyFromUtf8("nothing"), MaxBytes = Limits.MaxBatchBytes,
-        After = Admin.Session!.Value.Position.ToWire(), MaxWaitMs = 60_000,
-    };
+    internal WatchRequest Watch() => new() { Requirement = Newest, Keyspace = Keyspace };
 
     internal FrameServices ServicesWith(TimeProvider time)
     {
-        var node = _server.Node.HttpServices.GetRequiredService<IApiNode>();
+        var node = new HeldWatches(_server.Node.HttpServices.GetRequiredService<IApiNode>());
         return new(node, FrameMethods.Of(node), time, NullLogger.Instance);
+    }
+
+    /// <summary>A connection without the web server, on which a watch waits until it is cancelled.</summary>
+    internal async Task<RawFrames> ConnectAsync()
+    {
+        var (client, stream) = await RawFrames.PairAsync();
+        _ = ServeAsync();
+        return client;
+
+        async Task ServeAsync()
+        {
+            await using var closing = stream;
+            using var session = new FrameSession(stream, FrameSender.Of(new DefaultHttpContext()), ServicesWith(TimeProvider.System));
+            await session.RunAsync(stream.Dispose, CancellationToken.None);
+        }
     }
 
     /// <summary>Creates or replaces a principal that may read, with a new key.</summary>

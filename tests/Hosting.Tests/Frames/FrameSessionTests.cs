@@ -30,7 +30,9 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
     [InlineData("calls whose answers are not read")]
     public async Task A_frame_that_breaks_the_protocol_ends_the_connection_with_the_reason(string why)
     {
-        using var client = await RawFrames.UpgradeAsync(node.Endpoint);
+        using var client = await (why is "the same id" or "calls whose answers are not read"
+            ? node.ConnectAsync()
+            : RawFrames.UpgradeAsync(node.Endpoint));
         await client.SendAsync(why switch
         {
             // Only the prefix: the node does not wait for 4 GiB.
@@ -61,7 +63,7 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
     [Fact]
     public async Task A_waiting_unknown_or_invalid_call_affects_no_other()
     {
-        using var client = await RawFrames.UpgradeAsync(node.Endpoint);
+        using var client = await node.ConnectAsync();
         await client.SendAsync(
             RawFrames.Call(1, "Watch", node.Watch()), RawFrames.Call(2, "FromTheFuture"),
             RawFrames.BytesOf(new() { Kind = FrameKind.Call, Id = 3, Method = "GetMany" }, [255]), RawFrames.Call(4, "GetMany", node.Get("absent")));
@@ -75,7 +77,7 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
     [Fact]
     public async Task Expiry_removal_and_limits_hold_for_each_call_of_a_connection()
     {
-        using var client = await RawFrames.UpgradeAsync(node.Endpoint);
+        using var client = await node.ConnectAsync();
         var id = 0UL;
         async Task<FrameHead> GetAsync(string token = "")
         {
