@@ -19,7 +19,8 @@ internal static class Pulse
     /// The events of a stream, and null after each period without one. Unlike other enumerators, this one may be disposed
     /// while it waits. It ends by <paramref name="cancellation"/> only, not by a token of the enumeration.
     /// </summary>
-    public static IAsyncEnumerable<T?> OfAsync<T>(IAsyncEnumerable<T> stream, TimeSpan period, TimeProvider time, CancellationToken cancellation)
+    public static IAsyncEnumerable<T?> OfAsync<T>(
+        IAsyncEnumerable<T> stream, TimeSpan period, TimeProvider time, CancellationToken cancellation)
         where T : class => new Pulsed<T>(stream, period, time, cancellation);
 
     private sealed class Pulsed<T>(IAsyncEnumerable<T> stream, TimeSpan period, TimeProvider time, CancellationToken cancellation)

@@ -68,8 +68,8 @@ public sealed class QuicksilverClientOptions
     public string? Credentials { get; set; }
 
     /// <summary>
-    /// With <see cref="Credentials"/>: after its first calls the client sends them over one long-lived connection, if node and proxies permit it.
-    /// Default true, which is faster. False: each call is a gRPC request, which a proxy can log and balance.
+    /// With <see cref="Credentials"/>: after its first calls the client sends them over one long-lived connection, if node and
+    /// proxies permit it. Default true, which is faster. False: each call is a gRPC request, which a proxy can log and balance.
     /// </summary>
     public bool UseFrames { get; set; } = true;
 

@@ -24,7 +24,8 @@ public static class CarriedTrace
             : default;
 
     /// <summary>The trace of this flow as headers of a call that is not a grain call; null where it is not traced.</summary>
-    internal static IEnumerable<KeyValuePair<string, object>>? Headers => RequestContext.Get(Parent) is null ? null : RequestContext.Entries.Where(IsTrace);
+    internal static IEnumerable<KeyValuePair<string, object>>? Headers =>
+        RequestContext.Get(Parent) is null ? null : RequestContext.Entries.Where(IsTrace);
 
     /// <summary>As <see cref="Set"/>, with the trace in the headers of a call that is served. Nothing changes if they have none.</summary>
     internal static void Continue(Func<string, string?> header)

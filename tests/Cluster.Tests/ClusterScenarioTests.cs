@@ -75,7 +75,9 @@ public sealed class ClusterScenarioTests(SharedProcessCluster shared)
         }
     });
 
-    /// <summary>One session has a certificate. The other, and watches that share their waits at the node, have credentials and use frames.</summary>
+    /// <summary>
+    /// One session has a certificate. The other, and watches that share their waits at the node, have credentials and use frames.
+    /// </summary>
     [Fact]
     public async Task A_region_node_killed_while_it_applies_resumes_at_its_own_revision_and_no_session_goes_back()
     {
@@ -89,12 +91,15 @@ public sealed class ClusterScenarioTests(SharedProcessCluster shared)
         const int reads = 800;
         string[] places = ["hub-0", "eu-0", "us-0"];
         var clients = places.ToDictionary(place => place, place => cluster.Connect(Patience, place));
-        HoppingSession[] sessions = [new(1, clients, "hops", keys: 20), new(2, places.ToDictionary(place => place, framed.Connect), "hops", keys: 20)];
+        HoppingSession[] sessions =
+            [new(1, clients, "hops", keys: 20), new(2, places.ToDictionary(place => place, framed.Connect), "hops", keys: 20)];
         await framed.WatchAsync("eu-0", watches: 3);
         var seen = (await cluster.StatusAsync("eu-0", Stop)).Position.Revision;
         long read = 0;
-        var walking = Task.WhenAll(sessions.Select(session => Task.Run(() => session.RunAsync(reads, () => Interlocked.Increment(ref read), Stop), Stop)));
-        await Eventually.TrueAsync(() => Interlocked.Read(ref read) >= reads / 4 || walking.IsCompleted, "reads of the sessions", Stop, Patience);
+        var walking = Task.WhenAll(
+            sessions.Select(session => Task.Run(() => session.RunAsync(reads, () => Interlocked.Increment(ref read), Stop), Stop)));
+        await Eventually.TrueAsync(
+            () => Interlocked.Read(ref read) >= reads / 4 || walking.IsCompleted, "reads of the sessions", Stop, Patience);
         await load.ProgressAsync(Progress, Stop);
         Assert.False(walking.IsCompleted, "The sessions have ended before the node was killed.");
         await cluster.Nodes.KillAsync("eu-0", Stop);

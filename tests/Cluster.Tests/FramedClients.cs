@@ -23,7 +23,8 @@ internal sealed class FramedClients(ProcessCluster cluster, string keyspace, Tim
         var clients = new FramedClients(cluster, keyspace, patience);
         await using var admin = cluster.Connect(patience);
         await admin.Catalog.CreateAsync(keyspace, cancellation: Stop);
-        await using var add = cluster.StartQs("hub-0", "access", "add", keyspace, "--read", keyspace, "--write", keyspace, "--timeout", "60");
+        await using var add =
+            cluster.StartQs("hub-0", "access", "add", keyspace, "--read", keyspace, "--write", keyspace, "--timeout", "60");
         Assert.True(await add.WaitAsync(Stop) == 0, add.Errors);
         await System.IO.File.WriteAllTextAsync(clients.File, add.Output, Stop);
         return clients;
@@ -44,7 +45,8 @@ internal sealed class FramedClients(ProcessCluster cluster, string keyspace, Tim
     {
         var log = new LogLines();
         var watched = Connect(node, log).Keyspace(keyspace);
-        await Eventually.TrueAsync(async () => await watched.GetAsync("absent", cancellation: Stop) is null && log.Has("are sent as frames"), "frames", Stop);
+        await Eventually.TrueAsync(
+            async () => await watched.GetAsync("absent", cancellation: Stop) is null && log.Has("are sent as frames"), "frames", Stop);
         for (var i = 0; i < watches; i++)
         {
             var events = watched.WatchAsync(cancellation: _end.Token).GetAsyncEnumerator(_end.Token);

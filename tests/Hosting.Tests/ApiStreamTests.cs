@@ -74,7 +74,8 @@ public sealed class ApiStreamTests
     public async Task A_silent_stream_with_credentials_is_checked_within_five_seconds(string? authorization, string query)
     {
         var time = new FakeTimeProvider();
-        var request = new DefaultHttpContext { Request = { Headers = { Authorization = authorization }, QueryString = new(query) } }.Request;
+        var request =
+            new DefaultHttpContext { Request = { Headers = { Authorization = authorization }, QueryString = new(query) } }.Request;
         var silent = Channel.CreateUnbounded<string>().Reader.ReadAllAsync(Stop);
         await using var events = Pulse.OfAsync(silent, Pulse.PeriodFor(request), time, Stop).GetAsyncEnumerator(Stop);
         var next = events.MoveNextAsync();
@@ -89,7 +90,8 @@ public sealed class ApiStreamTests
         var told = Channel.CreateUnbounded<string>();
         Assert.All(new[] { "a", "b", "c" }, text => Assert.True(told.Writer.TryWrite(text)));
         told.Writer.Complete();
-        Assert.Equal(["a", "b", "c"], await Pulse.OfAsync(told.Reader.ReadAllAsync(Stop), Pulse.Period, new NoTimers(), Stop).ToListAsync(Stop));
+        Assert.Equal(
+            ["a", "b", "c"], await Pulse.OfAsync(told.Reader.ReadAllAsync(Stop), Pulse.Period, new NoTimers(), Stop).ToListAsync(Stop));
     }
 
     private sealed class NoTimers : TimeProvider

@@ -39,7 +39,8 @@ internal static class Watches
         var pids = new Option<int[]>("--pid") { Description = "Process of each node, for memory and CPU.", DefaultValueFactory = _ => [] };
         var cells = new Option<string>("--cells")
         {
-            Description = "KIND-WATCHES or KIND-WATCHESxROUNDS, with commas. KIND is equal, or what each has of its own: prefix, principal.",
+            Description =
+                "KIND-WATCHES or KIND-WATCHESxROUNDS, with commas. KIND is equal, or what each has of its own: prefix, principal.",
             DefaultValueFactory = _ => "equal-5000,prefix-5000,principal-5000,equal-500",
         };
         var keys = new Option<int>("--keys") { Description = "Keys of 100 bytes that each watch loads.", DefaultValueFactory = _ => 10 };

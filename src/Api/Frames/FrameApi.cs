@@ -26,7 +26,8 @@ internal sealed class FrameApi(IApiNode node, IHostApplicationLifetime lifetime,
             if (upgrade?.IsUpgradableRequest != true || context.Request.Headers.Upgrade != FrameFormat.Protocol)
             {
                 throw new BadRequestException(
-                    $"This path is for the .NET client. It needs HTTP/1.1, and the headers 'Connection: Upgrade' and 'Upgrade: {FrameFormat.Protocol}'.");
+                    "This path is for the .NET client. It needs HTTP/1.1, "
+                    + $"and the headers 'Connection: Upgrade' and 'Upgrade: {FrameFormat.Protocol}'.");
             }
         }
         catch (Exception e) when (e is QuicksilverException or BadRequestException)

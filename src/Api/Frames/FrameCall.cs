@@ -3,7 +3,9 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Quicksilver.Api;
 
-/// <summary>One call that came as a frame, as its method sees it. It counts against the limits of its principal until it is disposed.</summary>
+/// <summary>
+/// One call that came as a frame, as its method sees it. It counts against the limits of its principal until it is disposed.
+/// </summary>
 internal sealed class FrameCall : ServerCallContext, IThreadPoolWorkItem, IDisposable
 {
     /// <summary>Where <see cref="ServerCallContextExtensions.GetHttpContext"/> looks in a context that ASP.NET Core did not make.</summary>
@@ -57,9 +59,11 @@ internal sealed class FrameCall : ServerCallContext, IThreadPoolWorkItem, IDispo
 
     protected override AuthContext AuthContextCore => throw new NotSupportedException("The request of the call says who sent it.");
 
-    protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => throw new NotSupportedException("A frame has no headers.");
+    protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) =>
+        throw new NotSupportedException("A frame has no headers.");
 
-    protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException();
+    protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
+        throw new NotSupportedException();
 
     /// <summary>Keeps what the node registers for the end of a request.</summary>
     private sealed class Ending : HttpResponseFeature

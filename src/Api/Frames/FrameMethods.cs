@@ -6,7 +6,10 @@ using Quicksilver.Client.Protocol;
 
 namespace Quicksilver.Api;
 
-/// <summary>The methods of <see cref="SdkService"/> by name, with the errors that gRPC gives them. A new one in <c>sdk.proto</c> is here by itself.</summary>
+/// <summary>
+/// The methods of <see cref="SdkService"/> by name, with the errors that gRPC gives them. A new one in <c>sdk.proto</c> is here by
+/// itself.
+/// </summary>
 internal sealed class FrameMethods : ServiceBinderBase
 {
     private readonly Dictionary<string, IFrameMethod> _methods = [];
@@ -23,18 +26,19 @@ internal sealed class FrameMethods : ServiceBinderBase
 
     public IFrameMethod? Find(string name) => _methods.GetValueOrDefault(name);
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
         _methods.Add(method.Name, new Unary<TRequest, TResponse>(method, handler!, _errors));
 
-    private sealed class Unary<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse> handler, GrpcErrors errors)
-        : IFrameMethod
+    private sealed class Unary<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse> handler, GrpcErrors errors) : IFrameMethod
         where TRequest : class
         where TResponse : class
     {
         public string FullName => method.FullName;
 
-        public bool HasSideEffects =>
-            Node.Descriptor.FindMethodByName(method.Name).GetOptions()?.IdempotencyLevel != MethodOptions.Types.IdempotencyLevel.NoSideEffects;
+        public bool HasSideEffects { get; } = Node.Descriptor.FindMethodByName(method.Name).GetOptions()?.IdempotencyLevel
+            != MethodOptions.Types.IdempotencyLevel.NoSideEffects;
 
         public object Parse(in ReadOnlySequence<byte> request) => FrameFormat.ReadBody(method.RequestMarshaller, request);
 

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Primitives;
 namespace Quicksilver.Api;
 
 /// <summary>
-/// Who sends the frames of a connection: its address, certificate and current token. Immutable. Each call gets a request of its own from it, so
-/// the node checks credentials, rights and limits for each call, with the code that does so for gRPC.
+/// Who sends the frames of a connection: its address, certificate and current token. Immutable. Each call gets a request of its
+/// own from it, so the node checks credentials, rights and limits for each call, with the code that does so for gRPC.
 /// </summary>
 internal sealed class FrameSender
 {

@@ -11,7 +11,8 @@ namespace Quicksilver.Api;
 
 /// <summary>
 /// The node's side of one upgraded connection.
-/// Invariant: its memory is bounded, whatever the client does: by the number of calls, the size of a frame, and the bytes of unsent responses.
+/// Invariant: its memory is bounded, whatever the client does: by the number of calls, the size of a frame, and the bytes of
+/// unsent responses.
 /// </summary>
 internal sealed partial class FrameSession : IDisposable
 {

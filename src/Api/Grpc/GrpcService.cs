@@ -140,7 +140,8 @@ internal sealed partial class GrpcService(IApiNode node, AnswerMemory memory, IH
         try
         {
             var watch = client.Keyspace(request.Keyspace).WatchAsync(options, stop.Token);
-            await foreach (var told in Pulse.OfAsync(watch, Pulse.PeriodFor(context.GetHttpContext().Request), time, stop.Token).ConfigureAwait(false))
+            var period = Pulse.PeriodFor(context.GetHttpContext().Request);
+            await foreach (var told in Pulse.OfAsync(watch, period, time, stop.Token).ConfigureAwait(false))
             {
                 await node.CheckAsync(context.GetHttpContext()).ConfigureAwait(false);
                 var response = told is null ? Messages.ToSignOfLife(cursor) : Messages.ToResponse(told, request.WithoutLargeValues);

@@ -29,13 +29,16 @@ internal sealed class BlobCalls(TimeSpan timeout, TimeProvider time)
     public static bool IsBroken(Exception? e) => e is not (null or FileNotFoundException or DirectoryNotFoundException)
         && (e is TimeoutException or HttpRequestException or IOException or SocketException or OperationCanceledException || IsBroken(e.InnerException));
 
-    /// <summary>Why the certificate of the storage was rejected, and what helps; null for any other error. Another attempt is of no use then.</summary>
+    /// <summary>
+    /// Why the certificate of the storage was rejected, and what helps; null for any other error. Another attempt is of no use
+    /// then.
+    /// </summary>
     public static string? FindUntrusted(Exception? e) => e switch
     {
         null => null,
         AuthenticationException { InnerException: null } rejected =>
-            $"the certificate of the storage is not trusted ({rejected.Message.TrimEnd('.')}). Check the name in its URL, and add its authority "
-            + "to those of the system; on Linux, SSL_CERT_FILE can name it.",
+            $"the certificate of the storage is not trusted ({rejected.Message.TrimEnd('.')}). Check the name in its URL, "
+            + "and add its authority to those of the system; on Linux, SSL_CERT_FILE can name it.",
         _ => FindUntrusted(e.InnerException),
     };
 
@@ -49,7 +52,8 @@ internal sealed class BlobCalls(TimeSpan timeout, TimeProvider time)
             {
                 return await AttemptAsync(call, (timeout * attempt) + extra, cancellation);
             }
-            catch (Exception e) when (attempt < MaxAttempts && !cancellation.IsCancellationRequested && isTransient(e) && FindUntrusted(e) is null)
+            catch (Exception e)
+                when (attempt < MaxAttempts && !cancellation.IsCancellationRequested && isTransient(e) && FindUntrusted(e) is null)
             {
                 await Task.Delay(FirstPause * (1 << (attempt - 1)), time, cancellation);
             }

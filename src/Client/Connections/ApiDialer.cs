@@ -41,8 +41,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             AllowAutoRedirect = followsRedirects,
             SslOptions = new()
             {
-                RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
-                    PeerCertificate.IsOfNode(certificate, chain, _credentials.Authorities, _time.GetUtcNow(), GatewayAddress.Parse(gateway).Host),
+                RemoteCertificateValidationCallback = (_, certificate, chain, _) => PeerCertificate.IsOfNode(
+                    certificate, chain, _credentials.Authorities, _time.GetUtcNow(), GatewayAddress.Parse(gateway).Host),
             },
         },
     });
@@ -59,7 +59,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     private Uri AddressOf(string gateway) => new($"{(_credentials.Authorities.Count > 0 ? "https" : "http")}://{gateway}");
 
     private CallInvoker UnaryCallsTo(string gateway, HttpClient pool) =>
-        GrpcChannel.ForAddress(AddressOf(gateway), new() { HttpClient = pool, MaxReceiveMessageSize = Limits.MaxMessageBytes }).CreateCallInvoker();
+        GrpcChannel.ForAddress(AddressOf(gateway), new() { HttpClient = pool, MaxReceiveMessageSize = Limits.MaxMessageBytes })
+            .CreateCallInvoker();
 
     /// <inheritdoc/>
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)
@@ -81,7 +82,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         try
         {
             var node = new Node.NodeClient(UnaryCallsTo(gateway, pool));
-            var hello = await node.HelloAsync(new(), deadline: (_time.GetUtcNow() + _options.ProbeTimeout).UtcDateTime, cancellationToken: stop).ConfigureAwait(false);
+            var hello = await node.HelloAsync(
+                new(), deadline: (_time.GetUtcNow() + _options.ProbeTimeout).UtcDateTime, cancellationToken: stop).ConfigureAwait(false);
             return new(
                 ProbeResult.Quicksilver, new("", "", NodeId.Parse(hello.Node), RegionName.Parse(hello.Region), (NodeRole)(byte)hello.Role, [gateway]), "", new(IPAddress.None, 0));
         }
@@ -109,9 +111,9 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         var gateway = found.Gateway!;
         var pool = NewPool(gateway);
         var unary = UnaryCallsTo(gateway, pool);
+        var logger = _loggers.CreateLogger<FrameCarrier>();
         var frames = _options.UseFrames
-            ? new FrameCarrier(
-                AddressOf(gateway), NewPool(gateway, followsRedirects: false), () => _credentials.Token, _time, _loggers.CreateLogger<FrameCarrier>())
+            ? new FrameCarrier(AddressOf(gateway), NewPool(gateway, followsRedirects: false), () => _credentials.Token, _time, logger)
             : null;
         var calls = new GrpcCalls(new(frames is null ? unary : unary.Intercept(frames)), _options.ResponseTimeout, _time);
         return new Connection(found, pool, frames, calls, _options, _time);
@@ -121,7 +123,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
 
     /// <summary>A session with one node. Owns the pool, whose connections come and go.</summary>
     private sealed class Connection(
-        FoundGateway found, HttpClient pool, FrameCarrier? frames, GrpcCalls calls, GatewayLinkOptions options, TimeProvider time) : IGatewayConnection
+        FoundGateway found, HttpClient pool, FrameCarrier? frames, GrpcCalls calls, GatewayLinkOptions options, TimeProvider time)
+        : IGatewayConnection
     {
         // Not disposed: callbacks of calls may still register or run after this is closed. It holds nothing that has to be given back.
         private readonly CancellationTokenSource _lost = new();

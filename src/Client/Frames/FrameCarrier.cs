@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Quicksilver.Client.Protocol;
 
 /// <summary>
-/// Sends the unary calls of one session as frames while it has an upgraded connection, and leaves them to gRPC otherwise. No call waits for that
-/// connection. Safe for concurrent use.
+/// Sends the unary calls of one session as frames while it has an upgraded connection, and leaves them to gRPC otherwise. No call
+/// waits for that connection. Safe for concurrent use.
 /// </summary>
 /// <param name="http">Adds the token to a request, and follows no redirect. Is disposed with this.</param>
 internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<string> token, TimeProvider time, ILogger logger)
@@ -37,7 +37,8 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
     private int _unaryCalls;
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
     {
         if (_hadLargeResponse.TryGetValue(context.Method, out var at) && time.GetElapsedTime(at) < UnaryAfterLarge)
         {
@@ -57,8 +58,9 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
         return continuation(request, context);
     }
 
-    private AsyncUnaryCall<T> CallOf<T>(Task<T> response) =>
-        new(response, static _ => Task.FromResult(Metadata.Empty), static _ => Status.DefaultSuccess, static _ => Metadata.Empty, static _ => { }, this);
+    private AsyncUnaryCall<T> CallOf<T>(Task<T> response) => new(
+        response, static _ => Task.FromResult(Metadata.Empty), static _ => Status.DefaultSuccess, static _ => Metadata.Empty,
+        static _ => { }, this);
 
     private async Task<TResponse> AwaitFrameAsync<TRequest, TResponse>(
         Task<TResponse> framed, TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
@@ -146,7 +148,9 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
         _firstTry.TrySetResult("the client was closed");
     }
 
-    /// <summary>Opens a connection and uses it. Returns why it ended or could not be opened, and whether that is likely to stay so.</summary>
+    /// <summary>
+    /// Opens a connection and uses it. Returns why it ended or could not be opened, and whether that is likely to stay so.
+    /// </summary>
     private async Task<(string Why, bool IsLasting)> TryConnectionAsync()
     {
         using var limit = new CancellationTokenSource(OpenLimit, time);
@@ -158,16 +162,19 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
                 Version = HttpVersion.Version11, VersionPolicy = HttpVersionPolicy.RequestVersionExact,
                 Headers = { { "Connection", "Upgrade" }, { "Upgrade", FrameFormat.Protocol } },
             };
-            using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stopOrLimit.Token).ConfigureAwait(false);
+            using var response =
+                await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stopOrLimit.Token).ConfigureAwait(false);
             if (response.StatusCode != HttpStatusCode.SwitchingProtocols)
             {
                 var status = (int)response.StatusCode;
+                var refused = $"the upgrade was answered with status {status}";
                 return status is 401 or 429 or >= 500
-                    ? ($"the upgrade was answered with status {status}", false)
-                    : ($"the upgrade was answered with status {status}: the node is of version 0.2 or earlier, or a proxy does not pass upgrades", true);
+                    ? (refused, false)
+                    : ($"{refused}: the node is of version 0.2 or earlier, or a proxy does not pass upgrades", true);
             }
 
-            using var connection = new FrameConnection(await response.Content.ReadAsStreamAsync(stopOrLimit.Token).ConfigureAwait(false), token, time);
+            using var connection =
+                new FrameConnection(await response.Content.ReadAsStreamAsync(stopOrLimit.Token).ConfigureAwait(false), token, time);
             var running = connection.RunAsync(stopOrLimit.Token);
             if (await Task.WhenAny(connection.Opened, running).ConfigureAwait(false) == running)
             {
@@ -190,7 +197,10 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
         }
     }
 
-    /// <summary>Calls that still wait for their frames fail. The token source is kept: a late call may still start the loop, which then ends at once.</summary>
+    /// <summary>
+    /// Calls that still wait for their frames fail. The token source is kept: a late call may still start the loop, which then ends
+    /// at once.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);

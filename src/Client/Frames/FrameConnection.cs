@@ -7,15 +7,19 @@ using Quicksilver.Model;
 namespace Quicksilver.Client.Protocol;
 
 /// <summary>
-/// The client's side of one upgraded connection. A call ends as it would over gRPC: with its response or an <see cref="RpcException"/>. Nothing is
-/// ever sent twice, so the callers judge the outcome of a write as before. Safe for concurrent use.
+/// The client's side of one upgraded connection. A call ends as it would over gRPC: with its response or an
+/// <see cref="RpcException"/>. Nothing is ever sent twice, so the callers judge the outcome of a write as before. Safe for
+/// concurrent use.
 /// </summary>
 internal sealed class FrameConnection : IDisposable
 {
     /// <summary>Deadlines are checked together, and not by a timer for each call.</summary>
     private static readonly TimeSpan SweepPeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>For the answer to a cancelled call. A connection that is closing or full has no heartbeats that would show that it is silent.</summary>
+    /// <summary>
+    /// For the answer to a cancelled call. A connection that is closing or full has no heartbeats that would show that it is
+    /// silent.
+    /// </summary>
     private static readonly TimeSpan SilenceLimit = TimeSpan.FromSeconds(30);
 
     private readonly Stream _stream;
@@ -76,7 +80,9 @@ internal sealed class FrameConnection : IDisposable
         }
     }
 
-    /// <summary>Starts a call. Returns null, and has sent nothing, if the request is too large or the connection is full or closing.</summary>
+    /// <summary>
+    /// Starts a call. Returns null, and has sent nothing, if the request is too large or the connection is full or closing.
+    /// </summary>
     public Task<TResponse>? TryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, TRequest request, in CallOptions options)
         where TResponse : class
     {

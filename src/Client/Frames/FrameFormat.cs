@@ -6,7 +6,10 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client.Protocol;
 
-/// <summary>A frame is the length of its head (2 bytes) and of its body (4 bytes), little-endian, then a <see cref="FrameHead"/>, then the body.</summary>
+/// <summary>
+/// A frame is the length of its head (2 bytes) and of its body (4 bytes), little-endian, then a <see cref="FrameHead"/>, then the
+/// body.
+/// </summary>
 internal static class FrameFormat
 {
     /// <summary>Where a connection is upgraded. It is beside the methods of the service, so that a proxy can treat all alike.</summary>
@@ -33,8 +36,8 @@ internal static class FrameFormat
     public const int MaxCalls = 1_024;
 
     /// <summary>
-    /// Takes the first frame from a buffer; false if it is not complete. Throws <see cref="MalformedDataException"/>, for a wrong size as soon as
-    /// the prefix is there.
+    /// Takes the first frame from a buffer; false if it is not complete. Throws <see cref="MalformedDataException"/>, for a wrong
+    /// size as soon as the prefix is there.
     /// </summary>
     /// <param name="body">A part of the buffer.</param>
     public static bool TryRead(ref ReadOnlySequence<byte> buffer, out FrameHead head, out ReadOnlySequence<byte> body)
@@ -47,7 +50,8 @@ internal static class FrameFormat
 
         Span<byte> prefix = stackalloc byte[PrefixBytes];
         buffer.Slice(0, PrefixBytes).CopyTo(prefix);
-        var (headBytes, bodyBytes) = (BinaryPrimitives.ReadUInt16LittleEndian(prefix), BinaryPrimitives.ReadUInt32LittleEndian(prefix[2..]));
+        var headBytes = BinaryPrimitives.ReadUInt16LittleEndian(prefix);
+        var bodyBytes = BinaryPrimitives.ReadUInt32LittleEndian(prefix[2..]);
         if (headBytes > MaxHeadBytes || bodyBytes > MaxBodyBytes)
         {
             throw new MalformedDataException(
@@ -84,7 +88,8 @@ internal static class FrameFormat
     }
 
     /// <summary>Parses a request or response. Throws <see cref="InvalidProtocolBufferException"/>.</summary>
-    public static T ReadBody<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> body) => marshaller.ContextualDeserializer(new Body(body));
+    public static T ReadBody<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> body) =>
+        marshaller.ContextualDeserializer(new Body(body));
 
     public static void AddFields(this FrameHead head, Metadata? metadata)
     {

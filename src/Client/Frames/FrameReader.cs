@@ -5,15 +5,17 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client.Protocol;
 
-/// <summary>Handles a frame without waiting, and returns the work that follows from it, if any. The body is valid only during the call.</summary>
+/// <summary>
+/// Handles a frame without waiting, and returns the work that follows from it, if any. The body is valid only during the call.
+/// </summary>
 internal delegate IThreadPoolWorkItem? FrameHandler(FrameHead head, in ReadOnlySequence<byte> body);
 
 /// <summary>The loop that reads the frames of a connection, on either side.</summary>
 internal static class FrameReader
 {
     /// <summary>
-    /// Returns when the other side has closed the connection between two frames. Throws <see cref="MalformedDataException"/>, and what the stream and
-    /// the handler throw.
+    /// Returns when the other side has closed the connection between two frames. Throws <see cref="MalformedDataException"/>, and
+    /// what the stream and the handler throw.
     /// Invariant: work never delays the next frame, however long it blocks its thread.
     /// </summary>
     public static async Task RunAsync(PipeReader input, FrameHandler handle, CancellationToken stop)
@@ -65,8 +67,8 @@ internal static class FrameReader
     }
 
     /// <summary>
-    /// Awaits a read, and then gives the thread to the work of the last frame. That saves waking another thread, which is a large part of a lone
-    /// call. The loop no longer needs this thread: it goes on wherever the read completes.
+    /// Awaits a read, and then gives the thread to the work of the last frame. That saves waking another thread, which is a large
+    /// part of a lone call. The loop no longer needs this thread: it goes on wherever the read completes.
     /// </summary>
     private readonly struct ReadBeforeWork(ValueTask<ReadResult> read, IThreadPoolWorkItem? work) : ICriticalNotifyCompletion
     {

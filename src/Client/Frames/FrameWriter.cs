@@ -3,7 +3,10 @@ using Google.Protobuf;
 
 namespace Quicksilver.Client.Protocol;
 
-/// <summary>Writes the frames of a connection, in the order in which they were added. Frames that wait share a write. Safe for concurrent use.</summary>
+/// <summary>
+/// Writes the frames of a connection, in the order in which they were added. Frames that wait share a write. Safe for concurrent
+/// use.
+/// </summary>
 /// <param name="onFailed">Is told once if a write fails. Nothing is written afterwards.</param>
 internal sealed class FrameWriter(Stream stream, Action<Exception> onFailed)
 {

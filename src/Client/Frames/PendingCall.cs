@@ -3,7 +3,10 @@ using Grpc.Core;
 
 namespace Quicksilver.Client.Protocol;
 
-/// <summary>A call that waits for its answer. The caller's code runs only in <see cref="IThreadPoolWorkItem.Execute"/> or on the thread pool.</summary>
+/// <summary>
+/// A call that waits for its answer. The caller's code runs only in <see cref="IThreadPoolWorkItem.Execute"/> or on the thread
+/// pool.
+/// </summary>
 internal interface IPendingCall : IThreadPoolWorkItem
 {
     /// <summary>Parses the response, with which <see cref="IThreadPoolWorkItem.Execute"/> ends the call.</summary>
@@ -37,7 +40,8 @@ internal sealed class PendingCall<T>(Marshaller<T> marshaller, long started, Tim
     public void Execute() => _ = _error is null ? TrySetResult(_response!) : TrySetException(_error);
 
     public void Fail(RpcException error) =>
-        ThreadPool.UnsafeQueueUserWorkItem(static failed => failed.Call.TrySetException(failed.Error), (Call: this, Error: error), preferLocal: false);
+        ThreadPool.UnsafeQueueUserWorkItem(
+            static failed => failed.Call.TrySetException(failed.Error), (Call: this, Error: error), preferLocal: false);
 
     public TimeSpan Overdue(TimeProvider time) => time.GetElapsedTime(started) - limit ?? TimeSpan.MinValue;
 

@@ -9,7 +9,8 @@ namespace Quicksilver.Client.Protocol;
 internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, TimeProvider time) : INodeCalls
 {
     /// <summary>An answer may take this much longer than what was asked to wait.</summary>
-    private CallOptions Options(CancellationToken cancellation) => new(TraceHeaders(), (time.GetUtcNow() + responseTimeout).UtcDateTime, cancellation);
+    private CallOptions Options(CancellationToken cancellation) =>
+        new(TraceHeaders(), (time.GetUtcNow() + responseTimeout).UtcDateTime, cancellation);
 
     private static Metadata? TraceHeaders() =>
         CarriedTrace.Headers is { } trace ? [.. trace.Select(header => new Metadata.Entry(header.Key, (string)header.Value))] : null;

@@ -122,7 +122,8 @@ internal sealed class PeerCertificate
     /// <see cref="UntrustedNodeException"/>, the only way in which the reason gets from a handshake to its caller.
     /// </summary>
     /// <param name="host">If set, a proxy is accepted too: a server certificate of the authorities for this host name or address.</param>
-    public static bool IsOfNode(X509Certificate? shown, X509Chain? sent, X509Certificate2Collection authorities, DateTimeOffset now, string? host = null)
+    public static bool IsOfNode(
+        X509Certificate? shown, X509Chain? sent, X509Certificate2Collection authorities, DateTimeOffset now, string? host = null)
     {
         using var chain = ChainOf(sent?.ChainPolicy.ExtraStore ?? [], authorities, now);
         var problem = shown is not X509Certificate2 certificate ? "no certificate was sent"
@@ -130,7 +131,8 @@ internal sealed class PeerCertificate
             : PeerName.Of(certificate) switch
             {
                 null when host is null => ChainProblems.NoName,
-                null => IsOfServer(certificate, host) ? null : $"the certificate is neither that of a node nor a server certificate for {host}",
+                null when IsOfServer(certificate, host) => null,
+                null => $"the certificate is neither that of a node nor a server certificate for {host}",
                 { IsNode: false } name => $"the certificate is for the application {name}, not for a node",
                 _ => null,
             };

@@ -91,7 +91,9 @@ internal sealed class RowCache
     /// </summary>
     public static int CapacityFor(long memoryBytes) => (int)Math.Clamp(memoryBytes / (16 * UnitBytes), 1_000, 2_000_000);
 
-    /// <summary>The largest capacity for such a process. The index takes about 32 bytes for each row at once, and so a quarter of it.</summary>
+    /// <summary>
+    /// The largest capacity for such a process. The index takes about 32 bytes for each row at once, and so a quarter of it.
+    /// </summary>
     public static int MaxCapacityFor(long memoryBytes) => (int)Math.Min(memoryBytes / 128, 10_000_000);
 
     /// <summary>False where none are kept: then there is no need to ask.</summary>

@@ -44,7 +44,8 @@ public sealed class NginxTests(SharedCluster shared) : IDisposable
         var now = TimeProvider.System.GetUtcNow();
         var names = new SubjectAlternativeNameBuilder();
         names.AddIpAddress(IPAddress.Loopback);
-        using var certificate = new CertificateRequest("CN=flags.example.com", key, HashAlgorithmName.SHA256) { CertificateExtensions = { names.Build() } }
+        using var certificate =
+            new CertificateRequest("CN=flags.example.com", key, HashAlgorithmName.SHA256) { CertificateExtensions = { names.Build() } }
             .CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
         var manual = string.Join('\n', Document.Read("docs/proxies.md").Blocks().Single(block => block.Language == "nginx").Lines)
             .Replace("127.0.0.1:8080", $"127.0.0.1:{node}", StringComparison.Ordinal)

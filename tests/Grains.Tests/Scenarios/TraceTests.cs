@@ -153,7 +153,8 @@ public sealed class TraceTests : IDisposable
         var (cluster, name) = (_shared.Cluster, usesFrames ? "traced-frames" : "traced-unary");
         using var directory = new TempDirectory();
         await cluster.QsAsync("hub", "keyspace", "create", name);
-        await File.WriteAllTextAsync(directory.Sub("key"), (await cluster.QsAsync("hub", "access", "add", name, "--read", name)).Output, Stop);
+        await File.WriteAllTextAsync(
+            directory.Sub("key"), (await cluster.QsAsync("hub", "access", "add", name, "--read", name)).Output, Stop);
         var options = new QuicksilverClientOptions
         {
             Gateways = { $"127.0.0.1:{cluster.HttpPort("hub")}" }, Credentials = directory.Sub("key"), Deadline = Eventually.Deadline,

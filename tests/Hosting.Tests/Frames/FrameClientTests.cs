@@ -10,7 +10,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Hosting.Tests.Frames;
 
 /// <summary>
-/// Goal: a call over frames ends as one over gRPC does, whatever the other side does. Method: the test plays the node on a real socket, in fake time.
+/// Goal: a call over frames ends as one over gRPC does, whatever the other side does. Method: the test plays the node on a real
+/// socket, in fake time.
 /// </summary>
 public sealed class FrameClientTests : IAsyncLifetime
 {
@@ -62,7 +63,8 @@ public sealed class FrameClientTests : IAsyncLifetime
         await _node.SendAsync(Answer(calls[2].Id, "third"));
         Assert.Equal("third", (await third).Problem);
         await _node.SendAsync(
-            RawFrames.BytesOf(new() { Kind = FrameKind.Error, Id = calls[1].Id, Status = 8, Fields = { new FrameField { Name = "a", Value = "b" } } }),
+            RawFrames.BytesOf(
+                new() { Kind = FrameKind.Error, Id = calls[1].Id, Status = 8, Fields = { new FrameField { Name = "a", Value = "b" } } }),
             Answer(calls[0].Id, "first"));
         var error = await Assert.ThrowsAsync<RpcException>(() => second);
         Assert.Equal((StatusCode.ResourceExhausted, "b", "first"), (error.StatusCode, error.Trailers.GetValue("a"), (await first).Problem));
@@ -146,7 +148,8 @@ public sealed class FrameClientTests : IAsyncLifetime
         var old = new NotFound();
         await using var carrier = new FrameCarrier(new("http://127.0.0.1:1"), new(old), () => _token, _time, NullLogger.Instance);
         var unary = new AsyncUnaryCall<ReadResponse>(Task.FromResult(new ReadResponse()), null!, null!, null!, null!);
-        void Call() => Assert.Same(unary, carrier.AsyncUnaryCall(new(), new ClientInterceptorContext<ReadResponse, ReadResponse>(s_echo, null, default), (_, _) => unary));
+        var context = new ClientInterceptorContext<ReadResponse, ReadResponse>(s_echo, null, default);
+        void Call() => Assert.Same(unary, carrier.AsyncUnaryCall(new(), context, (_, _) => unary));
         for (var i = 0; i < FrameCarrier.CallsBeforeFrames; i++)
         {
             Assert.Equal(0, old.Requests);
@@ -172,19 +175,22 @@ public sealed class FrameClientTests : IAsyncLifetime
     {
         var (node, stream) = await RawFrames.PairAsync();
         using var closing = node;
-        await using var carrier = new FrameCarrier(new("http://127.0.0.1:1"), new(new Upgrading(stream)), () => _token, _time, NullLogger.Instance);
+        await using var carrier =
+            new FrameCarrier(new("http://127.0.0.1:1"), new(new Upgrading(stream)), () => _token, _time, NullLogger.Instance);
         var opening = carrier.StartAsync();
         await node.SendAsync(RawFrames.BytesOf(await node.ReceiveAsync()));
         Assert.Null(await opening);
         var context = new ClientInterceptorContext<ReadResponse, ReadResponse>(s_echo, null, default);
         Task<ReadResponse> CallAsync() => carrier
-            .AsyncUnaryCall(new(), context, (_, _) => new(Task.FromResult(new ReadResponse { Problem = "unary" }), null!, null!, null!, () => { }))
+            .AsyncUnaryCall(
+                new(), context, (_, _) => new(Task.FromResult(new ReadResponse { Problem = "unary" }), null!, null!, null!, () => { }))
             .ResponseAsync.WaitAsync(Eventually.Deadline, Stop);
 
         foreach (var mayRepeat in new[] { true, false })
         {
             var call = CallAsync();
-            await node.SendAsync(RawFrames.BytesOf(new() { Kind = FrameKind.TooLarge, Id = (await node.ReceiveAsync()).Id, MayRepeat = mayRepeat }));
+            await node.SendAsync(
+                RawFrames.BytesOf(new() { Kind = FrameKind.TooLarge, Id = (await node.ReceiveAsync()).Id, MayRepeat = mayRepeat }));
             Assert.Equal(mayRepeat ? null : StatusCode.Unavailable, (await Record.ExceptionAsync(() => call) as RpcException)?.StatusCode);
 
             // The next call of the method does not try a frame, and one a second later does.

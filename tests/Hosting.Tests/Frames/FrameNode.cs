@@ -9,7 +9,9 @@ using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests.Frames;
 
-/// <summary>A hub of one with the keyspace <c>frames</c>, whose key <c>medium</c> just fits into a frame, and <c>large</c> does not.</summary>
+/// <summary>
+/// A hub of one with the keyspace <c>frames</c>, whose key <c>medium</c> just fits into a frame, and <c>large</c> does not.
+/// </summary>
 public sealed class FrameNode : IAsyncLifetime
 {
     private QuicksilverTestServer _server = null!;
@@ -64,7 +66,8 @@ public sealed class FrameNode : IAsyncLifetime
     internal async Task<Credentials> GrantAsync(string principal, int? maxCalls = null)
     {
         var credentials = Credentials.Create(principal, Admin.Session!.Value.Cluster, []);
-        var rule = new AccessRule { Keys = [credentials.PublicKey], Grants = [new(AccessRight.Read, "frames", default)], MaxCalls = maxCalls };
+        var rule =
+            new AccessRule { Keys = [credentials.PublicKey], Grants = [new(AccessRight.Read, "frames", default)], MaxCalls = maxCalls };
         await Admin.Keyspace(AccessRows.Keyspace.Value).PutAsync(AccessRows.PrincipalPrefix + principal, rule.ToString());
         return credentials;
     }

@@ -8,13 +8,14 @@ using Quicksilver.Testing;
 namespace Quicksilver.Hosting.Tests.Frames;
 
 /// <summary>
-/// Goal: the reader gives exactly the frames that were sent, or a clear error, whatever the bytes and however they arrive. Method: random frames,
-/// damaged at random and read in pieces.
+/// Goal: the reader gives exactly the frames that were sent, or a clear error, whatever the bytes and however they arrive.
+/// Method: random frames, damaged at random and read in pieces.
 /// </summary>
 public sealed class FrameReaderTests
 {
     private static readonly Gen<byte[][]> s_frames = Gen.Select(Gen.Int[0, 9], Gen.ULong, Gen.String[0, 20], Gen.Byte.Array[0, 300])
-        .Select((kind, id, method, body) => RawFrames.BytesOf(new() { Kind = (FrameKind)kind, Id = id, Method = method }, body)).Array[1, 8];
+        .Select(
+            (kind, id, method, body) => RawFrames.BytesOf(new() { Kind = (FrameKind)kind, Id = id, Method = method }, body)).Array[1, 8];
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -44,7 +45,8 @@ public sealed class FrameReaderTests
     [Fact(Explicit = true)]
     public Task Many_damaged_and_cut_bytes_give_frames_or_a_clear_error() => FuzzAsync(300_000);
 
-    private static Task FuzzAsync(int cases) => Gen.Select(s_frames, Gen.Select(Gen.Int.Positive, Gen.Byte).Array[0, 6], Gen.Int[0, 30], Gen.Int[1, 400])
+    private static Task FuzzAsync(int cases) =>
+        Gen.Select(s_frames, Gen.Select(Gen.Int.Positive, Gen.Byte).Array[0, 6], Gen.Int[0, 30], Gen.Int[1, 400])
         .SampleAsync(
             async (frames, changes, cut, piece) =>
             {

@@ -11,8 +11,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Hosting.Tests.Frames;
 
 /// <summary>
-/// Goal: a node judges each frame as it does a gRPC call, and no client can take its memory or delay others. Method: the test sends frames to a real
-/// node by hand; limits of time are reached on a fake clock.
+/// Goal: a node judges each frame as it does a gRPC call, and no client can take its memory or delay others. Method: the test
+/// sends frames to a real node by hand; limits of time are reached on a fake clock.
 /// </summary>
 public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
 {
@@ -66,7 +66,8 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
         using var client = await node.ConnectAsync();
         await client.SendAsync(
             RawFrames.Call(1, "Watch", node.Watch()), RawFrames.Call(2, "FromTheFuture"),
-            RawFrames.BytesOf(new() { Kind = FrameKind.Call, Id = 3, Method = "GetMany" }, [255]), RawFrames.Call(4, "GetMany", node.Get("absent")));
+            RawFrames.BytesOf(
+                new() { Kind = FrameKind.Call, Id = 3, Method = "GetMany" }, [255]), RawFrames.Call(4, "GetMany", node.Get("absent")));
         Assert.Equal((FrameKind.Error, 2, StatusCode.Unimplemented), Shown(await client.ReceiveAsync()));
         Assert.Equal((FrameKind.Error, 3, StatusCode.InvalidArgument), Shown(await client.ReceiveAsync()));
         Assert.Equal((FrameKind.Answer, 4, StatusCode.OK), Shown(await client.ReceiveAsync()));
@@ -94,7 +95,8 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
         // Of two calls that wait, one is beyond the limit. The other gives its place back with its answer.
         await client.SendAsync(RawFrames.Call(101, "Watch", node.Watch()), RawFrames.Call(102, "Watch", node.Watch()));
         var refused = await client.ReceiveAsync();
-        Assert.Equal((StatusCode.ResourceExhausted, "Overloaded"), ((StatusCode)refused.Status, refused.ToMetadata().GetValue("quicksilver-error")));
+        Assert.Equal(
+            (StatusCode.ResourceExhausted, "Overloaded"), ((StatusCode)refused.Status, refused.ToMetadata().GetValue("quicksilver-error")));
         await client.SendAsync(Cancel(101), Cancel(102));
         Assert.Equal(StatusCode.Cancelled, (StatusCode)(await client.ReceiveAsync()).Status);
         Assert.Equal(FrameKind.Answer, (await GetAsync()).Kind);
@@ -114,10 +116,15 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
         using var credentials = await node.GrantAsync($"watcher-{(usesFrames ? "frames" : "unary")}", maxCalls: 1);
         await File.WriteAllTextAsync(directory.Sub("key"), credentials.ToString(), Stop);
         await using var client = new Client.QuicksilverClient(
-            new() { Gateways = { node.Endpoint.Authority }, Credentials = directory.Sub("key"), UseFrames = usesFrames, RequiresFrames = usesFrames },
+            new()
+            {
+                Gateways = { node.Endpoint.Authority }, Credentials = directory.Sub("key"), UseFrames = usesFrames,
+                RequiresFrames = usesFrames,
+            },
             TimeProvider.System, NullLoggerFactory.Instance);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(Stop);
-        await using var watch = client.Keyspace("frames").WatchAsync(cancellation: cancellation.Token).GetAsyncEnumerator(cancellation.Token);
+        await using var watch =
+            client.Keyspace("frames").WatchAsync(cancellation: cancellation.Token).GetAsyncEnumerator(cancellation.Token);
         Assert.True(await watch.MoveNextAsync());
         cancellation.CancelAfter(TimeSpan.FromMilliseconds(300));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await watch.MoveNextAsync());
@@ -143,7 +150,8 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
 
         // The calls start in their order, so by the time of this one the other answers wait.
         await client.SendAsync(RawFrames.Call(0, "Commit", Put("sent")));
-        await Eventually.TrueAsync(async () => await node.Admin.Keyspace("frames").GetAsync("sent", cancellation: Stop) is not null, "the put", Stop);
+        await Eventually.TrueAsync(
+            async () => await node.Admin.Keyspace("frames").GetAsync("sent", cancellation: Stop) is not null, "the put", Stop);
 
         var kinds = new List<FrameKind>();
         while (kinds.Count <= Calls)
@@ -160,7 +168,8 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
     {
         var command = new ByteWriter();
         var now = new LogTime(TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds());
-        CommandWriter.WriteTransaction(command, new(node.Keyspace), new Client.OperationIds().Next(now), [], [Mutation.Put(key, "v"u8.ToArray())]);
+        CommandWriter.WriteTransaction(
+            command, new(node.Keyspace), new Client.OperationIds().Next(now), [], [Mutation.Put(key, "v"u8.ToArray())]);
         return new() { IsTransactions = true, Keyspace = node.Keyspace, Commands = CommandBatch.Pack([command.WrittenMemory]).ToBytes() };
     }
 

@@ -47,7 +47,8 @@ internal sealed class RawFrames(Stream stream) : IDisposable
     public static byte[] Call(ulong id, string method, IMessage? request = null, string token = "") =>
         BytesOf(new() { Kind = FrameKind.Call, Id = id, Method = method, Token = token }, request?.ToByteArray());
 
-    public async Task SendAsync(params IEnumerable<byte[]> frames) => await stream.WriteAsync(frames.SelectMany(frame => frame).ToArray(), Stop);
+    public async Task SendAsync(params IEnumerable<byte[]> frames) =>
+        await stream.WriteAsync(frames.SelectMany(frame => frame).ToArray(), Stop);
 
     /// <summary>Null at the end of the connection.</summary>
     public async Task<(FrameHead Head, byte[] Body)?> ReceiveOrEndAsync()
