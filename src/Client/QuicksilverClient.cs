@@ -163,7 +163,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     {
         links = GatewayLink.Checked(links, time, loggers);
         IGatewayDialer dialer = options.Credentials is { } file
-            ? new ApiDialer(links, new(file, options.Authorities, time, loggers), StartClock.Unpaused(time), loggers)
+            ? new ApiDialer(links, new(file, options.Authorities, time, loggers), time, loggers)
             : new GatewayDialer(links, time, loggers);
 
         // Of a single gateway nothing is asked: there is nothing to choose.

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -52,6 +53,31 @@ public sealed class ApiDialerTests : IDisposable
         await using var next = _dialer.Create(_found);
         using var second = (await CallAsync(next)).Accepted;
         Assert.NotEqual(first.RemoteEndPoint, second.RemoteEndPoint);
+    }
+
+    [Fact]
+    public async Task The_clock_of_a_start_stands_still_while_a_gateway_that_has_accepted_is_asked_for_the_first_time()
+    {
+        var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
+        var (clock, loggers) = (new StartClock(time), NullLoggerFactory.Instance);
+        var options = new GatewayLinkOptions { Gateways = [_found.Gateway!], ProbeTimeout = TimeSpan.FromHours(1) };
+        using var dialer = new ApiDialer(options, new(_directory.Sub("shop.key"), authorities: null, time, loggers), clock, loggers);
+        bool StandsStill()
+        {
+            var before = clock.GetTimestamp();
+            time.Advance(TimeSpan.FromMilliseconds(1));
+            return clock.GetTimestamp() == before;
+        }
+
+        var finding = dialer.FindAsync(options.Gateways, Stop);
+        using (await _port.AcceptSocketAsync(Stop))
+        {
+            await Eventually.TrueAsync(StandsStill, "the pause of the clock", Stop);
+            _port.Stop();
+        }
+
+        Assert.Null((await finding).Gateway);
+        Assert.False(StandsStill());
     }
 
     [Fact(Explicit = true)]

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
+using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
@@ -28,17 +29,23 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     private readonly TimeProvider _time;
     private readonly ILoggerFactory _loggers;
 
+    // Null for an application, and after the first search.
+    private StartClock? _start;
+
     public ApiDialer(GatewayLinkOptions options, CredentialFiles credentials, TimeProvider time, ILoggerFactory loggers)
     {
-        (_options, _credentials, _time, _loggers) = (options, credentials, time, loggers);
+        (_options, _credentials, _time, _loggers) = (options, credentials, StartClock.Unpaused(time), loggers);
+        _start = time as StartClock;
     }
 
-    private HttpClient NewPool(string gateway, bool followsRedirects = true) => new(new TokenHandler(this)
+    /// <param name="accepted">Is completed when the gateway has accepted a connection.</param>
+    private HttpClient NewPool(string gateway, bool followsRedirects = true, TaskCompletionSource? accepted = null) => new(new TokenHandler(this)
     {
         InnerHandler = new SocketsHttpHandler
         {
             EnableMultipleHttp2Connections = true, ConnectTimeout = _options.ProbeTimeout, KeepAlivePingDelay = PingAfter, KeepAlivePingTimeout = PingTimeout,
             AllowAutoRedirect = followsRedirects,
+            ConnectCallback = accepted is null ? null : (context, stop) => ConnectAsync(context.DnsEndPoint, accepted, stop),
             SslOptions = new()
             {
                 RemoteCertificateValidationCallback = (_, certificate, chain, _) => PeerCertificate.IsOfNode(
@@ -46,6 +53,23 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             },
         },
     });
+
+    private static async ValueTask<Stream> ConnectAsync(EndPoint address, TaskCompletionSource accepted, CancellationToken stop)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(address, stop).ConfigureAwait(false);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+
+        accepted.TrySetResult();
+        return new NetworkStream(socket, ownsSocket: true);
+    }
 
     private sealed class TokenHandler(ApiDialer dialer) : DelegatingHandler
     {
@@ -65,7 +89,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     /// <inheritdoc/>
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)
     {
-        var asked = gateways.Select(gateway => AskAsync(gateway, stop)).ToList();
+        var start = Interlocked.Exchange(ref _start, null);
+        var asked = gateways.Select(gateway => start is null ? AskAsync(gateway, null, stop) : AskFirstAsync(gateway, start, stop)).ToList();
         if (await GatewayDialer.FirstAsync(asked, _options.PreferenceGrace, _time, stop).ConfigureAwait(false) is { } first)
         {
             return new(gateways[first], await asked[first].ConfigureAwait(false));
@@ -76,9 +101,19 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         return new(null, null, string.Join("; ", probes.Select((probe, i) => $"{gateways[i]} {probe.Detail}")), isRefused, isRefused);
     }
 
-    private async Task<Probe> AskAsync(string gateway, CancellationToken stop)
+    /// <summary>The first question loads and compiles TLS and HTTP/2. That is part of the start, once the gateway is known to be there.</summary>
+    private async Task<Probe> AskFirstAsync(string gateway, StartClock start, CancellationToken stop)
     {
-        using var pool = NewPool(gateway);
+        var accepted = new TaskCompletionSource();
+        var asked = AskAsync(gateway, accepted, stop);
+        await Task.WhenAny(asked, accepted.Task).ConfigureAwait(false);
+        using var starting = start.Pause(isLast: false);
+        return await asked.ConfigureAwait(false);
+    }
+
+    private async Task<Probe> AskAsync(string gateway, TaskCompletionSource? accepted, CancellationToken stop)
+    {
+        using var pool = NewPool(gateway, accepted: accepted);
         try
         {
             var node = new Node.NodeClient(UnaryCallsTo(gateway, pool));
@@ -97,7 +132,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
-            return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of a node ({e.Status.Detail})");
+            var why = e.StatusCode == StatusCode.DeadlineExceeded ? "no answer in time" : e.Status.Detail;
+            return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of a node ({why})");
         }
         catch (FormatException e)
         {
