@@ -6,9 +6,9 @@ namespace Quicksilver.Testing;
 /// <summary>Keeps the text of all that is logged. Safe for concurrent use.</summary>
 public sealed class LogLines : ILoggerProvider, ILogger
 {
-    private readonly ConcurrentQueue<string> _lines = new();
+    public ConcurrentQueue<string> Lines { get; } = new();
 
-    public bool Has(string text) => _lines.Any(line => line.Contains(text, StringComparison.Ordinal));
+    public bool Has(string text) => Lines.Any(line => line.Contains(text, StringComparison.Ordinal));
 
     public ILogger CreateLogger(string categoryName) => this;
 
@@ -19,7 +19,7 @@ public sealed class LogLines : ILoggerProvider, ILogger
 
     public void Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        _lines.Enqueue(formatter(state, exception));
+        Lines.Enqueue(formatter(state, exception));
 
     public void Dispose()
     {

@@ -63,34 +63,13 @@ public sealed class EmbeddedReplicaTests(SharedCluster shared) : IDisposable
 
     private static QuicksilverErrorCode Refused(ILocalKeyspace keyspace, string key) => Assert.Throws<QuicksilverException>(() => TryGet(keyspace, key)).Code;
 
-    private sealed class LogText : ILoggerProvider, ILogger
-    {
-        public ConcurrentQueue<string> Messages { get; } = new();
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Messages.Enqueue(formatter(state, exception));
-
-        public void Dispose()
-        {
-            // It holds nothing.
-        }
-    }
-
     [Fact]
     public async Task A_replica_logs_a_few_lines_at_its_start()
     {
-        using var log = new LogText();
+        using var log = new LogLines();
         using var loggers = LoggerFactory.Create(logging => logging.AddProvider(log).AddFilter(level => level == LogLevel.Information));
         await using var replica = await StartAsync("quiet", Cluster.Gateway("hub"), loggers: loggers);
-        var text = string.Join('\n', log.Messages);
+        var text = string.Join('\n', log.Lines);
         Assert.True(text.Split('\n').Length is > 1 and <= 10, text);
     }
 
