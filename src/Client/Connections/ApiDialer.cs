@@ -39,9 +39,9 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     }
 
     /// <param name="accepted">Is completed when the gateway has accepted a connection.</param>
-    private HttpClient NewPool(string gateway, bool followsRedirects = true, TaskCompletionSource? accepted = null) => new(new TokenHandler(this)
+    private HttpClient NewPool(string gateway, bool followsRedirects = true, TaskCompletionSource? accepted = null)
     {
-        InnerHandler = new SocketsHttpHandler
+        var handler = new SocketsHttpHandler
         {
             EnableMultipleHttp2Connections = true, ConnectTimeout = _options.ProbeTimeout, KeepAlivePingDelay = PingAfter, KeepAlivePingTimeout = PingTimeout,
             AllowAutoRedirect = followsRedirects,
@@ -51,8 +51,9 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
                 RemoteCertificateValidationCallback = (_, certificate, chain, _) => PeerCertificate.IsOfNode(
                     certificate, chain, _credentials.Authorities, _time.GetUtcNow(), GatewayAddress.Parse(gateway).Host),
             },
-        },
-    });
+        };
+        return new(new TokenHandler(this) { InnerHandler = handler });
+    }
 
     private static async ValueTask<Stream> ConnectAsync(EndPoint address, TaskCompletionSource accepted, CancellationToken stop)
     {
@@ -90,7 +91,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)
     {
         var start = Interlocked.Exchange(ref _start, null);
-        var asked = gateways.Select(gateway => start is null ? AskAsync(gateway, null, stop) : AskFirstAsync(gateway, start, stop)).ToList();
+        var asked = gateways.Select(gateway => start is null ? AskAsync(gateway, null, stop) : AskFirstAsync(gateway, start, stop))
+            .ToList();
         if (await GatewayDialer.FirstAsync(asked, _options.PreferenceGrace, _time, stop).ConfigureAwait(false) is { } first)
         {
             return new(gateways[first], await asked[first].ConfigureAwait(false));
@@ -101,7 +103,9 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         return new(null, null, string.Join("; ", probes.Select((probe, i) => $"{gateways[i]} {probe.Detail}")), isRefused, isRefused);
     }
 
-    /// <summary>The first question loads and compiles TLS and HTTP/2. That is part of the start, once the gateway is known to be there.</summary>
+    /// <summary>
+    /// The first question loads and compiles TLS and HTTP/2. That is part of the start, once the gateway is known to be there.
+    /// </summary>
     private async Task<Probe> AskFirstAsync(string gateway, StartClock start, CancellationToken stop)
     {
         var accepted = new TaskCompletionSource();

@@ -24,6 +24,7 @@ public sealed record WatchHandlerOptions
 /// <summary>
 /// Answers watches from this node's change log. Between its requests it remembers nothing of a watch:
 /// each request says where it goes on, and the answer how far it went, so a watch can go on at any node.
+/// Only a <see cref="LocalWatch"/>, which its caller owns, stays in the router.
 /// </summary>
 public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandlerOptions options, TimeProvider time)
 {
