@@ -128,6 +128,9 @@ public sealed class MembershipTests : IDisposable
         await using var hub = await HubMembers.StartAsync(_directory, 3, Stop, electionTimeout: HubMembers.Patient);
         var commands = new Commands(hub.LogTime);
         await hub.CommitAsync([commands.Create("flags")], Stop);
+
+        // A member that has applied nothing has no data to archive, and would simply join again.
+        await hub.WaitForEqualAsync(new(1), Stop);
         var x = hub.Members.First(member => member != hub.Leader);
         await RemoveAsync(hub, x.Node);
         Assert.IsType<MemberRemovedException>(await x.Engine!.Fault.WaitAsync(Eventually.Deadline, Stop));
@@ -153,6 +156,9 @@ public sealed class MembershipTests : IDisposable
         await using var hub = await HubMembers.StartAsync(_directory, 3, Stop, electionTimeout: HubMembers.Patient);
         var commands = new Commands(hub.LogTime);
         await hub.CommitAsync([commands.Create("flags")], Stop);
+
+        // A member that has applied nothing has no data to archive, and would simply join again.
+        await hub.WaitForEqualAsync(new(1), Stop);
         var x = hub.Members.First(member => member != hub.Leader);
         await hub.StopAsync(x, Stop);
         await RemoveAsync(hub, x.Node);
