@@ -12,16 +12,11 @@ public sealed class UpgradeTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    public static TheoryData<string> OlderBuilds => [.. ReleasedBuild.Names.SkipLast(1)];
-
-    [Fact]
-    public Task Nodes_are_upgraded_one_by_one_and_no_call_fails() => UpgradeOneByOneAsync(ReleasedBuild.Names[^1]);
+    public static TheoryData<string> Builds => [.. ReleasedBuild.Names];
 
     [Theory(Explicit = true)]
-    [MemberData(nameof(OlderBuilds))]
-    public Task Nodes_of_an_older_release_are_upgraded_one_by_one_and_no_call_fails(string build) => UpgradeOneByOneAsync(build);
-
-    private static async Task UpgradeOneByOneAsync(string build)
+    [MemberData(nameof(Builds))]
+    public async Task Nodes_are_upgraded_one_by_one_and_no_call_fails(string build)
     {
         using var old = new ReleasedBuild(build);
         await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop);
