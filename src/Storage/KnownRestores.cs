@@ -3,7 +3,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Storage;
 
-/// <summary>What a <see cref="HistoryFence"/> knows of one cluster, and its two files (docs/log-format.md).</summary>
+/// <summary>What a <see cref="HistoryFence"/> knows of one cluster, and its two files (docs/internals/log-format.md).</summary>
 /// <param name="Heard">The newest history that another node has reported; null for none.</param>
 /// <param name="IsConfirmed">True if an upstream has the data of that history, or is connected to a node that has.</param>
 /// <param name="Dismissed">Histories of restores that an operator has declared mistakes.</param>

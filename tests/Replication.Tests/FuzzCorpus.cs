@@ -26,7 +26,7 @@ public sealed class FuzzCorpus : IDisposable
         "progress", "state of a keyspace", "cut of a keyspace", "catalog row", "data row",
     ];
 
-    /// <summary>Largest page before it was packed, bytes: docs/log-format.md.</summary>
+    /// <summary>Largest page before it was packed, bytes: docs/internals/log-format.md.</summary>
     internal const int MaxRawBytes = (1024 * 1024) + RecordFormat.MaxBytes + 16;
 
     /// <summary>Revisions of the replica.</summary>

@@ -6,7 +6,7 @@ namespace Quicksilver.Client;
 
 /// <summary>
 /// The rows of the keyspaces of <see cref="KeptChanges"/> at one revision of a backup. Read without a store, by
-/// docs/snapshot-format.md and docs/log-format.md.
+/// docs/internals/snapshot-format.md and docs/internals/log-format.md.
 /// Throws <see cref="MalformedDataException"/> for a corrupted file, and has the last revision before the corruption then.
 /// </summary>
 internal sealed class BackupPolicies

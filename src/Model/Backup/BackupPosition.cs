@@ -14,7 +14,7 @@ internal sealed record BackupPosition(ClusterUuid Cluster, LogPosition Position,
     /// <summary>Both chains at the end of a record, which its digest does not cover.</summary>
     private const int ChainBytes = 2 * ChainHash.SizeBytes;
 
-    /// <summary>Of what a snapshot is, by its header (docs/snapshot-format.md). Throws <see cref="MalformedDataException"/>.</summary>
+    /// <summary>Of what a snapshot is, by its header (docs/internals/snapshot-format.md). Throws <see cref="MalformedDataException"/>.</summary>
     public static BackupPosition OfSnapshot(ReadOnlySpan<byte> header)
     {
         var reader = new ByteReader(header);

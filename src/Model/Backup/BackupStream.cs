@@ -4,7 +4,7 @@ namespace Quicksilver.Model;
 
 /// <summary>
 /// The content of a <see cref="BackupFile"/>: where it stands, then parts of a few MiB, each with its length in front, and an end mark
-/// (docs/snapshot-format.md). So a file that was cut off is told from one that is whole.
+/// (docs/internals/snapshot-format.md). So a file that was cut off is told from one that is whole.
 /// </summary>
 internal static class BackupStream
 {

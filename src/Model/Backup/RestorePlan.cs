@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Quicksilver.Model;
 
-/// <summary>What <c>qs restore</c> asks of the node that starts with its files (docs/snapshot-format.md).</summary>
+/// <summary>What <c>qs restore</c> asks of the node that starts with its files (docs/internals/snapshot-format.md).</summary>
 /// <param name="Revision">The last one to restore.</param>
 /// <param name="IsCopy">The hub is to be another cluster, with a uuid of its own.</param>
 internal readonly record struct RestorePlan(Revision Revision, bool IsCopy)

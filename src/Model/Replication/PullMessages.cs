@@ -54,7 +54,7 @@ public enum PageEncoding : byte
 {
     None = 0,
 
-    /// <summary>Zstandard, with the last 32 KiB of records of the session as a raw dictionary (docs/log-format.md).</summary>
+    /// <summary>Zstandard, with the last 32 KiB of records of the session as a raw dictionary (docs/internals/log-format.md).</summary>
     Zstd = 1,
 }
 

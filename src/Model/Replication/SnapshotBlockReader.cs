@@ -1,6 +1,6 @@
 namespace Quicksilver.Model;
 
-/// <summary>Reads a block of a snapshot (docs/snapshot-format.md): a store that installs it, and a backup that keeps it.</summary>
+/// <summary>Reads a block of a snapshot (docs/internals/snapshot-format.md): a store that installs it, and a backup that keeps it.</summary>
 internal static class SnapshotBlockReader
 {
     internal const byte Version = 1;

@@ -103,7 +103,7 @@ public enum SnapshotStatus : byte
 }
 
 /// <param name="Session">Names the pinned state in <see cref="NextBlockRequest"/>.</param>
-/// <param name="Header">What the snapshot is of (docs/snapshot-format.md); empty unless the status is Ok.</param>
+/// <param name="Header">What the snapshot is of (docs/internals/snapshot-format.md); empty unless the status is Ok.</param>
 [GenerateSerializer, Immutable, Alias("qs.OpenSnapshotAnswer")]
 public sealed record OpenSnapshotAnswer(
     [property: Id(0)] SnapshotStatus Status,
@@ -124,6 +124,6 @@ public sealed record NextBlockRequest(
     [property: Id(2)] Payload After,
     [property: Id(3)] int MaxBytes);
 
-/// <param name="Block">Rows, with a hash (docs/snapshot-format.md); empty unless the status is Ok.</param>
+/// <param name="Block">Rows, with a hash (docs/internals/snapshot-format.md); empty unless the status is Ok.</param>
 [GenerateSerializer, Immutable, Alias("qs.NextBlockAnswer")]
 public sealed record NextBlockAnswer([property: Id(0)] SnapshotStatus Status, [property: Id(1)] Payload Block);

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Quicksilver.Model;
 
-/// <summary>The row of one region in <see cref="Keyspace"/>, as JSON (docs/log-format.md). Its key is the name of the region.</summary>
+/// <summary>The row of one region in <see cref="Keyspace"/>, as JSON (docs/internals/log-format.md). Its key is the name of the region.</summary>
 /// <param name="Current">The layout whose owners have their values.</param>
 /// <param name="Next">During a move, the layout whose owners are fetching theirs. A node keeps a value if either layout says so.</param>
 internal sealed record ShardTable(ShardLayout Current, ShardLayout? Next = null)

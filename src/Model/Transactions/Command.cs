@@ -48,7 +48,7 @@ public enum CommandOptions : byte
 
 /// <summary>
 /// Writes commands in the binary form in which they travel from the client through grains and Raft to apply, unchanged:
-/// format version, kind, operation id, body (docs/log-format.md, "Commands"). A retry must send the same bytes.
+/// format version, kind, operation id, body (docs/internals/log-format.md, "Commands"). A retry must send the same bytes.
 /// </summary>
 public static class CommandWriter
 {

@@ -12,7 +12,7 @@ public readonly record struct ProposalId(ulong Incarnation, ulong Number);
 public readonly record struct EntryHeader(ProposalId Proposal, LogTime LogTime, Revision Revision, ChainHash Chain);
 
 /// <summary>
-/// Binary form of one entry of the Raft log (docs/log-format.md, "Raft entries"): version, header, then the commands, each with
+/// Binary form of one entry of the Raft log (docs/internals/log-format.md, "Raft entries"): version, header, then the commands, each with
 /// the principal the hub knows for it. The row around it on the disk: <c>RaftRows</c> in Storage.
 /// </summary>
 public static class EntryFormat

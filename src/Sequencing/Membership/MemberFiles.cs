@@ -6,7 +6,7 @@ using Quicksilver.Storage;
 namespace Quicksilver.Sequencing;
 
 /// <summary>
-/// The files beside <see cref="MemberStorage"/> from which <see cref="MemberLifecycle.StateOf"/> tells a member's state (docs/log-format.md). Only the driver writes them;
+/// The files beside <see cref="MemberStorage"/> from which <see cref="MemberLifecycle.StateOf"/> tells a member's state (docs/internals/log-format.md). Only the driver writes them;
 /// each write is durable on return.
 /// </summary>
 internal sealed class MemberFiles

@@ -91,7 +91,7 @@ internal sealed class AccessCopy
         return null;
     }
 
-    /// <summary>The content of its file (docs/log-format.md).</summary>
+    /// <summary>The content of its file (docs/internals/log-format.md).</summary>
     public ReadOnlyMemory<byte> ToFile()
     {
         var file = new ByteWriter(_rows.Length + 128);

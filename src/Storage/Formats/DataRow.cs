@@ -4,7 +4,7 @@ namespace Quicksilver.Storage;
 
 /// <summary>
 /// Binary form of a row of <c>data</c>: version, flags, revision, then expiry and metadata where the flags say so, then the
-/// value, or what refers to it, to the end (docs/log-format.md, with golden files).
+/// value, or what refers to it, to the end (docs/internals/log-format.md, with golden files).
 /// </summary>
 public readonly ref struct DataRow
 {

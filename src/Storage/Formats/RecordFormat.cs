@@ -8,7 +8,7 @@ public readonly record struct RecordHeader(
     Revision Revision, LogTime LogTime, KeyspaceId Keyspace, KeyspaceSequence Sequence, OperationId OperationId, ChainHash RequestHash);
 
 /// <summary>
-/// Binary form of a change-log record (docs/log-format.md, with golden files). Records are stored and forwarded exactly as the
+/// Binary form of a change-log record (docs/internals/log-format.md, with golden files). Records are stored and forwarded exactly as the
 /// hub wrote them, so every node computes the same chains over the same bytes.
 /// </summary>
 public static class RecordFormat

@@ -4,7 +4,7 @@ using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
 
-/// <summary>Rows of the Raft log and of the votes (docs/log-format.md, "Raft log"). Each ends with the digest of what is before it.</summary>
+/// <summary>Rows of the Raft log and of the votes (docs/internals/log-format.md, "Raft log"). Each ends with the digest of what is before it.</summary>
 internal static class RaftRows
 {
     public const int IndexBytes = 8;

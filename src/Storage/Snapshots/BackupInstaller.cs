@@ -6,7 +6,7 @@ namespace Quicksilver.Storage;
 
 /// <summary>
 /// Makes the store of a new hub out of a backup: the state at one revision, the changes after it, and then a history of its own
-/// (docs/snapshot-format.md). For an empty store that nobody else uses, and one thread. Throws <see cref="MalformedDataException"/> where the backup is not
+/// (docs/internals/snapshot-format.md). For an empty store that nobody else uses, and one thread. Throws <see cref="MalformedDataException"/> where the backup is not
 /// what it says, and <see cref="StorageException"/> where the disk fails; the store is of no use then.
 /// </summary>
 public sealed class BackupInstaller : IDisposable

@@ -6,7 +6,7 @@ namespace Quicksilver.Storage;
 
 /// <summary>
 /// A block of a snapshot: some rows of one section in key order, with what was asked for and a hash over all of it
-/// (docs/snapshot-format.md). Source and child use the same code.
+/// (docs/internals/snapshot-format.md). Source and child use the same code.
 /// </summary>
 public static class SnapshotBlock
 {

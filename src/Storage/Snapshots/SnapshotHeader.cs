@@ -5,7 +5,7 @@ namespace Quicksilver.Storage;
 
 /// <summary>
 /// What a snapshot is of: the whole state of one node at one position, and the change log it has; or the state of some of its keyspaces,
-/// without their log (docs/snapshot-format.md).
+/// without their log (docs/internals/snapshot-format.md).
 /// </summary>
 /// <param name="Source">The node it was taken from.</param>
 /// <param name="Progress">That which the receiver will have: of the source, at that position, with the keyspaces that were asked for.</param>

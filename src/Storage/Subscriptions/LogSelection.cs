@@ -21,7 +21,7 @@ public sealed class LogSelection(Subscription subscription, long far = LogSelect
     private const int MaxScanned = 50_000;
     private const long MaxScannedBytes = 16L << 20;
 
-    // Where the keyspace id stands in a record (docs/log-format.md).
+    // Where the keyspace id stands in a record (docs/internals/log-format.md).
     private const int KeyspaceOffset = 18;
 
     private readonly HashSet<KeyspaceId> _ids = [KeyspaceId.Catalog];

@@ -5,7 +5,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Sequencing;
 
 /// <summary>
-/// What a hub member says of itself when another one asks at its Raft port (docs/log-format.md). With it, <c>Hub:Members</c> is enough for members to find
+/// What a hub member says of itself when another one asks at its Raft port (docs/internals/log-format.md). With it, <c>Hub:Members</c> is enough for members to find
 /// each other's gateways, and to learn that the hub was restored.
 /// </summary>
 /// <param name="Cluster">Of the member's data; none until the hub is formed.</param>

@@ -7,7 +7,7 @@ using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
-/// <summary>The first byte of a request. Those below 16 are those of DotNext's TCP transport (docs/log-format.md).</summary>
+/// <summary>The first byte of a request. Those below 16 are those of DotNext's TCP transport (docs/internals/log-format.md).</summary>
 internal enum RaftRequestKind : byte
 {
     Unspecified = 0,
