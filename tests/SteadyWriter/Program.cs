@@ -4,6 +4,7 @@ using Quicksilver.Model;
 
 // KEYSPACE NAME CERTIFICATE GATEWAY...: puts a new key and gets it, up to ten times a second, as an application with the defaults of the SDK. Says of
 // each call when it ended, which it was, how many milliseconds it took and whether it was right. Ends with its input.
+// With --scan as NAME it prints all keys and values instead.
 await using var services = new ServiceCollection()
     .AddQuicksilverClient(options =>
     {
@@ -15,6 +16,18 @@ await using var services = new ServiceCollection()
     })
     .BuildServiceProvider();
 var keyspace = services.GetRequiredService<IQuicksilverClient>().Keyspace(args[0]);
+if (args[1] == "--scan")
+{
+    // The scan is in the session of this read: it has all writes acknowledged before, and the region answers it.
+    await keyspace.GetAsync("any", ReadOptions.Linearizable);
+    await foreach (var row in keyspace.ScanAsync())
+    {
+        Console.WriteLine($"{row.Key} {row.Entry.Text}");
+    }
+
+    return;
+}
+
 var enough = Task.Run(Console.In.ReadToEnd);
 using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
 for (var number = 0; !enough.IsCompleted; number++)
