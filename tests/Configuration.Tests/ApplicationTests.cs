@@ -177,6 +177,28 @@ public sealed class ApplicationTests(ApplicationTests.Hub hub) : IClassFixture<A
     }
 
     [Fact]
+    public async Task Application_of_the_readme_follows_its_setting()
+    {
+        await server.SeedAsync("shop", [new("Banner", "Welcome")], Stop);
+        string[] args = ["--urls", "http://127.0.0.1:0", "--Logging:LogLevel:Default=None", $"--{Key}={server.ConnectionString}"];
+
+        // snippet: live setting
+        var builder = WebApplication.CreateBuilder(args);
+        builder.AddQuicksilverConfiguration("shop");
+        var app = builder.Build();
+        app.MapGet("/", (IConfiguration settings) => settings["Banner"]);
+        await app.StartAsync(Stop);
+        // end snippet
+
+        await using var running = app;
+        using var browser = new HttpClient { BaseAddress = new(app.Urls.Single()) };
+        Assert.Equal("Welcome", await browser.GetStringAsync("/", Stop));
+        await server.SeedAsync("shop", [new("Banner", "Half price today")], Stop);
+        await app.Services.WaitForQuicksilverAsync(Stop);
+        Assert.Equal("Half price today", await browser.GetStringAsync("/", Stop));
+    }
+
+    [Fact]
     public async Task Tutorial_gives_its_discount_to_a_share_of_the_signed_in_users_and_then_to_all()
     {
         await server.SeedAsync("flags", [], Stop);

@@ -43,6 +43,34 @@ public sealed partial class LinkTests
     }
 
     [Fact]
+    public void Every_page_is_in_the_index_of_the_manual_or_of_the_design_decisions()
+    {
+        string[] indexes = ["docs/README.md", "docs/internals/design/README.md"];
+        var listed =
+            from index in indexes
+            from line in Document.Read(index).Prose()
+            from link in Link().Matches(line.Text)
+            select PathFrom(index, link.Groups[1].Value);
+        var pages = Document.All.Select(page => page.Path).Where(path => path.StartsWith("docs/", StringComparison.Ordinal)).ToList();
+        Assert.Contains("docs/concepts.md", pages);
+        var missing = pages.Except(listed.Append(indexes[0])).ToList();
+        Assert.True(missing.Count == 0, $"Add these pages to {string.Join(" or ", indexes)}: {string.Join(", ", missing)}");
+    }
+
+    /// <summary>Released nodes, tools and dashboards print these, and stay in use beside a newer manual.</summary>
+    [Theory]
+    [InlineData("configuration.md", "configuration")]
+    [InlineData("limits.md", "systems")]
+    [InlineData("maintenance.md", "restore")]
+    [InlineData("troubleshooting.md", "quicksilverdisconnected")]
+    [InlineData("troubleshooting.md", "quicksilverhubdegraded")]
+    [InlineData("troubleshooting.md", "quicksilverlaghigh")]
+    [InlineData("troubleshooting.md", "quicksilvernodedown")]
+    [InlineData("troubleshooting.md", "quicksilverreplicationstopped")]
+    public void Heading_that_a_released_program_names_exists(string page, string anchor) =>
+        Assert.Contains(anchor, AnchorsOf(Document.Read($"docs/{page}")));
+
+    [Fact]
     public void Every_file_and_folder_of_this_repository_that_a_document_names_exists()
     {
         var named =
