@@ -53,7 +53,7 @@ public sealed record HubOverview(
     [property: Id(9)] RegionName Region,
     [property: Id(10)] Problem[] Problems);
 
-/// <summary>A region in short: one Orleans cluster of replicas.</summary>
+/// <summary>The summary of a region.</summary>
 /// <param name="State">What it does, in a few words: <c>in sync</c>, <c>14 s behind</c>, <c>disconnected</c>.</param>
 /// <param name="Upstream">Region that it reports to, which is the one that it pulls from; the hub's name where it is the hub. Null where it has not reported since it started.</param>
 /// <param name="Revision">The lowest of its nodes.</param>
@@ -86,7 +86,7 @@ public sealed record RegionOverview(
     public string[]? Silent { get; init; }
 }
 
-/// <summary>What one Orleans cluster knows of itself and of all regions below it; at the hub that is everything.</summary>
+/// <summary>What a hub or region knows of itself and of all regions below it; at the hub that is everything.</summary>
 /// <param name="Hub">Null in a region that has not heard from the hub since it started.</param>
 /// <param name="HubAge">How old the figures of the hub are.</param>
 /// <param name="Regions">The worst first.</param>
@@ -130,8 +130,8 @@ public sealed record ReportAnswer(
 }
 
 /// <summary>
-/// Gathers how the nodes of its Orleans cluster are and what the regions below report, and reports it to the cluster above (key: 0, one activation in
-/// each cluster). So one question tells of everything.
+/// Collects the status of the nodes of its hub or region and the reports of the regions below, and reports both to its upstream
+/// (key: 0). So one request to the hub returns the state of all regions.
 /// </summary>
 [Alias("qs.IOverview")]
 public interface IOverviewGrain : IGrainWithIntegerKey, IExternalContract

@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace Quicksilver.Model;
 
 /// <summary>
-/// Name of a place with its own Orleans cluster, for example <c>eu</c>: 1 to 63 of <c>a-z 0-9 . _ -</c>, starting with a letter
+/// Name of a place where applications read, for example <c>eu</c>: 1 to 63 of <c>a-z 0-9 . _ -</c>, starting with a letter
 /// or digit. The region of the hub's nodes is <c>hub</c>.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("qs.RegionName")]
