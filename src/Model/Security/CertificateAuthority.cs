@@ -1,4 +1,3 @@
-using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
@@ -21,9 +20,6 @@ public sealed class CertificateAuthority
 
     /// <summary>How long a certificate is valid unless it is said otherwise.</summary>
     public static readonly TimeSpan DefaultLife = TimeSpan.FromDays(365);
-
-    // Clocks of two machines differ; a certificate that is not valid yet is refused.
-    private static readonly TimeSpan ClockSlack = TimeSpan.FromHours(1);
 
     private readonly string _directory;
     private readonly TimeProvider _time;
@@ -139,15 +135,10 @@ public sealed class CertificateAuthority
 
     private void WriteAuthority(string cluster, AsymmetricAlgorithm key)
     {
-        var request = RequestFor(cluster, key);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        var now = _time.GetUtcNow();
-        using var certificate = request.CreateSelfSigned(now - ClockSlack, now + AuthorityLife);
+        using var certificate = CertificateSigning.MakeAuthority(cluster, key, _time.GetUtcNow());
 
         // While the authority changes, the other one is in the file, too.
-        var others = File.Exists(PathOf(CertificateFile)) ? ReadAll(PathOf(CertificateFile)).Where(other => !IsOf(other, key)) : [];
+        var others = File.Exists(PathOf(CertificateFile)) ? ReadAll(PathOf(CertificateFile)).Where(other => !CertificateSigning.IsOf(other, key)) : [];
         Write(CertificateFile, string.Join('\n', others.Prepend(certificate).Select(one => one.ExportCertificatePem())), isSecret: false);
     }
 
@@ -158,53 +149,19 @@ public sealed class CertificateAuthority
         using var issuerKey = ReadKey(KeyFile);
         var keyFile = $"{name.Name}.key";
         using var key = withNewKey ? ECDsa.Create(ECCurve.NamedCurves.nistP256) : ReadOrMakeKey(keyFile);
-        var request = RequestFor(name.Name.Value, key);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddUri(new Uri(name.ToString()));
-        foreach (var host in hosts)
-        {
-            if (IPAddress.TryParse(host, out var address))
-            {
-                names.AddIpAddress(address);
-            }
-            else
-            {
-                names.AddDnsName(host);
-            }
-        }
-
-        request.CertificateExtensions.Add(names.Build());
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: false, hasPathLengthConstraint: false, 0, critical: true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
-
-        // A node is both: it takes connections and makes them.
-        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new("1.3.6.1.5.5.7.3.1"), new("1.3.6.1.5.5.7.3.2")], critical: false));
-        if (issuer.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault() is { } issuerId)
-        {
-            request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(issuerId));
-        }
-
         var now = _time.GetUtcNow();
-        var end = now + life;
-        var last = new DateTimeOffset(issuer.NotAfter);
-        if (last <= now)
+        if (new DateTimeOffset(issuer.NotAfter) <= now)
         {
             throw new IOException($"The authority in '{PathOf(CertificateFile)}' has expired. Renew it with qs certificates renew ca.");
         }
 
-        // By a generator, because the two keys may be of different kinds.
-        var signer = issuerKey is RSA rsa ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1) : X509SignatureGenerator.CreateForECDsa((ECDsa)issuerKey);
-        var certificate = request.Create(issuer.SubjectName, signer, now - ClockSlack, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
+        var certificate = CertificateSigning.Sign(issuer, issuerKey, name, key, hosts, now, life);
 
         // The key first: a certificate without one would be taken for a fault by who looks at the files now.
         Write(keyFile, key.ExportPkcs8PrivateKeyPem(), isSecret: true);
         Write($"{name.Name}.pem", certificate.ExportCertificatePem(), isSecret: false);
         return certificate;
     }
-
-    private static CertificateRequest RequestFor(string name, AsymmetricAlgorithm key) => key is RSA rsa
-        ? new($"CN={name}", rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
-        : new($"CN={name}", (ECDsa)key, HashAlgorithmName.SHA256);
 
     /// <summary>Files are called by the last part of a name: two must not share them.</summary>
     private void ThrowIfTaken(PeerName name)
@@ -235,12 +192,9 @@ public sealed class CertificateAuthority
     private X509Certificate2 ReadIssuer()
     {
         using var key = ReadKey(KeyFile);
-        return ReadAll(PathOf(CertificateFile)).FirstOrDefault(one => IsOf(one, key))
+        return ReadAll(PathOf(CertificateFile)).FirstOrDefault(one => CertificateSigning.IsOf(one, key))
             ?? throw new IOException($"'{PathOf(KeyFile)}' is not the key of a certificate in '{PathOf(CertificateFile)}'.");
     }
-
-    private static bool IsOf(X509Certificate2 certificate, AsymmetricAlgorithm key) =>
-        certificate.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(key.ExportSubjectPublicKeyInfo());
 
     /// <summary>The certificates in a file, one at least. Throws <see cref="IOException"/>.</summary>
     public static IReadOnlyList<X509Certificate2> ReadAll(string file) => [.. Read(file, Pem.RequireCertificates)];
