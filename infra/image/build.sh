@@ -12,7 +12,8 @@ rm -rf "$files"
 mkdir -p "$files"/{dotnet/shared,etc/ssl/certs,tmp}
 # Compiled ahead of time, both start sooner and with less processor time.
 dotnet publish src/Silo -c Release -p:PublishReadyToRun=true -o "$files/node" --nologo -v quiet
-dotnet publish src/Cli -c Release -p:PublishReadyToRun=true -o "$files/qs" --nologo -v quiet
+# The operator brings qs with it.
+dotnet publish src/Operator -c Release -p:PublishReadyToRun=true -o "$files/qs" --nologo -v quiet
 
 # Of .NET only the newest runtime of the version that the node is built for.
 dotnet=$(dirname "$(readlink -f "$(command -v dotnet)")")

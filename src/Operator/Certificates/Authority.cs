@@ -1,0 +1,140 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Quicksilver.Model;
+
+namespace Quicksilver.Operator;
+
+/// <summary>The authority in a Secret of the type <c>kubernetes.io/tls</c>, whoever has made it.</summary>
+internal sealed class Authority : IDisposable
+{
+    public const string CertificateKey = "tls.crt";
+    public const string PrivateKey = "tls.key";
+    private const string RootKey = "ca.crt";
+
+    private readonly X509Certificate2 _issuer;
+    private readonly AsymmetricAlgorithm _key;
+
+    private Authority(X509Certificate2 issuer, AsymmetricAlgorithm key) => (_issuer, _key) = (issuer, key);
+
+    public required string Cluster { get; init; }
+
+    /// <summary>The roots that nodes and clients accept, in PEM.</summary>
+    public required string Trusted { get; init; }
+
+    /// <summary>The intermediate authorities, in PEM. They follow each certificate in its file.</summary>
+    public required string Chain { get; init; }
+
+    public DateTimeOffset Expires => new(_issuer.NotAfter);
+
+    /// <summary>The content of a new Secret. With the key of an earlier one, what that has signed stays valid.</summary>
+    public static Dictionary<string, byte[]> Generate(string cluster, DateTimeOffset now, Authority? earlier = null)
+    {
+        using var fresh = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var key = earlier?._key ?? fresh;
+        using var certificate = CertificateSigning.MakeAuthority(earlier is null ? cluster : NameOf(earlier._issuer), key, now);
+        return new()
+        {
+            [CertificateKey] = Encoding.ASCII.GetBytes(PemOf([certificate])),
+            [PrivateKey] = Encoding.ASCII.GetBytes(key.ExportPkcs8PrivateKeyPem() + "\n"),
+        };
+    }
+
+    /// <summary>Throws <see cref="OperatorException"/>.</summary>
+    public static Authority Read(IDictionary<string, byte[]> secret, TlsSpec tls, DateTimeOffset now)
+    {
+        T Parse<T>(string name, Func<string, T> parse)
+        {
+            try
+            {
+                return parse(secret.TryGetValue(name, out var bytes) ? TextOf(bytes) : throw new FormatException("it is missing"));
+            }
+            catch (FormatException e)
+            {
+                throw Unusable(tls, $"{name}: {e.Message}", e);
+            }
+        }
+
+        var certificates = Parse(CertificateKey, Pem.RequireCertificates);
+        var (issuer, key) = (certificates[0], Parse(PrivateKey, Pem.ReadKey));
+        List<X509Certificate2> roots = [.. certificates.Where(IsRoot), .. secret.ContainsKey(RootKey) ? Parse(RootKey, Pem.ReadCertificates) : []];
+        if (ProblemOf(issuer, key, roots, now) is { } problem)
+        {
+            key.Dispose();
+            throw Unusable(tls, problem);
+        }
+
+        return new(issuer, key)
+        {
+            // 'qs certificates init' names an authority after its cluster.
+            Cluster = tls.Cluster ?? (Names.IsValid(NameOf(issuer)) ? NameOf(issuer) : tls.DefaultCluster),
+            Trusted = PemOf(roots.Concat(AlsoTrusted(tls)).DistinctBy(root => root.Thumbprint)),
+            Chain = PemOf(certificates.Where(certificate => !IsRoot(certificate))),
+        };
+    }
+
+    /// <summary>The file of a certificate.</summary>
+    public string Sign(PeerName name, AsymmetricAlgorithm key, IReadOnlyCollection<string> hosts, DateTimeOffset now, TimeSpan life)
+    {
+        using var certificate = CertificateSigning.Sign(_issuer, _key, name, key, hosts, now, life);
+        return PemOf([certificate]) + Chain;
+    }
+
+    /// <summary>Differs for two authorities, and after a renewal of one.</summary>
+    public string Thumbprint => _issuer.Thumbprint;
+
+    private static string? ProblemOf(X509Certificate2 issuer, AsymmetricAlgorithm key, List<X509Certificate2> roots, DateTimeOffset now)
+    {
+        if (issuer.Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault() is not { CertificateAuthority: true })
+        {
+            return $"the first certificate in {CertificateKey} is not that of an authority";
+        }
+
+        if (!CertificateSigning.IsOf(issuer, key))
+        {
+            return $"{PrivateKey} is not the key of the first certificate in {CertificateKey}";
+        }
+
+        if (new DateTimeOffset(issuer.NotAfter) <= now)
+        {
+            return "it has expired. Renew it with the tool that made it";
+        }
+
+        return roots.Count == 0 ? $"it is an intermediate authority, and its root is missing. Add that as {RootKey}" : null;
+    }
+
+    private static X509Certificate2Collection AlsoTrusted(TlsSpec tls)
+    {
+        try
+        {
+            return string.IsNullOrWhiteSpace(tls.AlsoTrust) ? [] : Pem.RequireCertificates(tls.AlsoTrust);
+        }
+        catch (FormatException e)
+        {
+            throw new OperatorException($"The value tls.alsoTrust cannot be used: {e.Message}", e);
+        }
+    }
+
+    private static OperatorException Unusable(TlsSpec tls, string why, Exception? inner = null) =>
+        new($"The authority in the Secret {tls.AuthoritySecret} cannot be used: {why}.", inner);
+
+    private static string TextOf(byte[] bytes)
+    {
+        // It detects a byte-order mark.
+        using var reader = new StreamReader(new MemoryStream(bytes));
+        return reader.ReadToEnd();
+    }
+
+    private static bool IsRoot(X509Certificate2 certificate) => certificate.Subject == certificate.Issuer;
+
+    private static string NameOf(X509Certificate2 certificate) => certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+
+    private static string PemOf(IEnumerable<X509Certificate2> certificates) =>
+        string.Concat(certificates.Select(certificate => certificate.ExportCertificatePem() + "\n"));
+
+    public void Dispose()
+    {
+        _issuer.Dispose();
+        _key.Dispose();
+    }
+}

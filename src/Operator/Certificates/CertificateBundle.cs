@@ -1,0 +1,55 @@
+using System.Security.Cryptography;
+using System.Text;
+using Quicksilver.Model;
+
+namespace Quicksilver.Operator;
+
+/// <summary>
+/// The files of one Secret: <c>NAME.pem</c> and <c>NAME.key</c> for each name, and <c>ca.pem</c>. All pods of a StatefulSet mount the
+/// same Secret, so its certificates have one key: a single revocation then covers everything that one of the pods could read.
+/// </summary>
+/// <param name="Region">Null for an application.</param>
+/// <param name="Holders">The nodes, or the application.</param>
+internal sealed record CertificateBundle(string? Region, IReadOnlyList<string> Holders, IReadOnlyList<string> Hosts, TimeSpan Life)
+{
+    /// <summary>A file that says what the certificates were made from, and when they are to be renewed.</summary>
+    private const string IssuedFile = "issued";
+
+    /// <summary>Returns the files with what is missing or due, or null if they are up to date. A renewal keeps the key.</summary>
+    public Dictionary<string, byte[]>? Update(IDictionary<string, byte[]> files, Authority authority, DateTimeOffset now)
+    {
+        string? Text(string name) => files.TryGetValue(name, out var bytes) ? Encoding.ASCII.GetString(bytes) : null;
+
+        var origin = Convert.ToHexString(SHA256.HashData(
+            Encoding.UTF8.GetBytes($"{authority.Thumbprint} {authority.Chain} {authority.Cluster} {Life} {string.Join(' ', Hosts)}")));
+        var isDue = Text(IssuedFile)?.Split(' ') is not [var from, var until] || from != origin
+            || !long.TryParse(until, out var seconds) || seconds <= now.ToUnixTimeSeconds();
+
+        // Those of nodes that were scaled away stay, because such a node may still run.
+        var present = files.Keys.Where(file => file.EndsWith(".key", StringComparison.Ordinal)).Select(file => file[..^4]).ToList();
+        var toIssue = (isDue ? Holders.Union(present) : Holders.Except(present)).ToList();
+        if (toIssue.Count == 0 && Text(CertificateAuthority.CertificateFile) == authority.Trusted)
+        {
+            return null;
+        }
+
+        var updated = new Dictionary<string, byte[]>(files);
+        void Set(string name, string text) => updated[name] = Encoding.ASCII.GetBytes(text);
+
+        using var key = present.Count > 0 ? Pem.ReadKey(Text($"{present[0]}.key")!) : ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        foreach (var holder in toIssue)
+        {
+            var name = new PeerName(authority.Cluster, Region is null ? null : RegionName.Parse(Region), NodeId.Parse(holder));
+            Set($"{holder}.pem", authority.Sign(name, key, Hosts, now, Life));
+            Set($"{holder}.key", key.ExportPkcs8PrivateKeyPem() + "\n");
+        }
+
+        Set(CertificateAuthority.CertificateFile, authority.Trusted);
+        if (isDue)
+        {
+            Set(IssuedFile, $"{origin} {(now + (Life / 2)).ToUnixTimeSeconds()}");
+        }
+
+        return updated;
+    }
+}

@@ -1,0 +1,135 @@
+using System.Security.Cryptography;
+using System.Text;
+using k8s.Models;
+using Quicksilver.Model;
+
+namespace Quicksilver.Operator;
+
+/// <summary>Makes and renews the Secrets with the authority and the certificates. Nodes use changed files without a restart.</summary>
+/// <param name="ownCertificate">Path at which the operator keeps its own.</param>
+internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi api, string ownCertificate, Action<string> log, TimeProvider time)
+{
+    public const string OwnName = "operator";
+
+    /// <summary>Certificates beyond the pods of a region, so that a new pod need not wait for its own.</summary>
+    private const int Spare = 8;
+
+    private const int MaxHubMembers = 5;
+
+    /// <summary>How long before its end a generated authority is renewed. Applications need that time to get its new certificate.</summary>
+    private static readonly TimeSpan AuthorityMargin = TimeSpan.FromDays(2 * 365);
+
+    private Dictionary<string, byte[]> _own = [];
+
+    private TimeSpan Life => TimeSpan.FromDays(tls.Days);
+
+    /// <summary>Throws <see cref="OperatorException"/> if there is no usable authority.</summary>
+    /// <param name="mayStartHub">
+    /// False while a restore is wanted. A hub without certificates then gets none: it would start empty, and its regions would follow it.
+    /// </param>
+    public async Task KeepAsync(IReadOnlyList<NodeSet> sets, bool mayStartHub, CancellationToken cancellation)
+    {
+        var published = await api.FindConfigMapAsync(tls.AuthoritiesConfigMap, cancellation);
+        using var authority = await OpenAuthorityAsync(hasExisted: published is not null, cancellation);
+        if (published?.Data?.TryGetValue(CertificateAuthority.CertificateFile, out var trusted) != true || trusted != authority.Trusted)
+        {
+            published ??= new() { Metadata = new() { Name = tls.AuthoritiesConfigMap } };
+            published.Data = new Dictionary<string, string> { [CertificateAuthority.CertificateFile] = authority.Trusted };
+            await api.SaveAsync(published, cancellation);
+        }
+
+        KeepOwn(authority);
+        foreach (var set in sets)
+        {
+            var isHub = set.Spec.Role == SetRole.Hub;
+            var count = isHub ? MaxHubMembers : Math.Max(set.Replicas, set.Spec.Size) + Spare;
+            var owner = new V1OwnerReference { ApiVersion = "apps/v1", Kind = V1StatefulSet.KubeKind, Name = set.Spec.Name, Uid = set.Uid };
+            var bundle = new CertificateBundle(set.Spec.Region, set.Spec.FirstNodes(count), set.Spec.Hosts, Life);
+            await KeepAsync($"{set.Spec.Name}-certificates", bundle, owner, mayCreate: mayStartHub || !isHub);
+        }
+
+        var deployment = await api.ReferToDeploymentAsync(spec.Name, cancellation);
+        foreach (var application in tls.Applications)
+        {
+            await KeepAsync(application.Secret, new(null, [application.Name], application.Hosts, Life), deployment, mayCreate: true);
+        }
+
+        if (spec.DashboardUsers is { } users && await api.FindSecretAsync(users, cancellation) is null)
+        {
+            var line = Encoding.ASCII.GetBytes($"admin {RandomNumberGenerator.GetHexString(64, lowercase: true)}\n");
+            var data = new Dictionary<string, byte[]> { ["users"] = line };
+            await api.SaveAsync(new V1Secret { Metadata = new() { Name = users }, Data = data }, cancellation);
+        }
+
+        async Task KeepAsync(string name, CertificateBundle bundle, V1OwnerReference owner, bool mayCreate)
+        {
+            var secret = await api.FindSecretAsync(name, cancellation);
+            if ((secret is not null || mayCreate) && bundle.Update(secret?.Data ?? new Dictionary<string, byte[]>(), authority, time.GetUtcNow()) is { } files)
+            {
+                var metadata = secret?.Metadata ?? new() { Name = name, OwnerReferences = [owner] };
+                await api.SaveAsync(new V1Secret { Metadata = metadata, Data = files }, cancellation);
+                log($"wrote the certificates in the Secret {name}");
+            }
+        }
+    }
+
+    private async Task<Authority> OpenAuthorityAsync(bool hasExisted, CancellationToken cancellation)
+    {
+        var (name, now) = (tls.AuthoritySecret, time.GetUtcNow());
+        var secret = await api.FindSecretAsync(name, cancellation);
+        if (secret is null && !tls.Generate)
+        {
+            throw new OperatorException($"waiting for the Secret {name} with the authority");
+        }
+
+        if (secret is null && hasExisted)
+        {
+            // A new one would lock out every application, and the regions in other clusters.
+            throw new OperatorException($"The Secret {name} with the authority is gone. Create it again from your copy. "
+                + $"To have a new authority made instead, delete the ConfigMap {tls.AuthoritiesConfigMap}.");
+        }
+
+        if (secret is null)
+        {
+            // It has no owner, so it outlives the release.
+            var data = Authority.Generate(tls.Cluster ?? tls.DefaultCluster, now);
+            secret = await api.SaveAsync(new V1Secret { Metadata = new() { Name = name }, Type = "kubernetes.io/tls", Data = data }, cancellation);
+            log($"made the authority in the Secret {name}");
+        }
+
+        var authority = Authority.Read(secret.Data ?? new Dictionary<string, byte[]>(), tls, now);
+        if (!tls.Generate || authority.Expires - now > AuthorityMargin)
+        {
+            return authority;
+        }
+
+        using (authority)
+        {
+            secret.Data = Authority.Generate(authority.Cluster, now, authority);
+            await api.SaveAsync(secret, cancellation);
+            log($"renewed the authority in the Secret {name}");
+            return Authority.Read(secret.Data, tls, now);
+        }
+    }
+
+    private void KeepOwn(Authority authority)
+    {
+        if (new CertificateBundle(null, [OwnName], [], Life).Update(_own, authority, time.GetUtcNow()) is not { } files)
+        {
+            return;
+        }
+
+        foreach (var (name, bytes) in files)
+        {
+            var path = Path.Combine(Path.GetDirectoryName(ownCertificate)!, name);
+            using (var partial = PrivateFiles.Open($"{path}.partial", new() { Mode = FileMode.Create, Access = FileAccess.Write }))
+            {
+                partial.Write(bytes);
+            }
+
+            LocalDisk.Replace($"{path}.partial", path);
+        }
+
+        _own = files;
+    }
+}

@@ -1,0 +1,75 @@
+using System.Net;
+using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Client;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Operator;
+
+/// <summary>Asks the nodes for their status, as <c>qs status</c> does, over connections that stay open.</summary>
+/// <param name="certificate">Path of the operator's own.</param>
+internal sealed class ClusterObserver(string certificate, TimeProvider time) : IAsyncDisposable
+{
+    private const int GatewayPort = 30000;
+
+    private readonly NodeReports _reports = new(ClusterWalk.MaxAtOnce, time);
+    private AdminConnection? _connection;
+
+    /// <summary>Of the last read: the ready hub members, then a node of each region. DNS would lag behind the pods.</summary>
+    public IReadOnlyList<string> Gateways { get; private set; } = [];
+
+    public async Task<ClusterView> ReadAsync(IReadOnlyList<NodeSet> sets, CancellationToken cancellation)
+    {
+        List<string> gateways =
+        [
+            .. from set in sets.OrderBy(set => set.Spec.Role != SetRole.Hub)
+               let ready = set.Pods.Where(pod => pod is { IsReady: true, Address: not null })
+               from pod in set.Spec.Role == SetRole.Hub ? ready : ready.Take(1)
+               select new IPEndPoint(IPAddress.Parse(pod.Address!), GatewayPort).ToString(),
+        ];
+        if (!gateways.SequenceEqual(Gateways))
+        {
+            await DisposeAsync();
+            Gateways = gateways;
+            _connection = gateways.Count == 0 ? null : new(gateways, certificate, time, NullLoggerFactory.Instance);
+        }
+
+        try
+        {
+            return _connection is null ? new() : ViewOf(await _connection.WalkAsync(ClusterWalk.ConnectTimeout, _reports, cancellation));
+        }
+        catch (QuicksilverException)
+        {
+            // No node answers. The planners then take no step that needs an answer.
+            return new();
+        }
+    }
+
+    private static ClusterView ViewOf(ClusterWalk walk)
+    {
+        var leader = walk.Nodes.Where(node => node.RaftRole == RaftRole.Leader).MaxBy(node => node.Term.Value);
+        var answering = walk.Nodes.Select(node => node.Node).ToHashSet();
+        return new()
+        {
+            Leader = leader?.Node.Value,
+            Members = leader?.Members,
+            AwaitingRepair = [.. walk.ToInspection().Starting.Where(node => node.AwaitsRepair).Select(node => node.Node.Value)],
+            Absent = [.. walk.Roster.Where(entry => entry.IsExpected && !answering.Contains(entry.Node)).Select(entry => entry.Node.Value)],
+            Regions = walk.Nodes.GroupBy(node => node.Region.Value).ToDictionary(region => region.Key, ShardsOf),
+        };
+    }
+
+    private static ShardView ShardsOf(IEnumerable<NodeStatus> region)
+    {
+        if (ShardCensus.Of(region) is not { Newest: var table } census)
+        {
+            return ShardView.Unsharded;
+        }
+
+        static List<string> Names(NodeId[]? nodes) => [.. (nodes ?? []).Select(node => node.Value)];
+        var hasAllCopies = table.IsCacheOnly || census.Copies.All(count => count >= table.Copies);
+        return new(Names(table.Owners), table.IsMoving ? Names(table.NextOwners) : null, hasAllCopies);
+    }
+
+    public ValueTask DisposeAsync() => _connection?.DisposeAsync() ?? default;
+}

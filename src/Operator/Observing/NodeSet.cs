@@ -1,0 +1,39 @@
+namespace Quicksilver.Operator;
+
+/// <summary>A StatefulSet and its pods, as Kubernetes has them now.</summary>
+internal sealed record NodeSet(SetSpec Spec, int Replicas, IReadOnlyList<Pod> Pods)
+{
+    public string Uid { get; init; } = "";
+
+    /// <summary>False until Kubernetes has processed the version of the StatefulSet that belongs to the operator's spec.</summary>
+    public bool IsCurrent { get; init; } = true;
+
+    /// <summary>How long a pod must be ready before the next one stops. Until then, cached DNS answers have its old address.</summary>
+    public TimeSpan MinReady { get; init; }
+
+    /// <summary>The pods that are to run in the end. One that does not exist is <see cref="Pod.Missing"/>.</summary>
+    public IEnumerable<Pod> Wanted => Spec.FirstNodes(Spec.Role == SetRole.Replicas ? Replicas : Spec.Size)
+        .Select(name => Pods.FirstOrDefault(pod => pod.Name == name) ?? Pod.Missing(name));
+}
+
+internal sealed record Pod(string Name, string Uid)
+{
+    /// <summary>It has an older template than its StatefulSet, and is not being deleted.</summary>
+    public bool IsOutdated { get; init; }
+
+    public bool IsRunning { get; init; }
+
+    /// <summary>How long it has been ready; null if it is not, or is being deleted.</summary>
+    public TimeSpan? ReadyFor { get; init; }
+
+    public bool IsReady => ReadyFor is not null;
+
+    public string? Address { get; init; }
+
+    /// <summary>What Kubernetes says of a pod that does not run.</summary>
+    public string? Trouble { get; init; }
+
+    public static Pod Missing(string name) => new(name, "") { Trouble = "the pod does not exist" };
+
+    public override string ToString() => Trouble is null ? Name : $"{Name} ({Trouble})";
+}

@@ -1,0 +1,70 @@
+namespace Quicksilver.Operator;
+
+/// <summary>Makes the hub's members those that the values name, one change at a time, and repairs a member that lost its data.</summary>
+internal static class HubPlanner
+{
+    private const int RaftPort = 32000;
+
+    /// <param name="succeeded">The keys of commands that have succeeded.</param>
+    /// <returns>Null if the members are as wanted.</returns>
+    public static Step? Next(NodeSet hub, ClusterView view, IReadOnlySet<string> succeeded)
+    {
+        var spec = hub.Spec;
+        if (hub.Replicas < spec.Size)
+        {
+            return new Step.Scale(spec.Name, spec.Size);
+        }
+
+        if (view.Members is not { } members)
+        {
+            return new Step.Wait("a leader of the hub");
+        }
+
+        var wanted = hub.Wanted.ToList();
+        if (Repair(spec, wanted.FindAll(pod => members.Contains(pod.Name)), view, succeeded) is { } repair)
+        {
+            return repair;
+        }
+
+        if (wanted.Find(pod => !members.Contains(pod.Name)) is { } joining)
+        {
+            return joining.IsRunning
+                ? new Step.Run(spec.Region, $"hub add {joining.Name} --endpoint {joining.Name}.{spec.Name}:{RaftPort}")
+                : new Step.Wait($"{joining.Name} to start, so that it can join the hub");
+        }
+
+        // Invariant: a pod is scaled away only after its node has lost its vote.
+        if (members.Where(member => spec.OrdinalOf(member) >= spec.Size).MaxBy(spec.OrdinalOf) is not { } leaving)
+        {
+            return hub.Replicas > spec.Size ? new Step.Scale(spec.Name, spec.Size) : null;
+        }
+
+        if (spec.Size == 1)
+        {
+            return new Step.Refuse($"The hub has {members.Count} members, and cannot be reduced to one. Set hub.members to 3 or 5.");
+        }
+
+        return wanted.TrueForAll(pod => pod.IsReady)
+            ? new Step.Run(spec.Region, $"hub remove {leaving} --force")
+            : new Step.Wait($"the remaining members to be ready before {leaving} is removed");
+    }
+
+    private static Step? Repair(SetSpec spec, List<Pod> members, ClusterView view, IReadOnlySet<string> succeeded)
+    {
+        if (members.Find(pod => !pod.IsReady && view.AwaitingRepair.Contains(pod.Name)) is not { } broken)
+        {
+            return null;
+        }
+
+        // Each repair leaves the old data on the volume, so a disk that corrupts data must not be repaired for ever.
+        var key = $"repair {broken.Uid}";
+        if (succeeded.Contains(key))
+        {
+            return new Step.Refuse($"{broken.Name} needs a second repair. Its disk may be broken: delete its volume claim and its pod.");
+        }
+
+        return members.TrueForAll(pod => pod.IsReady || view.AwaitingRepair.Contains(pod.Name))
+            ? new Step.Run(spec.Region, $"hub repair {broken.Name}") { Key = key }
+            : new Step.Wait($"the other members to be ready before {broken.Name} is repaired");
+    }
+}

@@ -1,0 +1,38 @@
+using System.Runtime.InteropServices;
+using Quicksilver.Cli;
+using Quicksilver.Operator;
+
+using var stop = new CancellationTokenSource();
+using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
+{
+    signal.Cancel = true;
+    stop.Cancel();
+});
+try
+{
+    switch (args)
+    {
+        case ["run"]:
+            await Reconciler.RunInPodAsync(Spec.Parse(Environment.GetEnvironmentVariable(Spec.Variable)), stop.Token);
+            return ExitCodes.Ok;
+        case ["test", var certificate, var writer, .. var readers]:
+            return await InstallationCheck.RunAsync(certificate, writer, readers, stop.Token);
+        case ["fetch-backup", var volume, var id, var backup, .. var options]:
+            return await new RestoreVolume(volume, id).FetchAsync(backup, options);
+        case ["switch-volume", var volume, var id]:
+            new RestoreVolume(volume, id).Switch();
+            return ExitCodes.Ok;
+        default:
+            await Console.Error.WriteLineAsync("The Helm chart of Quicksilver runs this program. See docs/kubernetes.md.");
+            return ExitCodes.Usage;
+    }
+}
+catch (OperationCanceledException) when (stop.IsCancellationRequested)
+{
+    return args is ["run"] ? ExitCodes.Ok : ExitCodes.Error;
+}
+catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
+{
+    await Console.Error.WriteLineAsync(e.Message);
+    return ExitCodes.Error;
+}

@@ -1,0 +1,207 @@
+using System.Globalization;
+using k8s.Models;
+
+namespace Quicksilver.Operator;
+
+/// <summary>
+/// Replaces the hub with a backup, in phases that the <see cref="OperatorState"/> remembers. Invariant: no data of the hub is touched
+/// before the whole backup is on a volume and checked, and none is ever deleted.
+/// </summary>
+internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState state, Action<string> log, TimeProvider time)
+{
+    private const string CurrentKey = "restore";
+    private const string Succeeded = "succeeded";
+    private const string Program = "/qs/quicksilver-operator";
+    private const int MaxHubMembers = 5;
+
+    /// <summary>Kubernetes replaces it with the variable of that name, so a secret in the URL stays in the pod of the Job.</summary>
+    private const string Backup = "$(RESTORE_FROM)";
+
+    private readonly RestoreJobs _jobs = new(spec, api);
+
+    private enum Phase
+    {
+        /// <summary>The hub still runs.</summary>
+        Verifying,
+
+        /// <summary>The hub is stopped. After a failure it starts again as it was.</summary>
+        Fetching,
+
+        /// <summary>The volumes change, one after the other. From here on there is no way back.</summary>
+        Switching,
+    }
+
+    /// <param name="Claim">The UID of the volume claim that has the fetched backup.</param>
+    private sealed record Attempt(string Name, string Id, Phase Phase, string Claim = "")
+    {
+        /// <summary>False once a volume may have changed, also if the backup must then be fetched again.</summary>
+        public bool MayGoBack => Claim.Length == 0;
+    }
+
+    /// <summary>True if no restore is wanted, or the wanted one has succeeded.</summary>
+    public bool IsSettled => Current is null && (spec.Restore is null || state[OutcomeKey(spec.Restore.Name)] == Succeeded);
+
+    /// <summary>True while the hub must stay stopped.</summary>
+    public bool HoldsHub => Current is { Phase: not Phase.Verifying };
+
+    private Attempt? Current => state[CurrentKey]?.Split(' ') is [var name, var id, var phase, var claim]
+        ? new(name, id, Enum.Parse<Phase>(phase), claim)
+        : null;
+
+    /// <summary>Does what can be done now. Returns a line for the status, or null if there is nothing to say.</summary>
+    public async Task<string?> StepAsync(NodeSet hub, CancellationToken cancellation)
+    {
+        if (Current is not { } attempt)
+        {
+            return await BeginAsync(cancellation);
+        }
+
+        if (attempt.MayGoBack && spec.Restore?.Name != attempt.Name)
+        {
+            return await EndAsync(attempt, "was cancelled", cancellation);
+        }
+
+        var doing = attempt.Phase switch
+        {
+            Phase.Verifying => await VerifyAsync(attempt, cancellation),
+            _ when hub.Replicas > 0 || hub.Pods.Count > 0 => await StopAsync(hub, cancellation),
+            Phase.Fetching => await FetchAsync(attempt, hub.Spec, cancellation),
+            _ => await SwitchAsync(attempt, hub.Spec, cancellation),
+        };
+        return $"restore {attempt.Name}: {doing}";
+    }
+
+    private async Task<string?> BeginAsync(CancellationToken cancellation)
+    {
+        if (spec.Restore is not { Name: var name })
+        {
+            return null;
+        }
+
+        // Invariant: one attempt for each name. Values that stay as they are must never replace a hub that has gone on since.
+        if (state[OutcomeKey(name)] is { } outcome)
+        {
+            return outcome == Succeeded
+                ? null
+                : $"restore {name} {outcome}. The hub's data is unchanged. To try again, give restore.name another value; to give up, empty it.";
+        }
+
+        var id = time.GetUtcNow().ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture);
+        await SaveAsync(new(name, id, Phase.Verifying), cancellation);
+        return $"restore {name}: starting";
+    }
+
+    private async Task<string> VerifyAsync(Attempt attempt, CancellationToken cancellation)
+    {
+        string[] command = ["/qs/qs", "backup", "verify", Backup, "--timeout", "60", .. spec.Restore!.Options.Where(option => option == "--exact")];
+        var job = await _jobs.RunAsync("verify", attempt.Id, null, command, cancellation);
+        return await AfterAsync(job, "verifying the backup", attempt, attempt with { Phase = Phase.Fetching }, cancellation);
+    }
+
+    private async Task<string> StopAsync(NodeSet hub, CancellationToken cancellation)
+    {
+        await (hub.Replicas > 0 ? api.ScaleAsync(hub.Spec.Name, 0, cancellation) : Task.CompletedTask);
+        return "stopping the hub. If the machine of a member is lost, delete that machine from Kubernetes";
+    }
+
+    private async Task<string> FetchAsync(Attempt attempt, SetSpec hub, CancellationToken cancellation)
+    {
+        if (spec.Restore?.Name != attempt.Name)
+        {
+            return $"it cannot be cancelled any more, and needs the backup again. Set restore.name to {attempt.Name}";
+        }
+
+        var claim = await api.FindClaimAsync(ClaimOf(hub, 0), cancellation) ?? await CreateClaimAsync(hub, cancellation);
+        if (claim.DeletionTimestamp() is not null)
+        {
+            await _jobs.DeleteAsync("fetch", cancellation);
+            return $"waiting until the volume claim {claim.Name()} is deleted";
+        }
+
+        string[] command = [Program, "fetch-backup", RestoreJobs.Volume, attempt.Id, Backup, "--timeout", "60", .. spec.Restore.Options];
+        var job = await _jobs.RunAsync("fetch", attempt.Id, claim, command, cancellation);
+        var next = attempt with { Phase = Phase.Switching, Claim = claim.Uid() };
+        return await AfterAsync(job, $"copying the backup to {claim.Name()}", attempt, next, cancellation);
+    }
+
+    private async Task<string> AfterAsync(JobState job, string doing, Attempt attempt, Attempt next, CancellationToken cancellation)
+    {
+        if (job.HasFailed && !attempt.MayGoBack)
+        {
+            await _jobs.DeleteAsync("fetch", cancellation);
+        }
+        else if (job.HasFailed)
+        {
+            await EndAsync(attempt, job.Describe($"has failed while {doing}"), cancellation);
+        }
+        else if (job.HasSucceeded)
+        {
+            await SaveAsync(next, cancellation);
+        }
+
+        return job.Describe(doing);
+    }
+
+    /// <summary>Every volume of a member changes, also of a former one: two members with old data could take writes that are then lost.</summary>
+    private async Task<string> SwitchAsync(Attempt attempt, SetSpec hub, CancellationToken cancellation)
+    {
+        var waits = new List<string>();
+        for (var ordinal = 0; ordinal < MaxHubMembers; ordinal++)
+        {
+            var step = $"switch-{ordinal}";
+            var claim = await api.FindClaimAsync(ClaimOf(hub, ordinal), cancellation);
+            var isUsable = claim is { Status.Phase: "Bound" } && claim.DeletionTimestamp() is null;
+            if (ordinal == 0 && (!isUsable || claim!.Uid() != attempt.Claim))
+            {
+                return await FetchAgainAsync(attempt, cancellation);
+            }
+
+            if (!isUsable)
+            {
+                await _jobs.DeleteAsync(step, cancellation);
+                continue;
+            }
+
+            var job = await _jobs.RunAsync(step, attempt.Id, claim, [Program, "switch-volume", RestoreJobs.Volume, attempt.Id], cancellation);
+            await (job.HasFailed ? _jobs.DeleteAsync(step, cancellation) : Task.CompletedTask);
+            waits.AddRange(job.HasSucceeded ? [] : [job.Describe(claim!.Name())]);
+        }
+
+        return waits.Count > 0
+            ? $"setting the old data aside on {string.Join(", ", waits)}. If one of these volumes is lost, delete its claim"
+            : await EndAsync(attempt, Succeeded, cancellation);
+    }
+
+    private async Task<string> FetchAgainAsync(Attempt attempt, CancellationToken cancellation)
+    {
+        await _jobs.DeleteAsync("switch-0", cancellation);
+        await SaveAsync(attempt with { Phase = Phase.Fetching }, cancellation);
+        return "the volume with the backup is lost; copying it again";
+    }
+
+    private async Task<string> EndAsync(Attempt attempt, string outcome, CancellationToken cancellation)
+    {
+        await state.WriteAsync([(CurrentKey, null), (OutcomeKey(attempt.Name), outcome)], cancellation);
+        log($"restore {attempt.Name} {outcome}");
+        foreach (var step in Enumerable.Range(0, MaxHubMembers).Select(ordinal => $"switch-{ordinal}").Append("fetch").Append("verify"))
+        {
+            await _jobs.DeleteAsync(step, cancellation);
+        }
+
+        return outcome;
+    }
+
+    private async Task<V1PersistentVolumeClaim> CreateClaimAsync(SetSpec hub, CancellationToken cancellation)
+    {
+        var set = await api.FindSetAsync(hub.Name, cancellation) ?? throw new OperatorException($"The StatefulSet {hub.Name} is gone.");
+        var metadata = new V1ObjectMeta { Name = ClaimOf(hub, 0), Labels = set.Spec.Selector.MatchLabels };
+        return await api.CreateAsync(new V1PersistentVolumeClaim { Metadata = metadata, Spec = set.Spec.VolumeClaimTemplates[0].Spec }, cancellation);
+    }
+
+    private Task SaveAsync(Attempt attempt, CancellationToken cancellation) =>
+        state.WriteAsync([(CurrentKey, $"{attempt.Name} {attempt.Id} {attempt.Phase} {attempt.Claim}")], cancellation);
+
+    private static string ClaimOf(SetSpec hub, int ordinal) => $"data-{hub.NodeAt(ordinal)}";
+
+    private static string OutcomeKey(string name) => $"restore.{name}";
+}
