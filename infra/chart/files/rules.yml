@@ -1,0 +1,119 @@
+# Alerts for Prometheus. Each has a section in docs/troubleshooting.md.
+groups:
+  - name: quicksilver
+    rules:
+      - alert: QuicksilverNoLeader
+        expr: absent(quicksilver_raft_leader == 1)
+        for: 30s
+        labels: { severity: critical }
+        annotations: { summary: The hub has no leader. Writes fail; regions still serve reads. }
+      - alert: QuicksilverHubDegraded
+        expr: count(quicksilver_raft_leader) < max(quicksilver_raft_members) or max(quicksilver_raft_members) < 3 or count(quicksilver_raft_leader) < 3
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "A hub member does not run, or there are fewer than three. Remove this alert for a hub of one." }
+      - alert: QuicksilverNodeDown
+        expr: up{job="quicksilver"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "The node at {{ $labels.instance }} does not run, or gives Prometheus no metrics." }
+      - alert: QuicksilverReplicationStopped
+        expr: quicksilver_replication_state == 4
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.otel_scope_node }} stopped replicating and needs an operator." }
+      - alert: QuicksilverDisconnected
+        expr: avg_over_time(quicksilver_upstream_connected[5m]) < 0.5
+        # Not for one that is asked for the first time while it still connects.
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.otel_scope_node }} has no lasting connection to an upstream." }
+      - alert: QuicksilverLagHigh
+        # One that changes its upstream all the time would begin anew each time.
+        expr: max without (source) (quicksilver_lag_seconds) > 30
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.otel_scope_node }} last caught up with the hub {{ $value | humanizeDuration }} ago." }
+      - alert: QuicksilverDiskLow
+        expr: quicksilver_disk_free_bytes < 5 * 1024 * 1024 * 1024 or quicksilver_disk_free_bytes < 2 * quicksilver_disk_min_free_bytes
+        for: 5m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.otel_scope_node }} has {{ $value | humanize1024 }}B of free disk space." }
+      - alert: QuicksilverWritesStalled
+        expr: rate(quicksilver_storage_stalls_seconds_total[5m]) > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.otel_scope_node }} delays writes, because its disk or CPU cannot keep up with compactions." }
+      - alert: QuicksilverCorruption
+        expr: quicksilver_scrub_damaged == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.otel_scope_node }} has corrupted data." }
+      - alert: QuicksilverMembershipStoreDown
+        expr: quicksilver_membership_reachable == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.otel_scope_node }} does not reach its membership store. It serves, but does not learn of new nodes in its region." }
+      - alert: QuicksilverCertificateExpires
+        expr: quicksilver_certificate_expires_seconds < 14 * 24 * 3600
+        labels: { severity: warning }
+        annotations: { summary: "The certificate of {{ $labels.otel_scope_node }} expires in {{ $value | humanizeDuration }}." }
+      - alert: QuicksilverRequestsRejected
+        expr: >-
+          rate(quicksilver_sequencer_refused_total[5m]) > 0
+          or rate(quicksilver_reads_refused_total[5m]) > 0
+          or rate(quicksilver_polls_refused_total[5m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.otel_scope_node }} is overloaded and rejects requests." }
+      - alert: QuicksilverSnapshotsRepeated
+        expr: increase(quicksilver_replication_bootstraps_total[1h]) > 2
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.otel_scope_node }} installs one snapshot after the other." }
+      - alert: QuicksilverPagesRejected
+        expr: increase(quicksilver_replication_refused_total[15m]) > 3
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.otel_scope_node }} rejects what its upstream sends." }
+      - alert: QuicksilverElectionsFrequent
+        expr: max(delta(quicksilver_raft_term[15m])) > 3
+        labels: { severity: warning }
+        annotations: { summary: The hub changes its leader often. Writes stall at each election. }
+      - alert: QuicksilverBackupOld
+        # For hourly backups. Each node knows only of those that were taken from it.
+        expr: min(quicksilver_backup_age_seconds) > 2 * 3600 or absent(quicksilver_backup_age_seconds)
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "No backup has completed for 3 hours, or no node knows of one." }
+      - alert: QuicksilverShardCopiesMissing
+        expr: >-
+          sum by (otel_scope_region) (quicksilver_shards_complete)
+          < max by (otel_scope_region) (quicksilver_shards_count * quicksilver_shards_copies)
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "Region {{ $labels.otel_scope_region }} has shards with too few complete copies." }
+      - alert: QuicksilverShardMoveStuck
+        expr: quicksilver_shards_settled == 0 and rate(quicksilver_shards_moved_bytes_total[10m]) == 0
+        for: 30m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.otel_scope_node }} does not agree with its shard table, and fetches nothing." }
+      - alert: QuicksilverValuesUnavailable
+        expr: increase(quicksilver_values_unavailable_total[5m]) > 0
+        labels: { severity: critical }
+        annotations: { summary: "Reads fail at {{ $labels.otel_scope_node }}, because no owner and no upstream supplies their values." }
+      - alert: QuicksilverValuesMismatched
+        expr: increase(quicksilver_values_mismatched_total[1h]) > 0
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.otel_scope_node }} and another node have different values at the same revision." }
+      - alert: QuicksilverShardMoveUnfinished
+        # All running nodes are ready, and no command takes the last step. A paused node may have an old table.
+        expr: >-
+          max by (otel_scope_region) (quicksilver_shards_moving unless on (otel_scope_node) quicksilver_replication_paused == 1) == 1
+          and min by (otel_scope_region) (quicksilver_shards_settled) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "Region {{ $labels.otel_scope_region }} has a move of shards that was not finished." }
+      - alert: QuicksilverClockSkew
+        expr: abs(quicksilver_clock_skew_seconds) > 10
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "The hub's time differs from the clock of {{ $labels.otel_scope_node }}." }

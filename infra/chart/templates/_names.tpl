@@ -1,0 +1,92 @@
+{{- define "quicksilver.prefix" -}}
+{{- if kindIs "string" .Values.namePrefix }}{{ .Values.namePrefix }}{{ else }}{{ .Release.Name }}-{{ end -}}
+{{- end }}
+
+{{- define "quicksilver.image" -}}
+{{ .Values.image.repository }}:{{ include "quicksilver.text" (.Values.image.tag | default .Chart.AppVersion) }}
+{{- end }}
+
+{{/* Helm reads the numbers of a file as floats, and would print a large one with an exponent. */}}
+{{- define "quicksilver.text" -}}
+{{- if and (kindIs "float64" .) (eq (floor .) .) }}{{ int64 . }}{{ else }}{{ . }}{{ end -}}
+{{- end }}
+
+{{- define "quicksilver.labels" -}}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/part-of: quicksilver
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{/* The pods of all nodes. */}}
+{{- define "quicksilver.nodeLabels" -}}
+app.kubernetes.io/name: quicksilver
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "quicksilver.authoritySecret" -}}
+{{- $prefix := include "quicksilver.prefix" . -}}
+{{ .Values.tls.authoritySecret | default (print $prefix (empty .Values.tls.certManager | ternary "authority" "issued-authority")) }}
+{{- end }}
+
+{{/* The gateways of the hub members, separated by commas. */}}
+{{- define "quicksilver.hubGateways" -}}
+{{- $hub := print (include "quicksilver.prefix" .) "hub" -}}
+{{- range $i := until (int .Values.hub.members) }}{{ if $i }},{{ end }}{{ $hub }}-{{ $i }}.{{ $hub }}:30000{{ end -}}
+{{- end }}
+
+{{/* Where tools connect: at the hub, or at the first region if the hub is in another cluster. */}}
+{{- define "quicksilver.toolGateways" -}}
+{{- if .Values.hub.enabled -}}
+{{ include "quicksilver.hubGateways" . }}
+{{- else -}}
+{{ include "quicksilver.prefix" . }}{{ (include "quicksilver.sets" . | fromYamlArray | first).region }}-gateway:30000
+{{- end -}}
+{{- end }}
+
+{{/* The names by which HTTP clients reach a Service. Takes the root and its name. */}}
+{{- define "quicksilver.hostsOf" -}}
+{{- $name := index . 1 }}
+{{- with first . }}
+- {{ $name | quote }}
+- "{{ $name }}.{{ .Release.Namespace }}"
+- "{{ $name }}.{{ .Release.Namespace }}.svc"
+- "{{ $name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}"
+{{- end }}
+{{- end }}
+
+{{/* The StatefulSets, as a list. Each has its values of `nodes` as "node". */}}
+{{- define "quicksilver.sets" -}}
+{{- $prefix := include "quicksilver.prefix" . }}
+{{- $sets := list }}
+{{- if .Values.hub.enabled }}
+  {{- $node := mergeOverwrite (deepCopy .Values.nodes) (omit .Values.hub "enabled" "members" "external") }}
+  {{- $sets = append $sets (dict "name" (print $prefix "hub") "region" "hub" "role" "hub" "size" .Values.hub.members "node" $node) }}
+{{- end }}
+{{- range $name, $region := .Values.regions }}
+  {{- $region = $region | default dict }}
+  {{- if dig "enabled" true $region }}
+    {{- $own := omit $region "enabled" "replicas" "owners" "edges" "edge" "shards" "upstreams" }}
+    {{- $node := mergeOverwrite (deepCopy $.Values.nodes) $own }}
+    {{- $upstreams := $region.upstreams | default list | join "," | default (include "quicksilver.hubGateways" $) }}
+    {{- $set := dict "name" (print $prefix $name) "region" $name "role" "replicas" "upstreams" $upstreams "node" $node }}
+    {{- if hasKey $region "owners" }}
+      {{- $shards := mergeOverwrite (dict "copies" 2 "count" 32 "keyspaces" list) ($region.shards | default dict) }}
+      {{- $owners := dict "name" (print $prefix $name "-owner") "role" "owners" "size" $region.owners "shards" $shards }}
+      {{- $sets = append $sets (mergeOverwrite (deepCopy $set) $owners) }}
+      {{- $_ := set $set "node" (mergeOverwrite (deepCopy $node) ($region.edge | default dict)) }}
+      {{- $_ := set $set "replicas" (dig "edges" 0 $region) }}
+    {{- else }}
+      {{- $_ := set $set "replicas" (dig "replicas" 2 $region) }}
+    {{- end }}
+    {{- $sets = append $sets $set }}
+  {{- end }}
+{{- end }}
+{{- toYaml $sets }}
+{{- end }}
+
+{{/* Changes with every value but the number of replicas and edges, which anyone may scale. */}}
+{{- define "quicksilver.revision" -}}
+{{- $sets := list }}
+{{- range include "quicksilver.sets" . | fromYamlArray }}{{ $sets = append $sets (omit . "replicas") }}{{ end }}
+{{- list .Chart.Version $sets (omit .Values "regions") | toJson | sha256sum | trunc 16 }}
+{{- end }}

@@ -1,0 +1,67 @@
+{{/* What the operator maintains: src/Operator/Spec.cs. */}}
+{{- define "quicksilver.operatorSpec" -}}
+{{- $prefix := include "quicksilver.prefix" . }}
+{{- $tls := .Values.tls -}}
+name: {{ $prefix }}operator
+revision: {{ include "quicksilver.revision" . | quote }}
+sets:
+  {{- range include "quicksilver.sets" . | fromYamlArray }}
+  - name: {{ .name | quote }}
+    region: {{ .region | quote }}
+    role: {{ .role }}
+    size: {{ .size | default 0 | int }}
+    {{- with .shards }}
+    shards: {{ toJson . }}
+    {{- end }}
+    hosts:
+      # For port-forward, and for monitoring as its server name.
+      - localhost
+      - 127.0.0.1
+      - quicksilver
+      {{- range list (print $prefix .region "-gateway") (print $prefix .region "-http") (print "*." .name) }}
+      {{- include "quicksilver.hostsOf" (list $ .) | indent 6 }}
+      {{- end }}
+      {{- range $tls.hosts }}
+      - {{ . | quote }}
+      {{- end }}
+  {{- end }}
+tls:
+  authoritySecret: {{ include "quicksilver.authoritySecret" . | quote }}
+  generate: {{ not (or $tls.authoritySecret $tls.certManager) }}
+  authoritiesConfigMap: {{ $prefix }}authorities
+  cluster: {{ $tls.cluster | default nil | toJson }}
+  defaultCluster: {{ .Release.Name | quote }}
+  days: {{ $tls.days | int }}
+  alsoTrust: {{ $tls.alsoTrust | toJson }}
+  applications:
+    {{- $applications := prepend $tls.applications "admin" }}
+    {{- if .Values.backup.enabled }}{{ $applications = append $applications "backup" }}{{ end }}
+    {{- if and .Values.podMonitor.enabled (not .Values.podMonitor.tokenSecret) }}{{ $applications = append $applications "prometheus" }}{{ end }}
+    {{- range uniq $applications }}
+    - { name: {{ . | quote }}, secret: {{ $prefix }}{{ . }}-certificate, hosts: [] }
+    {{- end }}
+    {{- if .Values.dashboard.enabled }}
+    - name: dashboard
+      secret: {{ $prefix }}dashboard-certificate
+      hosts:
+        - localhost
+        - 127.0.0.1
+        {{- include "quicksilver.hostsOf" (list . (print $prefix "dashboard")) | indent 8 }}
+        {{- range .Values.dashboard.hosts }}
+        - {{ . | quote }}
+        {{- end }}
+    {{- end }}
+{{- if and .Values.dashboard.enabled (not .Values.dashboard.usersSecret) }}
+dashboardUsers: {{ $prefix }}dashboard-users
+{{- end }}
+{{- if .Values.hub.enabled }}
+restorePod: {{- include "quicksilver.backupPod" (list . list false) | nindent 2 }}
+{{- with .Values.restore }}
+{{- if .name }}
+{{- $options := .copy | ternary (list "--copy") list }}
+{{- if .at }}{{ $options = concat $options (list "--at" (include "quicksilver.text" .at)) }}{{ end }}
+restore: { name: {{ include "quicksilver.text" .name | quote }}, options: {{ toJson $options }} }
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,106 @@
+{{- /* Refuses what the schema cannot, or could not explain. */}}
+{{- $prefix := include "quicksilver.prefix" . }}
+{{- $sets := include "quicksilver.sets" . | fromYamlArray }}
+{{- $tls := .Values.tls }}
+
+{{- if not .Values.image.repository }}
+  {{- fail "Set image.repository, and image.tag, to an image that infra/image/build.sh has made." }}
+{{- end }}
+{{- if not (regexMatch "^([a-z][-a-z0-9]{0,32})?$" $prefix) }}
+  {{- fail (printf "Names would begin with '%s'. Set namePrefix to a letter and up to 32 letters, digits and hyphens." $prefix) }}
+{{- end }}
+{{- if not $sets }}
+  {{- fail "There is neither a hub nor a region. Set hub.enabled, or add a region." }}
+{{- end }}
+{{- if and $tls.authoritySecret $tls.certManager }}
+  {{- fail "Set only one of tls.authoritySecret and tls.certManager." }}
+{{- end }}
+{{- if and $tls.certManager (not $tls.certManager.issuerRef) }}
+  {{- fail "tls.certManager needs an issuerRef, such as { kind: ClusterIssuer, name: company }." }}
+{{- end }}
+{{- $reserved := list "admin" "operator" "backup" "dashboard" "prometheus" "ca" }}
+{{- $cluster := $tls.cluster | default .Release.Name }}
+{{- range $tls.applications }}
+  {{- if has . (append $reserved $cluster) }}
+    {{- fail (printf "tls.applications has '%s', which the chart or the cluster uses. Choose another name." .) }}
+  {{- end }}
+{{- end }}
+{{- if has $cluster $reserved }}
+  {{- fail (printf "The cluster cannot be named '%s', as one of its certificates is. Set tls.cluster." $cluster) }}
+{{- end }}
+
+{{- if not .Values.hub.enabled }}
+  {{- if not (or $tls.authoritySecret (and $tls.certManager $tls.cluster)) }}
+    {{- fail "Without a hub, set tls.authoritySecret to a copy of the hub's authority, or tls.certManager and tls.cluster." }}
+  {{- end }}
+  {{- if or .Values.backup.enabled .Values.restore.name }}
+    {{- fail "Backup and restore belong to the release that has the hub." }}
+  {{- end }}
+{{- end }}
+
+{{- with .Values.backup }}
+  {{- if and .enabled (not (or .url .secret)) }}
+    {{- fail "backup.enabled needs backup.url, or a backup.secret with the key BACKUP." }}
+  {{- end }}
+  {{- if and $.Values.restore.name (not (or $.Values.restore.url .url .secret)) }}
+    {{- fail "restore.name needs restore.url or backup.url." }}
+  {{- end }}
+  {{- if and (or (hasPrefix "/" .url) (hasPrefix "/" $.Values.restore.url)) (not .volumeClaim) }}
+    {{- fail "A backup in a directory needs backup.volumeClaim, which is mounted at /backup." }}
+  {{- end }}
+{{- end }}
+
+{{- range $name, $region := .Values.regions }}
+{{- $region = $region | default dict }}
+{{- if dig "enabled" true $region }}
+  {{- $at := print "regions." $name }}
+  {{- if or (not (regexMatch "^[a-z]([-a-z0-9]*[a-z0-9])?$" $name)) (gt (len (print $prefix $name)) 46) }}
+    {{- fail (printf "%s: a name has lowercase letters, digits and hyphens, and at most 46 with the prefix '%s'." $at $prefix) }}
+  {{- end }}
+  {{- if regexMatch "^(hub|operator|dashboard|hub-[0-9])$|-(owner|gateway|http)$" $name }}
+    {{- fail (printf "%s: the chart uses this name for something else. Choose another one." $at) }}
+  {{- end }}
+  {{- if not (or $.Values.hub.enabled $region.upstreams) }}
+    {{- fail (printf "Without a hub, set %s.upstreams to the gateways of its members, or %s.enabled to false." $at $at) }}
+  {{- end }}
+  {{- if hasKey $region "owners" }}
+    {{- $shards := $region.shards | default dict }}
+    {{- $copies := dig "copies" 2 $shards | int }}
+    {{- $owners := int $region.owners }}
+    {{- if hasKey $region "replicas" }}
+      {{- fail (printf "%s has owners, so its other nodes are edges. Set edges in place of replicas, and replicas to null." $at) }}
+    {{- end }}
+    {{- if and $owners (lt $owners $copies) }}
+      {{- fail (printf "%s: %d copies need at least %d owners. Raise owners, or lower shards.copies." $at $copies $copies) }}
+    {{- end }}
+    {{- if gt $owners (mul $copies (dig "count" 32 $shards)) }}
+      {{- fail (printf "%s has more owners than copies of shards. Raise shards.count." $at) }}
+    {{- end }}
+    {{- if not (or $owners $region.edges) }}
+      {{- fail (printf "%s has no owners, so its edges get all values. Set edges to at least 1." $at) }}
+    {{- end }}
+  {{- else if or (hasKey $region "edges") (hasKey $region "edge") (hasKey $region "shards") }}
+    {{- fail (printf "%s: edges and shards need owners." $at) }}
+  {{- else if dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $prefix $name "-owner")) }}
+    {{- fail (printf "%s still has owners, and only they have its values. Set owners to 0 first, and wait until they are gone." $at) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* What cannot change in an existing installation. A tool that only renders the chart does not get these two checks. */}}
+{{- range $sets }}
+  {{- $existing := lookup "apps/v1" "StatefulSet" $.Release.Namespace .name }}
+  {{- if and (eq .role "hub") (eq (int .size) 1) (gt (dig "spec" "replicas" 0 $existing | int) 1) }}
+    {{- fail "A hub cannot be reduced to one member. Set hub.members to 3 or 5." }}
+  {{- end }}
+  {{- $volume := printf "%s %s" .node.storage .node.storageClass | trim }}
+  {{- $before := dig "metadata" "annotations" "quicksilver-orleans/volume" $volume $existing }}
+  {{- if ne $before $volume }}
+    {{- fail (printf "Kubernetes cannot change the volumes of %s from '%s' to '%s'. See 'Change the size' in docs/kubernetes.md." .name $before $volume) }}
+  {{- end }}
+  {{- range $key, $_ := .node.settings }}
+    {{- if regexMatch "^(?i)(role|nodeid|region|datadirectory|address|upstreams|hub:members|security:certificate|ports:.*)$" $key }}
+      {{- fail (printf "The chart sets %s itself. Remove it from settings." $key) }}
+    {{- end }}
+  {{- end }}
+{{- end }}

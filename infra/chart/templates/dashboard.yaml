@@ -1,0 +1,55 @@
+{{- if .Values.dashboard.enabled }}
+{{- $name := print (include "quicksilver.prefix" .) "dashboard" }}
+{{- $selector := dict "app.kubernetes.io/name" "quicksilver-dashboard" "app.kubernetes.io/instance" .Release.Name }}
+{{- $command := list "/qs/qs" "dashboard" "--listen" "0.0.0.0" "--port" "8443" "--users" "/etc/quicksilver/users" }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quicksilver.labels" . | nindent 4 }}
+spec:
+  replicas: 1
+  selector:
+    matchLabels: {{- toYaml $selector | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- toYaml $selector | nindent 8 }}
+    spec:
+      automountServiceAccountToken: false
+      {{- include "quicksilver.pod" (list . .Values.operator) | nindent 6 }}
+      containers:
+        - name: dashboard
+          {{- include "quicksilver.container" (list . .Values.dashboard.resources) | nindent 10 }}
+          command: {{ concat $command .Values.dashboard.options | toJson }}
+          env:
+            - { name: QUICKSILVER_GATEWAY, value: {{ include "quicksilver.toolGateways" . | quote }} }
+            - { name: QUICKSILVER_CERTIFICATE, value: /etc/quicksilver/dashboard.pem }
+          ports:
+            - { name: https, containerPort: 8443 }
+          readinessProbe:
+            tcpSocket: { port: https }
+            periodSeconds: 5
+          volumeMounts:
+            - { name: secrets, mountPath: /etc/quicksilver, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - { name: tmp, emptyDir: {} }
+        - name: secrets
+          projected:
+            defaultMode: 288
+            sources:
+              - secret: { name: {{ $name }}-certificate }
+              - secret: { name: {{ .Values.dashboard.usersSecret | default (print $name "-users") | quote }} }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quicksilver.labels" . | nindent 4 }}
+spec:
+  selector: {{- toYaml $selector | nindent 4 }}
+  ports:
+    - { name: https, port: 8443, appProtocol: https }
+{{- end }}

@@ -1,0 +1,51 @@
+{{- $prefix := include "quicksilver.prefix" . }}
+{{- with .Values.podMonitor }}
+{{- if .enabled }}
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ $prefix }}nodes
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{- merge (deepCopy .labels) (include "quicksilver.labels" $ | fromYaml) | toYaml | nindent 4 }}
+spec:
+  # The alerts expect the job "quicksilver".
+  jobLabel: app.kubernetes.io/name
+  selector:
+    matchLabels: {{- include "quicksilver.nodeLabels" $ | nindent 6 }}
+  podMetricsEndpoints:
+    - port: http
+      scheme: https
+      interval: {{ .interval | quote }}
+      tlsConfig:
+        serverName: quicksilver
+        ca: { configMap: { name: {{ $prefix }}authorities, key: ca.pem } }
+      {{- if .tokenSecret }}
+      authorization:
+        credentials: { name: {{ .tokenSecret | quote }}, key: token }
+      {{- else }}
+        cert: { secret: { name: {{ $prefix }}prometheus-certificate, key: prometheus.pem } }
+        keySecret: { name: {{ $prefix }}prometheus-certificate, key: prometheus.key }
+      {{- end }}
+{{- end }}
+{{- end }}
+{{- with .Values.prometheusRule }}
+{{- if .enabled }}
+{{- $group := ($.Files.Get "files/rules.yml" | fromYaml).groups | first }}
+{{- /* Alerts that would fire for ever in this release. */}}
+{{- $without := list }}
+{{- if not $.Values.hub.enabled }}{{ $without = list "QuicksilverNoLeader" "QuicksilverHubDegraded" "QuicksilverBackupOld" }}
+{{- else if eq (int $.Values.hub.members) 1 }}{{ $without = list "QuicksilverHubDegraded" }}
+{{- end }}
+{{- $rules := list }}
+{{- range $group.rules }}{{ if not (has .alert $without) }}{{ $rules = append $rules . }}{{ end }}{{ end }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ $prefix }}alerts
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{- merge (deepCopy .labels) (include "quicksilver.labels" $ | fromYaml) | toYaml | nindent 4 }}
+spec:
+  groups: {{- set $group "rules" $rules | list | toYaml | nindent 4 }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,140 @@
+{{- $revision := include "quicksilver.revision" . }}
+{{- range include "quicksilver.sets" . | fromYamlArray }}
+{{- $isHub := eq .role "hub" }}
+{{- $labels := dict "app.kubernetes.io/component" .region "quicksilver-orleans/role" .role }}
+{{- $selector := merge $labels (include "quicksilver.nodeLabels" $ | fromYaml) }}
+{{- $settings := dict "BindAddress" "0.0.0.0" }}
+{{- if and $isHub $.Values.hub.external.domain }}
+  {{- $_ := set $settings "AdvertisedGateway" (printf "$(POD_NAME).%s:30000" $.Values.hub.external.domain) }}
+{{- end }}
+---
+# The names of the pods. They must resolve before a node is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .name }}
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{- include "quicksilver.labels" $ | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- toYaml $selector | nindent 4 }}
+  ports:
+    - { name: gateway, port: 30000 }
+    - { name: http, port: 8080 }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .name }}
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{- include "quicksilver.labels" $ | nindent 4 }}
+  annotations:
+    quicksilver-orleans/revision: {{ $revision | quote }}
+    quicksilver-orleans/volume: {{ printf "%s %s" .node.storage .node.storageClass | trim | quote }}
+spec:
+  serviceName: {{ .name }}
+  {{- if eq .role "replicas" }}
+  replicas: {{ .replicas | int }}
+  {{- else }}
+  # The operator sets the replicas: a node must lose its vote or its shards before its pod goes.
+  {{- end }}
+  # A new hub forms when all members run. One after the other, the first would wait for ever.
+  podManagementPolicy: Parallel
+  # The operator replaces the pods. A rolling update of Kubernetes stops one even if another one is down.
+  updateStrategy: { type: OnDelete }
+  minReadySeconds: {{ .node.minReadySeconds | int }}
+  selector:
+    matchLabels: {{- toYaml $selector | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- toYaml (merge (deepCopy $selector) .node.podLabels) | nindent 8 }}
+      {{- with .node.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 60
+      {{- include "quicksilver.pod" (list $ .node) | nindent 6 }}
+      {{- with .node.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .node.priorityClassName }}
+      priorityClassName: {{ . | quote }}
+      {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: {{ .node.requireZones | ternary "DoNotSchedule" "ScheduleAnyway" }}
+          labelSelector:
+            matchLabels: {{- toYaml $selector | nindent 14 }}
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          # Two members or owners on one machine would fail together. Other nodes may go wherever there is room.
+          whenUnsatisfiable: {{ eq .role "replicas" | ternary "ScheduleAnyway" "DoNotSchedule" }}
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {{- toYaml $selector | nindent 14 }}
+      containers:
+        - name: node
+          {{- include "quicksilver.container" (list $ .node.resources) | nindent 10 }}
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+            - { name: Quicksilver__NodeId, value: $(POD_NAME) }
+            - { name: Quicksilver__Address, value: $(POD_IP) }
+            - { name: Quicksilver__DataDirectory, value: /data/node }
+            - { name: Quicksilver__Security__Certificate, value: /etc/quicksilver/$(POD_NAME).pem }
+            # For qs in this container.
+            - { name: QUICKSILVER_GATEWAY, value: "localhost:30000" }
+            - { name: QUICKSILVER_CERTIFICATE, value: /etc/quicksilver/$(POD_NAME).pem }
+            {{- if $isHub }}
+            {{- $members := list }}
+            {{- $hub := .name }}
+            {{- range until (int .size) }}{{ $members = append $members (printf "%s-%d=%s-%d.%s:32000" $hub . $hub . $hub) }}{{ end }}
+            - { name: Quicksilver__Role, value: hub }
+            - { name: Quicksilver__Hub__Members, value: {{ join "," $members | quote }} }
+            {{- else }}
+            - { name: Quicksilver__Role, value: replica }
+            - { name: Quicksilver__Region, value: {{ .region | quote }} }
+            - { name: Quicksilver__Upstreams, value: {{ .upstreams | quote }} }
+            {{- end }}
+            {{- range $key, $value := mergeOverwrite $settings .node.settings }}
+            - { name: Quicksilver__{{ replace ":" "__" $key }}, value: {{ include "quicksilver.text" $value | quote }} }
+            {{- end }}
+            {{- with .node.env }}{{ toYaml . | nindent 12 }}{{ end }}
+          ports:
+            - { name: gateway, containerPort: 30000 }
+            - { name: silo, containerPort: 11111 }
+            - { name: http, containerPort: 8080 }
+            {{- if $isHub }}
+            - { name: raft, containerPort: 32000 }
+            {{- end }}
+          livenessProbe:
+            httpGet: { path: /healthz/live, port: http, scheme: HTTPS }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /healthz/ready, port: http, scheme: HTTPS }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: secrets, mountPath: /etc/quicksilver, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - { name: tmp, emptyDir: {} }
+        # 288 is 0440.
+        - { name: secrets, secret: { secretName: {{ .name }}-certificates, defaultMode: 288 } }
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .node.storageClass }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources: { requests: { storage: {{ .node.storage | quote }} } }
+{{- end }}

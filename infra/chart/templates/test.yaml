@@ -1,0 +1,31 @@
+{{- $prefix := include "quicksilver.prefix" . }}
+{{- $gateways := list }}
+{{- range include "quicksilver.sets" . | fromYamlArray }}
+  {{- if or .size .replicas }}{{ $gateways = append $gateways (print $prefix .region "-gateway:30000") }}{{ end }}
+{{- end }}
+{{- $gateways = uniq $gateways }}
+{{- /* The first gateway takes the write. Without a hub in this release, a region forwards it. */}}
+{{- if and $gateways (not .Values.hub.enabled) }}{{ $gateways = prepend $gateways (first $gateways) }}{{ end }}
+apiVersion: v1
+kind: Pod
+metadata:
+  name: {{ $prefix }}test
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quicksilver.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-delete-policy: before-hook-creation
+spec:
+  restartPolicy: Never
+  automountServiceAccountToken: false
+  {{- include "quicksilver.pod" (list . .Values.operator) | nindent 2 }}
+  containers:
+    - name: test
+      {{- include "quicksilver.container" (list . .Values.operator.resources) | nindent 6 }}
+      command: {{ concat (list "/qs/quicksilver-operator" "test" "/etc/quicksilver/admin.pem") $gateways | toJson }}
+      volumeMounts:
+        - { name: secrets, mountPath: /etc/quicksilver, readOnly: true }
+        - { name: tmp, mountPath: /tmp }
+  volumes:
+    - { name: tmp, emptyDir: {} }
+    - { name: secrets, secret: { secretName: {{ $prefix }}admin-certificate, defaultMode: 288 } }

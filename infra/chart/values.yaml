@@ -1,0 +1,154 @@
+# docs/kubernetes.md explains the tasks. values.schema.json refuses unknown and wrong values.
+
+image:
+  # Required.
+  repository: ""
+  # The chart's appVersion by default.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# Of all objects and nodes. By default the name of the release and a hyphen. It cannot change later.
+namePrefix: null
+
+hub:
+  # False for regions whose hub is in another cluster. They need upstreams and the hub's authority.
+  enabled: true
+  # 1, 3 or 5. A hub can grow, and shrink from 5 to 3.
+  members: 3
+  # For regions in other clusters: a Service for each member, which they reach as POD.DOMAIN:30000.
+  external:
+    domain: ""
+    type: LoadBalancer
+    annotations: {}
+    # A map for each member, in their order, such as its fixed address.
+    memberAnnotations: []
+  # The hub also takes each value of `nodes`.
+
+# By name. A region takes each value of `nodes`, and these:
+#   enabled      false removes it
+#   replicas     nodes with all values; 2 by default
+#   owners       in place of replicas: the nodes that divide the values among them. 0 gives all values to the edges again
+#   edges        with owners: nodes that only cache; 0 by default
+#   edge         values of `nodes` for the edges alone, such as a smaller storage
+#   shards       with owners: { copies: 2, count: 32, keyspaces: [] }
+#   upstreams    gateways to replicate from, as HOST:PORT; by default the members of the hub
+regions:
+  local: {}
+
+# For the hub and all regions.
+nodes:
+  # No limit for CPU: a leader that is stopped for a second loses its term.
+  resources:
+    requests: { cpu: 250m, memory: 1Gi }
+    limits: { memory: 1Gi }
+  # Kubernetes refuses to change these two for existing nodes.
+  storage: 16Gi
+  storageClass: ""
+  # Keys of docs/configuration.md, such as "Retention:MaxAge": 3d.
+  settings: {}
+  # More environment variables, as in a container.
+  env: []
+  podAnnotations: {}
+  podLabels: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+  # True: a pod waits if its zone would have too many. All machines then need the label topology.kubernetes.io/zone.
+  requireZones: false
+  # How long a replaced pod must be ready before the next one stops: at least as long as the cluster caches DNS answers.
+  minReadySeconds: 30
+
+tls:
+  # The name in all certificates. By default that of the authority, or of the release.
+  cluster: ""
+  # Your own authority: a Secret with tls.crt and tls.key, and the root as ca.crt if it is an intermediate one.
+  # Without it and without certManager, an authority is generated.
+  authoritySecret: ""
+  # An intermediate authority from cert-manager, such as { issuerRef: { kind: ClusterIssuer, name: company } }.
+  certManager: {}
+  # More authorities in PEM, while one replaces another.
+  alsoTrust: ""
+  # Certificates are renewed after half of this time.
+  days: 90
+  # More names by which HTTP clients reach the nodes.
+  hosts: []
+  # Each gets a certificate with all rights, in the Secret PREFIX-NAME-certificate. "admin" always exists.
+  applications: []
+
+backup:
+  # Runs the CronJob. A restore does not need it.
+  enabled: false
+  # s3://BUCKET/PREFIX, the URL of an Azure container, or a directory below /backup.
+  url: ""
+  # A Secret whose keys become environment variables: the credentials, and BACKUP if the URL is secret.
+  secret: ""
+  # A PersistentVolumeClaim that is mounted at /backup.
+  volumeClaim: ""
+  schedule: "17 * * * *"
+  fullEvery: 7d
+  keep: 30d
+  # For a workload identity.
+  serviceAccountAnnotations: {}
+  podLabels: {}
+  resources:
+    requests: { cpu: 100m, memory: 512Mi }
+    limits: { memory: 512Mi }
+
+restore:
+  # A new name replaces the data of the hub with the backup, once.
+  name: ""
+  # By default the place of the backup.
+  url: ""
+  # A revision or a time; by default the end of the backup.
+  at: ""
+  # Makes another cluster, for a drill or for staging. Use it with a new release.
+  copy: false
+
+dashboard:
+  enabled: false
+  # A Secret with the key "users". By default one with the user "admin" is generated.
+  usersSecret: ""
+  # Such as [--write].
+  options: []
+  # More names by which browsers reach it.
+  hosts: []
+  resources:
+    requests: { cpu: 50m, memory: 256Mi }
+    limits: { memory: 256Mi }
+
+# Both need the Prometheus Operator.
+podMonitor:
+  enabled: false
+  labels: {}
+  interval: 30s
+  # A Secret with a static secret as the key "token". Without it, Prometheus gets a certificate, which has all rights.
+  tokenSecret: ""
+prometheusRule:
+  enabled: false
+  labels: {}
+
+# Only the gateway and HTTP ports are open to others than the nodes.
+networkPolicy:
+  enabled: true
+
+# For all pods. On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 64198
+  runAsGroup: 64198
+  fsGroup: 64198
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+
+clusterDomain: cluster.local
+
+# Its nodeSelector and tolerations are also those of the dashboard and the test. Jobs of backup and restore run where the hub may.
+operator:
+  resources:
+    requests: { cpu: 50m, memory: 256Mi }
+    limits: { memory: 384Mi }
+  nodeSelector: {}
+  tolerations: []
