@@ -118,6 +118,7 @@ public static class QsCommand
         root.Subcommands.Add(VerifyCommand.Build(Add));
         root.Subcommands.Add(HubCommands.Build(Add));
         root.Subcommands.Add(NodeCommands.Build(Add));
+        root.Subcommands.Add(ArchiveCommands.Build(Add));
         root.Subcommands.Add(ShardCommands.Build(Add));
         root.Subcommands.Add(CertificateCommands.Build(Add));
         root.Subcommands.Add(AccessCommands.Build(Add));

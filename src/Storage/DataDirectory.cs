@@ -37,7 +37,7 @@ public sealed class DataDirectory : IDisposable
     /// <summary>Where a snapshot is received.</summary>
     public string SnapshotPath => System.IO.Path.Combine(Path, "snapshot");
 
-    private const string LockName = "node.lock";
+    private const string LockName = DataArchives.LockName;
 
     private string PointerPath => System.IO.Path.Combine(Path, "database");
 
@@ -121,7 +121,7 @@ public sealed class DataDirectory : IDisposable
             return;
         }
 
-        var aside = System.IO.Path.Combine(Path, $"quarantined-{File.ReadAllText(mark)}");
+        var aside = System.IO.Path.Combine(Path, $"{DataArchives.Quarantined}{File.ReadAllText(mark)}");
         if (!Directory.Exists(aside))
         {
             Directory.Move(database, aside);
@@ -186,7 +186,7 @@ public sealed class DataDirectory : IDisposable
     public string? SetAside(DateTimeOffset now)
     {
         var parts = new[] { RaftPath, DatabasePath }.Where(Directory.Exists).ToList();
-        var aside = System.IO.Path.Combine(Path, $"set-aside-{now.UtcDateTime.ToString("yyyyMMdd'T'HHmmssfff", CultureInfo.InvariantCulture)}");
+        var aside = System.IO.Path.Combine(Path, $"{DataArchives.SetAside}{now.UtcDateTime.ToString("yyyyMMdd'T'HHmmssfff", CultureInfo.InvariantCulture)}");
         try
         {
             var isCopy = File.Exists(JoiningMark);

@@ -1,4 +1,5 @@
 using Quicksilver.Contracts;
+using Quicksilver.Model;
 using Quicksilver.Storage;
 using Quicksilver.Storage.Native;
 
@@ -23,11 +24,10 @@ internal sealed class DiskMeter(NodeStore store, Func<string?> logKeptBecause, T
             var listing = _listing;
             if (listing is null || time.GetElapsedTime(listing.At) >= ListingLife)
             {
-                var root = new DirectoryInfo(store.Path);
                 _listing = listing = new(
-                    time.GetTimestamp(), BytesOf(new(database.Path), "*.log"),
-                    root.EnumerateDirectories("set-aside-*").Concat(root.EnumerateDirectories("quarantined-*")).Sum(archived => BytesOf(archived, "*")),
-                    BytesOf(new(store.Directory.SnapshotPath), "*"), BytesOf(new(store.Cache.Path), "*"));
+                    time.GetTimestamp(), DataArchives.BytesOf(new(database.Path), "*.log"),
+                    DataArchives.In(store.Path).Sum(archive => DataArchives.BytesOf(archive)),
+                    DataArchives.BytesOf(new(store.Directory.SnapshotPath)), DataArchives.BytesOf(new(store.Cache.Path)));
             }
 
             long Bytes(ColumnFamily family) => database.FileBytesOf(family);
@@ -41,19 +41,6 @@ internal sealed class DiskMeter(NodeStore store, Func<string?> logKeptBecause, T
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
         {
             return null;
-        }
-    }
-
-    /// <summary>Files and directories come and go meanwhile.</summary>
-    private static long BytesOf(DirectoryInfo directory, string pattern)
-    {
-        try
-        {
-            return directory.Exists ? directory.EnumerateFiles(pattern, SearchOption.AllDirectories).Sum(file => file.Exists ? file.Length : 0) : 0;
-        }
-        catch (DirectoryNotFoundException)
-        {
-            return 0;
         }
     }
 

@@ -62,6 +62,8 @@ public sealed class CommandTests
         ["guard set"] = "Guards_are_shown_set_refuse_and_are_overridden_over_every_protocol",
         ["guard list"] = "Guards_are_shown_set_refuse_and_are_overridden_over_every_protocol",
         ["guard remove"] = "Guards_are_shown_set_refuse_and_are_overridden_over_every_protocol",
+        ["archive list"] = "Archives_are_listed_and_deleted_beside_a_running_node",
+        ["archive delete"] = "Archives_are_listed_and_deleted_beside_a_running_node",
         ["flag list"] = "Qs_edits_flags_keeps_unknown_fields_and_evaluates_as_a_node",
         ["flag show"] = "Qs_edits_flags_keeps_unknown_fields_and_evaluates_as_a_node",
         ["flag on"] = "Qs_edits_flags_keeps_unknown_fields_and_evaluates_as_a_node",
