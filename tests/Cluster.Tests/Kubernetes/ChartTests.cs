@@ -1,0 +1,208 @@
+using Quicksilver.Testing;
+using Quicksilver.Testing.Hosts;
+using Quicksilver.Testing.Kubernetes;
+using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+
+namespace Quicksilver.Cluster.Tests.Kubernetes;
+
+/// <summary>
+/// Goal: whatever the manual does with the chart loses no acknowledged write. Method: Helm and kubectl on real kubelets, while an
+/// application writes through a region and reads its writes.
+/// </summary>
+[Collection(Alone.Name)]
+public sealed class ChartTests
+{
+    private const int SomeWrites = 20;
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact(Explicit = true)]
+    public Task A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks() => InClusterAsync(async cluster =>
+    {
+        var release = new HelmRelease(cluster, "store");
+        await release.InstallAsync();
+        Assert.Contains("store-local-gateway:30000: read it", await release.TestAsync(), StringComparison.Ordinal);
+        await using var load = await release.StartLoadAsync("local");
+        await ForwardPortsAsync(cluster, release);
+
+        var pods = await release.PodsAsync(".metadata.uid");
+        await release.UpgradeAsync("regions.local.replicas=3");
+        await release.HealthyAsync();
+        await load.VerifyAsync($"store-local-2.store-local.{Space}.svc:30000");
+        await release.UpgradeAsync("regions.local.replicas=2");
+        await release.KubectlAsync("wait", "--for=delete", "pod/store-local-2", "--timeout=2m");
+        await release.HealthyAsync();
+        Assert.Equal(pods, await release.PodsAsync(".metadata.uid"));
+
+        // An image that does not start reaches no node.
+        await release.BeginUpgradeAsync("image.tag=missing");
+        await load.ProgressAsync(5 * SomeWrites);
+        Assert.Equal(pods, await release.PodsAsync(".metadata.uid"));
+
+        var order = await release.OneAtATimeAsync(() => release.UpgradeAsync($"image.tag={KubeCluster.SecondTag}"));
+        Assert.Equal(["store-local-1", "store-local-0"], order[..2]);
+        Assert.Equal($"{KubeCluster.ImageName}:{KubeCluster.SecondTag}", Assert.Single((await release.PodsAsync(".spec.containers[0].image")).Values.Distinct()));
+        Note($"after the upgrade: {load}");
+
+        await release.OneAtATimeAsync(() => release.UpgradeAsync("hub.members=5"));
+        Assert.Equal(5, (await release.QsAsync("hub", "list")).Split('\n').Count(line => !line.EndsWith("invited", StringComparison.Ordinal)));
+        Assert.Contains("cannot be reduced to one", (await release.TryUpgradeAsync("hub.members=1")).Errors, StringComparison.Ordinal);
+        await release.OneAtATimeAsync(() => release.UpgradeAsync("hub.members=3"));
+        Assert.Equal(3, (await release.QsAsync("hub", "list")).Split('\n').Length);
+        await FinishAsync(release, load);
+    });
+
+    [Fact(Explicit = true)]
+    public Task A_release_survives_a_drain_a_lost_machine_and_a_lost_volume() => InClusterAsync(async cluster =>
+    {
+        var release = new HelmRelease(cluster, "store");
+        await release.InstallAsync();
+        await using var load = await release.StartLoadAsync("local");
+        var machines = await release.PodsAsync(".spec.nodeName");
+        Assert.Equal(3, machines.Where(pod => pod.Key.StartsWith("store-hub", StringComparison.Ordinal)).DistinctBy(pod => pod.Value).Count());
+
+        // The volumes are local, so the pods of a drained machine wait for it. A second drain must then stop no other member.
+        var (first, second) = (machines["store-hub-1"], machines["store-hub-2"]);
+        await cluster.KubectlAsync("drain", first, "--delete-emptydir-data", "--timeout=3m");
+        var refused = await cluster.TryKubectlAsync("drain", second, "--delete-emptydir-data", "--timeout=3s");
+        Assert.Contains("disruption budget", refused.Errors, StringComparison.Ordinal);
+        await load.ProgressAsync(SomeWrites);
+        await cluster.KubectlAsync("uncordon", first, second);
+        await release.KubectlAsync("wait", "--for=condition=Ready", "pod/store-hub-1", "--timeout=3m");
+        await release.HealthyAsync();
+        Note($"after the drain: {load}");
+
+        // The first machine has the way from the test to the addresses of services.
+        var lost = machines["store-local-0"] == "node-1" ? machines["store-local-1"] : machines["store-local-0"];
+        await cluster.StopMachineAsync(lost[^1] - '0');
+        await load.ProgressAsync(5 * SomeWrites);
+        await cluster.StartMachineAsync(lost[^1] - '0');
+        await release.HealthyAsync();
+        Note($"after the loss of {lost}: {load}");
+
+        await release.KubectlAsync("delete", "pvc/data-store-hub-1", "pod/store-hub-1", "pvc/data-store-local-1", "pod/store-local-1");
+        await release.StatusAsync("running qs hub repair store-hub-1");
+        await FinishAsync(release, load);
+    });
+
+    [Fact(Explicit = true)]
+    public Task A_restore_harms_nothing_unless_the_backup_is_good_and_the_data_outlives_the_release() => InClusterAsync(async cluster =>
+    {
+        var release = new HelmRelease(cluster, "store");
+        await CreateBackupVolumeAsync(cluster, release);
+        string[] values = ["backup.enabled=true", "backup.url=/backup/store", "backup.volumeClaim=backups", "backup.schedule=0 0 29 2 *"];
+        await release.InstallAsync(values);
+        await using var load = await release.StartLoadAsync("local");
+        await load.ProgressAsync(SomeWrites);
+        await BackUpAsync(release, "first");
+
+        var pods = await release.PodsAsync(".metadata.uid");
+        await release.BeginUpgradeAsync("restore.name=typo", "restore.url=/backup/stor");
+        Assert.Contains("/backup/stor", await release.StatusAsync("restore typo has failed"), StringComparison.Ordinal);
+        Assert.Equal(pods, await release.PodsAsync(".metadata.uid"));
+        Assert.Empty(load.Errors);
+
+        // Only the copy to the volume finds this mistake. The hub then starts as it was.
+        await release.BeginUpgradeAsync("restore.name=future", "restore.url=", "restore.at=99999999");
+        Assert.Contains("does not have revision", await release.StatusAsync("restore future has failed"), StringComparison.Ordinal);
+        await load.ProgressAsync(SomeWrites);
+        await load.PauseAsync();
+        await load.VerifyAsync();
+
+        await BackUpAsync(release, "second");
+        (await load.QsAsync("put", KubeLoad.Keyspace, "mistake", "1")).OrThrow();
+        await release.UpgradeAsync("restore.name=good", "restore.at=");
+        await release.HealthyAsync();
+        await load.ResumeAsync();
+        await load.VerifyAsync();
+        Assert.Equal(3, (await load.QsAsync("get", KubeLoad.Keyspace, "mistake")).ExitCode);
+        Assert.Contains("set-aside-restore-", await release.QsAsync("archive", "list", "/data/node"), StringComparison.Ordinal);
+
+        // The values still name the restore, which must not run again. The load keeps the certificate of the first installation.
+        await release.UninstallAsync();
+        Assert.Empty(await release.PodsAsync(".metadata.uid"));
+        await release.InstallAsync([.. values, "restore.name=good"]);
+        await FinishAsync(release, load);
+    });
+
+    [Fact(Explicit = true)]
+    public Task Releases_run_side_by_side_with_shards_without_a_hub_and_only_rendered() => InClusterAsync(async cluster =>
+    {
+        var (store, other, far) = (new HelmRelease(cluster, "store"), new HelmRelease(cluster, "other"), new HelmRelease(cluster, "far"));
+        await store.InstallAsync("hub.members=1", "regions.local.owners=3", "regions.local.edges=1");
+        await using var load = await store.StartLoadAsync("local");
+        var value = new string('v', 200);
+        await store.QsAsync("put", KubeLoad.Keyspace, "divided", value);
+
+        // It shrinks and replaces its pods in one upgrade.
+        await store.OneAtATimeAsync(() => store.UpgradeAsync("regions.local.owners=2", "regions.local.settings.Scrub:Every=2d"));
+        await store.HealthyAsync();
+        Assert.Equal(["store-hub-0", "store-local-0", "store-local-owner-0", "store-local-owner-1"], (await store.PodsAsync(".metadata.uid")).Keys);
+        Assert.Contains("2 copies on store-local-owner-0, store-local-owner-1.", await store.QsAsync("region", "shard", "status", "local"), StringComparison.Ordinal);
+        Assert.Equal(value, (await load.QsAsync("get", KubeLoad.Keyspace, "divided")).OrThrow());
+
+        string[] values = ["hub.members=1", "regions.local.replicas=1", "dashboard.enabled=true"];
+        await other.ApplyRenderedAsync(values);
+        var authority = await other.KubectlAsync("get", "secret/other-authority", "-o", "jsonpath={.data}");
+        var pods = await other.PodsAsync(".metadata.uid");
+        await other.ApplyRenderedAsync([.. values, "tls.hosts={store.example.com}"]);
+        Assert.Equal(authority, await other.KubectlAsync("get", "secret/other-authority", "-o", "jsonpath={.data}"));
+        Assert.Equal(pods, await other.PodsAsync(".metadata.uid"));
+        await other.KubectlAsync("rollout", "status", "deployment/other-dashboard", "--timeout=2m");
+        Assert.Equal(3, (await other.TryQsAsync("get", KubeLoad.Keyspace, "divided")).ExitCode);
+
+        await far.InstallAsync(
+            "hub.enabled=false", "tls.authoritySecret=store-authority", "regions.local.enabled=false", "regions.us.replicas=1",
+            "regions.us.upstreams={store-hub-0.store-hub:30000}");
+        Assert.Contains("far-us-gateway:30000: read it", await far.TestAsync(), StringComparison.Ordinal);
+        await load.VerifyAsync(far.GatewayOf("us"));
+        await FinishAsync(store, load);
+    });
+
+    private static async Task ForwardPortsAsync(KubeCluster cluster, HelmRelease release)
+    {
+        await using var forward = cluster.Start("kubectl", "-n", Space, "port-forward", "service/store-local-gateway", "30000", "8080");
+        await forward.WaitForOutputAsync("8080", Stop);
+        var certificate = await release.SaveCertificateAsync();
+        await cluster.RunAsync(HostPrograms.Qs, "put", KubeLoad.Keyspace, "forwarded", "1", "--certificate", certificate);
+        string[] curl = ["curl", "-sS", "--cacert", Path.Combine(Path.GetDirectoryName(certificate)!, "ca.pem")];
+        string[] hosts = ["localhost", $"store-local-http.{Space}", $"store-local-0.store-local.{Space}.svc"];
+        foreach (var host in hosts)
+        {
+            Assert.Equal("ready", await cluster.RunAsync([.. curl, $"https://{host}:8080/healthz/ready"]));
+        }
+    }
+
+    private static async Task CreateBackupVolumeAsync(KubeCluster cluster, HelmRelease release)
+    {
+        // A local volume is on one machine, and the Job that fetches a backup needs that of the first member too. This one is on all.
+        var shared = Directory.CreateDirectory(cluster.PathOf("backups")).FullName;
+        await cluster.RunAsync("chown", Containers.User, shared);
+        var file = cluster.PathOf("backups.yaml");
+        await File.WriteAllTextAsync(file, $$"""
+            ---
+            { apiVersion: v1, kind: PersistentVolume, metadata: { name: backups },
+              spec: { storageClassName: shared, capacity: { storage: 1Gi }, accessModes: [ReadWriteMany], hostPath: { path: "{{shared}}" } } }
+            ---
+            { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: backups },
+              spec: { storageClassName: shared, accessModes: [ReadWriteMany], resources: { requests: { storage: 1Gi } } } }
+            """, Stop);
+        await release.KubectlAsync("apply", "-f", file);
+    }
+
+    private static async Task BackUpAsync(HelmRelease release, string job)
+    {
+        await release.KubectlAsync("create", "job", job, $"--from=cronjob/{release.Name}-backup");
+        await release.KubectlAsync("wait", $"job/{job}", "--for=condition=complete", "--timeout=2m");
+    }
+
+    private static async Task FinishAsync(HelmRelease release, KubeLoad load)
+    {
+        await release.HealthyAsync();
+        await load.ProgressAsync(SomeWrites);
+        await load.PauseAsync();
+        await load.VerifyAsync();
+        await release.QsAsync("verify");
+        Note($"{load}\n{string.Join('\n', load.Errors.Take(10))}");
+    }
+}
