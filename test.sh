@@ -78,20 +78,24 @@ install_packages() {
     echo "Could not install all of ${all[*]}." >&2
 }
 
-# For this run only. Debian 12 has 1.20, and the manifests need version 5 of Kustomize, which came with 1.27.
-install_kubectl() {
-    is_ci && command -v micromamba >/dev/null || return 0
-    [[ "$(kubectl version --client 2>/dev/null)" =~ Kustomize\ Version:\ v[5-9] ]] && return
-    echo "Installing kubectl ..."
-    micromamba create -q -y -p "$work/kubectl" --override-channels -c conda-forge kubernetes-client==1.34.3 >"$work/conda" 2>&1 && return
+# For this run only. Debian 12 has neither Helm nor actionlint, and its kubectl lacks version 5 of Kustomize.
+install_programs() {
+    command -v micromamba >/dev/null || return 0
+    local missing=()
+    [[ "$(kubectl version --client 2>/dev/null)" =~ Kustomize\ Version:\ v[5-9] ]] || missing+=(kubernetes-client==1.34.3)
+    [[ "$(helm version --short 2>/dev/null)" == v4.* ]] || missing+=(kubernetes-helm==4.2.0)
+    command -v actionlint >/dev/null || missing+=(actionlint==1.7.12)
+    [ ${#missing[@]} -eq 0 ] && return
+    echo "Installing ${missing[*]} ..."
+    micromamba create -q -y -p "$work/programs" --override-channels -c conda-forge "${missing[@]}" >"$work/conda" 2>&1 && return
     tail -n 5 "$work/conda" >&2
-    echo "Could not install kubectl." >&2
+    echo "Could not install ${missing[*]}." >&2
 }
 
 # The build does not need the packages, so both go on at the same time. A test that still lacks one says so.
-{ install_packages; install_kubectl; } &
+{ install_packages; install_programs; } &
 installing=$!
-export PATH="$work/kubectl/bin:$PATH"
+export PATH="$work/programs/bin:$PATH"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 
 # The compiler and the processes of tests live for seconds: profiles for a better second compilation would cost them a quarter of the time and

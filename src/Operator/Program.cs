@@ -18,7 +18,7 @@ try
         case ["test", var certificate, var writer, .. var readers]:
             return await InstallationCheck.RunAsync(certificate, writer, readers, stop.Token);
         case ["fetch-backup", var volume, var id, var backup, .. var options]:
-            return await new RestoreVolume(volume, id).FetchAsync(backup, options);
+            return await new RestoreVolume(volume, id).FetchAsync(backup, options, Console.OpenStandardOutput(), Console.Error);
         case ["switch-volume", var volume, var id]:
             new RestoreVolume(volume, id).Switch();
             return ExitCodes.Ok;

@@ -27,6 +27,7 @@ public sealed class ArrowTests
         ["Grains"] = ["Replica", "Contracts", "Storage", "Sequencing", "Replication", "Policies", "Model"],
         ["Hosting"] = ["Api", "Dashboard", "Grains", "Replica", "Client", "Contracts", "Storage", "Sequencing", "Replication", "Policies", "Model"],
         ["Cli"] = ["Client", "Contracts", "Api", "Dashboard", "Flags", "Policies", "Model"],
+        ["Operator"] = ["Cli", "Client", "Contracts", "Model"],
         ["Silo"] = ["Hosting"],
         ["Aspire"] = [],
         ["TestServer"] = ["Hosting", "Client", "Contracts", "Sequencing", "Model"],
@@ -37,6 +38,7 @@ public sealed class ArrowTests
     {
         ["RocksDbSharp"] = ["Storage"],
         ["DotNext"] = ["Sequencing"],
+        ["KubernetesClient"] = ["Operator"],
         ["Orleans.Runtime"] = ["Grains", "Hosting"],
         ["Orleans.Core"] = ["Contracts", "Client", "Replica", "Grains", "Hosting", "Cli", "Silo"],
     };
@@ -118,6 +120,7 @@ public sealed class ArrowTests
         Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, project switch
         {
             "Cli" => "qs.dll",
+            "Operator" => "quicksilver-operator.dll",
             "Aspire" => Repository.PathOf("artifacts", "bin", "Quicksilver.Aspire", new DirectoryInfo(AppContext.BaseDirectory).Name, "Quicksilver.Orleans.Aspire.dll"),
             "TestServer" => "Quicksilver.Orleans.Testing.dll",
             _ => $"Quicksilver.Orleans.{project}.dll",

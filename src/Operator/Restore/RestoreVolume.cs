@@ -14,15 +14,14 @@ internal sealed class RestoreVolume(string volume, string id)
     private string Fetched => Path.Combine(volume, FetchedPrefix + id);
 
     /// <summary>Copies the backup beside the node's data, which it does not touch. Returns the exit code of <c>qs restore</c>.</summary>
-    public async Task<int> FetchAsync(string backup, string[] options)
+    public async Task<int> FetchAsync(string backup, string[] options, Stream output, TextWriter errors)
     {
         foreach (var cancelled in Directory.GetDirectories(volume, $"{FetchedPrefix}*").Where(directory => directory != Fetched))
         {
             Directory.Delete(cancelled, recursive: true);
         }
 
-        await using var output = Console.OpenStandardOutput();
-        var code = await QsCommand.RunAsync(["restore", backup, Fetched, .. options], output, Console.Error);
+        var code = await QsCommand.RunAsync(["restore", backup, Fetched, .. options], output, errors);
         if (code != ExitCodes.Ok && Directory.Exists(Fetched))
         {
             // The old hub starts again, and needs the space.

@@ -1,0 +1,139 @@
+using Quicksilver.Operator;
+
+namespace Quicksilver.Cli.Tests;
+
+/// <summary>
+/// Goal: the operator never takes the hub's majority or the last copy of a shard, and a bad change can be taken back. Method: its planners
+/// get the states of pods and nodes.
+/// </summary>
+public sealed class PlannerTests
+{
+    private static readonly TimeSpan MinReady = TimeSpan.FromSeconds(30);
+    private static readonly HashSet<string> Nothing = [];
+
+    [Fact]
+    public void A_running_member_is_replaced_only_if_all_others_are_ready_or_none_is()
+    {
+        string[] states = ["ready", "fresh", "unready", "stopped", "old ready", "old fresh", "old unready", "old stopped"];
+        var replaced = 0;
+        foreach (var three in from a in states from b in states from c in states select new[] { a, b, c })
+        {
+            var hub = Hub(3, three);
+            foreach (var step in Plan(View(3), hub).OfType<Step.Replace>())
+            {
+                replaced++;
+                var others = hub.Pods.Where(pod => pod != step.Pod).ToList();
+                var isSafe = !step.Pod.IsRunning || others.TrueForAll(pod => pod.ReadyFor >= MinReady) || !hub.Pods.Any(pod => pod.IsReady);
+                Assert.True(step.Pod.IsOutdated && isSafe, $"{step.Text} of {string.Join(", ", three)}");
+            }
+        }
+
+        Assert.True(replaced > 100, $"{replaced}");
+    }
+
+    [Fact]
+    public void Regions_are_replaced_first_and_the_leader_last()
+    {
+        var view = View(3) with { Leader = "hub-2" };
+        Assert.Equal("replacing eu-1", Only(view, Hub(3, "old ready", "old ready", "old ready"), Region("old ready", "old ready")));
+        Assert.Equal("replacing hub-1", Only(view, Hub(3, "old ready", "old ready", "old ready"), Region("ready", "ready")));
+        Assert.Equal("replacing hub-0", Only(view, Hub(3, "old ready", "ready", "old ready"), Region("ready", "ready")));
+        Assert.Empty(Plan(view, Hub(3, "ready", "ready", "fresh"), Region("ready", "ready")));
+    }
+
+    [Fact]
+    public void A_change_that_breaks_one_pod_reaches_no_other_and_can_be_taken_back()
+    {
+        var hub = Hub(3, "old ready", "old ready", "old ready");
+        Assert.StartsWith("waiting for eu-1 to be ready", Only(View(3), hub, Region("old ready", "stopped")), StringComparison.Ordinal);
+        Assert.Equal("replacing eu-1", Only(View(3), Hub(3, "ready", "ready", "ready"), Region("ready", "old stopped")));
+        Assert.Equal(3, Plan(new(), Hub(3, "old unready", "old unready", "old stopped")).OfType<Step.Replace>().Count());
+    }
+
+    [Fact]
+    public void Nothing_is_done_while_an_upgrade_is_half_applied() => Assert.Equal(
+        "waiting for the change of the StatefulSet eu",
+        Only(View(3), Hub(3, "old ready", "old ready", "old ready"), Region("ready") with { IsCurrent = false }));
+
+    [Fact]
+    public void A_hub_grows_member_by_member_before_any_pod_is_replaced()
+    {
+        Assert.Equal("scaling hub to 5", Plan(View(3), Hub(5, "old ready", "old ready", "old ready"))[0].Text);
+        var steps = Plan(View(4), Hub(5, "old ready", "old ready", "old ready", "ready", "unready"));
+        Assert.Equal("running qs hub add hub-4 --endpoint hub-4.hub:32000", steps[0].Text);
+        Assert.Empty(steps.OfType<Step.Replace>());
+    }
+
+    [Fact]
+    public void A_member_loses_its_vote_before_its_pod_and_a_hub_is_not_reduced_to_one()
+    {
+        var five = Enumerable.Repeat("old ready", 5).ToArray();
+        Assert.Equal([typeof(Step.Run), typeof(Step.Wait)], Plan(View(5), Hub(3, five)).Select(step => step.GetType()));
+        Assert.Equal("running qs hub remove hub-3 --force", Plan(View(4), Hub(3, five))[0].Text);
+        Assert.Equal("scaling hub to 3", Plan(View(3), Hub(3, five))[0].Text);
+        Assert.All(Plan(new(), Hub(3, five)), step => Assert.IsType<Step.Wait>(step));
+        Assert.All(Plan(View(5), Hub(3, ["unready", .. five[1..]])), step => Assert.IsType<Step.Wait>(step));
+        Assert.Equal([typeof(Step.Refuse), typeof(Step.Wait)], Plan(View(3), Hub(1, five[..3])).Select(step => step.GetType()));
+    }
+
+    [Fact]
+    public void A_member_without_its_data_is_repaired_once_and_only_beside_ready_ones()
+    {
+        var view = View(3) with { AwaitingRepair = ["hub-1"] };
+        var hub = Hub(3, "ready", "unready", "ready");
+        var repair = Assert.IsType<Step.Run>(HubPlanner.Next(hub, view, Nothing));
+        Assert.Equal("hub repair hub-1", repair.Line);
+        Assert.IsType<Step.Refuse>(HubPlanner.Next(hub, view, new HashSet<string> { repair.Key! }));
+        Assert.IsType<Step.Wait>(HubPlanner.Next(Hub(3, "ready", "unready", "stopped"), view, Nothing));
+    }
+
+    [Fact]
+    public void An_owner_gives_up_its_shards_before_its_pod_and_stops_only_while_all_copies_exist()
+    {
+        ClusterView With(ShardView shards) => View(3) with { Regions = new Dictionary<string, ShardView> { ["eu"] = shards } };
+        var (two, three) = (new[] { "own-0", "own-1" }, new[] { "own-0", "own-1", "own-2" });
+        var owners = Set(new("own", "eu", SetRole.Owners) { Size = 2 }, "old ready", "old ready", "old ready");
+        var set = Assert.IsType<Step.Run>(OwnerPlanner.Next(owners, With(new(three, null, true)), Nothing));
+        Assert.Equal("region shard set eu --owners own-0,own-1", set.Line);
+        Assert.EndsWith("--new", OwnerPlanner.Next(owners, View(3), Nothing)!.Text, StringComparison.Ordinal);
+
+        HashSet<string> done = [set.Key!];
+        Assert.Equal(set, OwnerPlanner.Next(owners, With(new(three, two, true)), done));
+        Assert.Equal("running qs region shard cancel eu", OwnerPlanner.Next(owners, With(new(two, three, true)), done)!.Text);
+        Assert.IsType<Step.Wait>(OwnerPlanner.Next(owners, View(3), done));
+        Assert.Equal(new Step.Scale("own", 2), OwnerPlanner.Next(owners, With(new(two, null, true)), done));
+
+        Assert.IsType<Step.Replace>(Assert.Single(RolloutPlanner.Next([owners], With(new(two, null, HasAllCopies: true)))));
+        Assert.IsType<Step.Wait>(Assert.Single(RolloutPlanner.Next([owners], With(new(two, null, HasAllCopies: false)))));
+    }
+
+    [Fact]
+    public void Only_nodes_that_were_scaled_away_are_retired()
+    {
+        var region = Region("ready", "ready");
+        List<Step> PlanWithout(string node) => Planner.Next([region], new() { Absent = [node] }, ["us"], Nothing);
+        Assert.Equal("running qs node retire eu-2", Assert.Single(PlanWithout("eu-2")).Text);
+        Assert.Equal("running qs node retire us-0", Assert.Single(PlanWithout("us-0")).Text);
+        Assert.All(new[] { "eu-1", "eu-west-2", "eu-02", "ap-5" }, node => Assert.Empty(PlanWithout(node)));
+    }
+
+    private static List<Step> Plan(ClusterView view, params NodeSet[] sets) => Planner.Next(sets, view, [], Nothing);
+
+    private static string Only(ClusterView view, params NodeSet[] sets) => Assert.Single(Plan(view, sets)).Text;
+
+    private static ClusterView View(int members) => new() { Leader = "hub-0", Members = Hub(members).Spec.FirstNodes(members) };
+
+    private static NodeSet Hub(int size, params string[] pods) => Set(new("hub", "hub", SetRole.Hub) { Size = size }, pods);
+
+    private static NodeSet Region(params string[] pods) => Set(new("eu", "eu", SetRole.Replicas), pods);
+
+    private static NodeSet Set(SetSpec spec, params string[] pods) =>
+        new(spec, pods.Length, [.. pods.Select((state, ordinal) => PodOf(spec.NodeAt(ordinal), state.Split(' ')))]) { MinReady = MinReady };
+
+    private static Pod PodOf(string name, string[] state) => new(name, $"uid of {name}")
+    {
+        IsOutdated = state[0] == "old",
+        IsRunning = state[^1] != "stopped",
+        ReadyFor = state[^1] switch { "ready" => MinReady, "fresh" => MinReady / 2, _ => null },
+    };
+}
