@@ -46,6 +46,8 @@ nodes:
   # Kubernetes refuses to change these two for existing nodes.
   storage: 16Gi
   storageClass: ""
+  # A larger size than storage, to which the operator enlarges all volumes.
+  growTo: ""
   # Keys of docs/configuration.md, such as "Retention:MaxAge": 3d.
   settings: {}
   # More environment variables, as in a container.

@@ -65,6 +65,17 @@ internal sealed class KubernetesApi(IKubernetes client, string space)
     public Task<V1PersistentVolumeClaim> CreateAsync(V1PersistentVolumeClaim claim, CancellationToken cancellation) =>
         client.CoreV1.CreateNamespacedPersistentVolumeClaimAsync(claim, space, cancellationToken: cancellation);
 
+    /// <summary>Does nothing if the claim has no volume yet, or asks for as much already.</summary>
+    public async Task EnlargeAsync(string name, string size, CancellationToken cancellation)
+    {
+        if (await FindClaimAsync(name, cancellation) is { Status.Phase: "Bound" } claim
+            && claim.Spec.Resources.Requests["storage"].ToDecimal() < new ResourceQuantity(size).ToDecimal())
+        {
+            var patch = new V1Patch(new { spec = new { resources = new { requests = new { storage = size } } } }, V1Patch.PatchType.MergePatch);
+            await client.CoreV1.PatchNamespacedPersistentVolumeClaimAsync(patch, name, space, cancellationToken: cancellation);
+        }
+    }
+
     public Task<V1Job?> FindJobAsync(string name, CancellationToken cancellation) =>
         OrNullAsync(client.BatchV1.ReadNamespacedJobAsync(name, space, cancellationToken: cancellation));
 

@@ -80,6 +80,7 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
             await TryAsync(lines, () => _certificates.KeepAsync(sets, mayStartHub: restore.IsSettled, cancellation), cancellation);
         }
 
+        await TryAsync(lines, () => EnlargeVolumesAsync(sets, cancellation), cancellation);
         if (sets.Find(set => set.Spec.Role == SetRole.Hub) is { IsCurrent: true } hub)
         {
             lines.AddRange(await restore.StepAsync(hub, cancellation) is { } progress ? [progress] : []);
@@ -97,6 +98,17 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         foreach (var step in Planner.Next(sets, view, formerSets, _commands.Succeeded()))
         {
             await TryAsync(lines, async () => lines.Add(await ExecuteAsync(step, cancellation)), cancellation);
+        }
+    }
+
+    private async Task EnlargeVolumesAsync(List<NodeSet> sets, CancellationToken cancellation)
+    {
+        foreach (var set in sets)
+        {
+            for (var ordinal = 0; set.Spec.GrowTo is { } size && ordinal < Math.Max(set.Replicas, set.Spec.Size); ordinal++)
+            {
+                await api.EnlargeAsync(set.Spec.ClaimAt(ordinal), size, cancellation);
+            }
         }
     }
 

@@ -71,10 +71,15 @@ internal sealed record SetSpec(string Name, string Region, SetRole Role)
 
     public ShardSpec? Shards { get; init; }
 
+    /// <summary>The least size of its volumes, such as <c>64Gi</c>; null if they stay as they were made.</summary>
+    public string? GrowTo { get; init; }
+
     /// <summary>Names and addresses in the certificates of its nodes.</summary>
     public IReadOnlyList<string> Hosts { get; init; } = [];
 
     public string NodeAt(int ordinal) => $"{Name}-{ordinal}";
+
+    public string ClaimAt(int ordinal) => $"data-{NodeAt(ordinal)}";
 
     public List<string> FirstNodes(int count) => [.. Enumerable.Range(0, count).Select(NodeAt)];
 

@@ -10,6 +10,9 @@ sets:
     region: {{ .region | quote }}
     role: {{ .role }}
     size: {{ .size | default 0 | int }}
+    {{- with .node.growTo }}
+    growTo: {{ . | quote }}
+    {{- end }}
     {{- with .shards }}
     shards: {{ toJson . }}
     {{- end }}

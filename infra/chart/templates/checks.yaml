@@ -96,7 +96,7 @@
   {{- $volume := printf "%s %s" .node.storage .node.storageClass | trim }}
   {{- $before := dig "metadata" "annotations" "quicksilver-orleans/volume" $volume $existing }}
   {{- if ne $before $volume }}
-    {{- fail (printf "Kubernetes cannot change the volumes of %s from '%s' to '%s'. See 'Change the size' in docs/kubernetes.md." .name $before $volume) }}
+    {{- fail (printf "Kubernetes cannot change the volumes of %s from '%s' to '%s'. To enlarge them, set growTo." .name $before $volume) }}
   {{- end }}
   {{- range $key, $_ := .node.settings }}
     {{- if regexMatch "^(?i)(role|nodeid|region|datadirectory|address|upstreams|hub:members|security:certificate|ports:.*)$" $key }}

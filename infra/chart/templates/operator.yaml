@@ -36,9 +36,10 @@ rules:
   - { apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: {{ toJson $sets }} }
   - { apiGroups: [apps], resources: [statefulsets/scale], verbs: [patch], resourceNames: {{ toJson $sets }} }
   - { apiGroups: [apps], resources: [deployments], verbs: [get], resourceNames: [{{ $name }}] }
+  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, patch] }
   {{- if .Values.hub.enabled }}
   # For a restore.
-  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, create] }
+  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [create] }
   - { apiGroups: [batch], resources: [jobs], verbs: [get, create, delete] }
   {{- end }}
 ---

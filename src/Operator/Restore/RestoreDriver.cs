@@ -111,7 +111,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
             return $"it cannot be cancelled any more, and needs the backup again. Set restore.name to {attempt.Name}";
         }
 
-        var claim = await api.FindClaimAsync(ClaimOf(hub, 0), cancellation) ?? await CreateClaimAsync(hub, cancellation);
+        var claim = await api.FindClaimAsync(hub.ClaimAt(0), cancellation) ?? await CreateClaimAsync(hub, cancellation);
         if (claim.DeletionTimestamp() is not null)
         {
             await _jobs.DeleteAsync("fetch", cancellation);
@@ -149,7 +149,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
         for (var ordinal = 0; ordinal < MaxHubMembers; ordinal++)
         {
             var step = $"switch-{ordinal}";
-            var claim = await api.FindClaimAsync(ClaimOf(hub, ordinal), cancellation);
+            var claim = await api.FindClaimAsync(hub.ClaimAt(ordinal), cancellation);
             var isUsable = claim is { Status.Phase: "Bound" } && claim.DeletionTimestamp() is null;
             if (ordinal == 0 && (!isUsable || claim!.Uid() != attempt.Claim))
             {
@@ -194,14 +194,12 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
     private async Task<V1PersistentVolumeClaim> CreateClaimAsync(SetSpec hub, CancellationToken cancellation)
     {
         var set = await api.FindSetAsync(hub.Name, cancellation) ?? throw new OperatorException($"The StatefulSet {hub.Name} is gone.");
-        var metadata = new V1ObjectMeta { Name = ClaimOf(hub, 0), Labels = set.Spec.Selector.MatchLabels };
+        var metadata = new V1ObjectMeta { Name = hub.ClaimAt(0), Labels = set.Spec.Selector.MatchLabels };
         return await api.CreateAsync(new V1PersistentVolumeClaim { Metadata = metadata, Spec = set.Spec.VolumeClaimTemplates[0].Spec }, cancellation);
     }
 
     private Task SaveAsync(Attempt attempt, CancellationToken cancellation) =>
         state.WriteAsync([(CurrentKey, $"{attempt.Name} {attempt.Id} {attempt.Phase} {attempt.Claim}")], cancellation);
-
-    private static string ClaimOf(SetSpec hub, int ordinal) => $"data-{hub.NodeAt(ordinal)}";
 
     private static string OutcomeKey(string name) => $"restore.{name}";
 }

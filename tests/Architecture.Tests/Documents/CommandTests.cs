@@ -136,7 +136,13 @@ public sealed class CommandTests
         ["kubectl apply -k infra/kubernetes/azure/hub"] = "Manifests_have_only_known_fields_and_settings_and_a_certificate_for_each_node",
         ["infra/kubernetes/hub/rollout.sh"] = "Script_waits_for_a_member_that_is_down_and_then_replaces_one_at_a_time",
         ["az deployment sub create --name quicksilver --location westeurope --template-file infra/azure/main.bicep --parameters administrators=GROUP"] = "Bicep_has_nothing_to_say_of_the_deployment",
-        ["helm install NAME infra/chart --set image.repository=R --set image.tag=T"] = "Needs a cluster: see docs/kubernetes.md for what ran.",
+        ["helm install NAME infra/chart --set image.repository=R --set image.tag=T"] = "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
+        ["helm install store infra/chart --set image.repository=registry.example.com/quicksilver --set image.tag=0.3.0 --wait"] =
+            "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
+        ["helm upgrade store infra/chart --reset-then-reuse-values --set image.tag=TAG --wait --timeout 30m"] =
+            "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
+        ["helm upgrade store infra/chart --reuse-values --set restore.name=first"] =
+            "A_restore_harms_nothing_unless_the_backup_is_good_and_the_data_outlives_the_release",
         ["infra/local/cluster.sh up"] = "The_documented_commands_start_a_cluster_restart_a_node_and_stop_it",
         ["infra/local/cluster.sh restart hub-1"] = "The_documented_commands_start_a_cluster_restart_a_node_and_stop_it",
         ["infra/local/cluster.sh up --sharded eu"] = "Sharded_option_starts_a_region_of_three_owners_and_an_edge",

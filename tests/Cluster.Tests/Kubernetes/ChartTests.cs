@@ -134,8 +134,10 @@ public sealed class ChartTests
         var value = new string('v', 200);
         await store.QsAsync("put", KubeLoad.Keyspace, "divided", value);
 
-        // It shrinks and replaces its pods in one upgrade.
-        await store.OneAtATimeAsync(() => store.UpgradeAsync("regions.local.owners=2", "regions.local.settings.Scrub:Every=2d"));
+        // Three changes in one upgrade. Nothing here can enlarge a disk, so only its claim grows.
+        await cluster.KubectlAsync("patch", "storageclass/local", "-p", """{"allowVolumeExpansion":true}""");
+        await store.OneAtATimeAsync(() => store.UpgradeAsync("regions.local.owners=2", "regions.local.settings.Scrub:Every=2d", "hub.growTo=20Gi"));
+        Assert.Equal("20Gi", await store.KubectlAsync("get", "pvc/data-store-hub-0", "-o", "jsonpath={.spec.resources.requests.storage}"));
         await store.HealthyAsync();
         Assert.Equal(["store-hub-0", "store-local-0", "store-local-owner-0", "store-local-owner-1"], (await store.PodsAsync(".metadata.uid")).Keys);
         Assert.Contains("2 copies on store-local-owner-0, store-local-owner-1.", await store.QsAsync("region", "shard", "status", "local"), StringComparison.Ordinal);
