@@ -19,7 +19,7 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
     private static readonly TimeSpan RoundLimit = TimeSpan.FromMinutes(2);
 
     private readonly SetObserver _sets = new(spec, api, time);
-    private readonly ClusterObserver _cluster = new(certificate, time);
+    private readonly ClusterObserver _cluster = new(spec, certificate, time);
     private readonly CertificateKeeper? _certificates = spec.Tls is null ? null : new(spec, spec.Tls, api, certificate, Log, time);
     private readonly CommandRunner _commands = new(certificate, Log, time);
     private readonly TcpListener _ready = TcpListener.Create(ReadyPort);
@@ -144,9 +144,9 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         {
             lines.Add(e.Message);
         }
-        catch (Exception e) when (e is HttpRequestException or IOException || (e is OperationCanceledException && !stop.IsCancellationRequested))
+        catch (Exception e) when (e is not OutOfMemoryException && !stop.IsCancellationRequested)
         {
-            lines.Add($"A call has failed, and is tried again: {e.Message}");
+            lines.Add($"A step has failed, and is tried again: {e.Message}");
         }
     }
 

@@ -29,6 +29,9 @@ internal sealed record Spec(string Name, IReadOnlyList<SetSpec> Sets)
     /// <summary>Null if the operator makes no certificates. It cannot reach the nodes then, and only replaces outdated pods.</summary>
     public TlsSpec? Tls { get; init; }
 
+    /// <summary>Gateways towards a hub that is in another release.</summary>
+    public IReadOnlyList<string> Upstreams { get; init; } = [];
+
     /// <summary>A Secret that gets the dashboard's first user, if it does not exist.</summary>
     public string? DashboardUsers { get; init; }
 

@@ -12,7 +12,7 @@ namespace Quicksilver.Architecture.Tests;
 public sealed class ChartRenderingTests
 {
     private const string Everything = "regions.ap.owners=3,regions.ap.edges=2,regions.ap.edge.storage=4Gi,dashboard.enabled=true,"
-        + "backup.enabled=true,backup.url=s3://b/p,restore.name=1,restore.at=5,hub.external.domain=example.com,tls.applications={shop}";
+        + "backup.enabled=true,backup.url=s3://b/p,restore.name=first,restore.at=5,hub.external.domain=example.com,tls.applications={shop}";
 
     private const string OtherKinds = "podMonitor.enabled=true,prometheusRule.enabled=true,tls.certManager.issuerRef.name=company";
 
@@ -58,6 +58,7 @@ public sealed class ChartRenderingTests
     [Theory]
     [InlineData("image.repository=", "Set image.repository")]
     [InlineData("hub.members=2", "must be one of 1, 3, 5")]
+    [InlineData("hub.members=null", "missing property 'members'")]
     [InlineData("hub.member=3", "additional properties 'member' not allowed")]
     [InlineData("regions.EU.replicas=1", "lowercase letters")]
     [InlineData("regions.eu.owners=1", "2 copies need at least 2 owners")]

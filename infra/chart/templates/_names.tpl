@@ -54,6 +54,13 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 {{- end }}
 
+{{/* Helm removes a null only where the chart has a default. */}}
+{{- define "quicksilver.withoutNulls" -}}
+{{- $kept := dict }}
+{{- range $key, $value := . }}{{ if not (kindIs "invalid" $value) }}{{ $_ := set $kept $key $value }}{{ end }}{{ end }}
+{{- toYaml $kept }}
+{{- end }}
+
 {{/* The StatefulSets, as a list. Each has its values of `nodes` as "node". */}}
 {{- define "quicksilver.sets" -}}
 {{- $prefix := include "quicksilver.prefix" . }}
@@ -63,7 +70,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
   {{- $sets = append $sets (dict "name" (print $prefix "hub") "region" "hub" "role" "hub" "size" .Values.hub.members "node" $node) }}
 {{- end }}
 {{- range $name, $region := .Values.regions }}
-  {{- $region = $region | default dict }}
+  {{- $region = include "quicksilver.withoutNulls" $region | fromYaml }}
   {{- if dig "enabled" true $region }}
     {{- $own := omit $region "enabled" "replicas" "owners" "edges" "edge" "shards" "upstreams" }}
     {{- $node := mergeOverwrite (deepCopy $.Values.nodes) $own }}

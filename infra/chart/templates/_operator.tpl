@@ -57,13 +57,15 @@ tls:
 {{- if and .Values.dashboard.enabled (not .Values.dashboard.usersSecret) }}
 dashboardUsers: {{ $prefix }}dashboard-users
 {{- end }}
-{{- if .Values.hub.enabled }}
+{{- if not .Values.hub.enabled }}
+upstreams: {{ (include "quicksilver.sets" . | fromYamlArray | first).upstreams | splitList "," | toJson }}
+{{- else }}
 restorePod: {{- include "quicksilver.backupPod" (list . list false) | nindent 2 }}
 {{- with .Values.restore }}
 {{- if .name }}
 {{- $options := .copy | ternary (list "--copy") list }}
 {{- if .at }}{{ $options = concat $options (list "--at" (include "quicksilver.text" .at)) }}{{ end }}
-restore: { name: {{ include "quicksilver.text" .name | quote }}, options: {{ toJson $options }} }
+restore: { name: {{ .name | quote }}, options: {{ toJson $options }} }
 {{- end }}
 {{- end }}
 {{- end }}

@@ -47,7 +47,12 @@ spec:
   serviceAccountName: {{ $prefix }}backup
   automountServiceAccountToken: false
   restartPolicy: Never
-  {{- include "quicksilver.pod" (list . (include "quicksilver.sets" . | fromYamlArray | first).node) | nindent 2 }}
+  {{- $hub := (include "quicksilver.sets" . | fromYamlArray | first).node }}
+  {{- include "quicksilver.pod" (list . $hub) | nindent 2 }}
+  {{- with $hub.affinity.nodeAffinity }}
+  # A restore may be the first user of a member's volume, and so decides where that is.
+  affinity: { nodeAffinity: {{ toJson . }} }
+  {{- end }}
   containers:
     - name: {{ $connects | ternary "backup" "restore" }}
       {{- include "quicksilver.container" (list . $backup.resources) | nindent 6 }}

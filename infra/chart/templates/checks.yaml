@@ -51,7 +51,7 @@
 {{- end }}
 
 {{- range $name, $region := .Values.regions }}
-{{- $region = $region | default dict }}
+{{- $region = include "quicksilver.withoutNulls" $region | fromYaml }}
 {{- if dig "enabled" true $region }}
   {{- $at := print "regions." $name }}
   {{- if or (not (regexMatch "^[a-z]([-a-z0-9]*[a-z0-9])?$" $name)) (gt (len (print $prefix $name)) 46) }}
@@ -60,6 +60,11 @@
   {{- if regexMatch "^(hub|operator|dashboard|hub-[0-9])$|-(owner|gateway|http)$" $name }}
     {{- fail (printf "%s: the chart uses this name for something else. Choose another one." $at) }}
   {{- end }}
+  {{- if has $name (list "true" "false") }}
+    {{- fail "YAML reads the name of a region, such as no or on, as true or false. Put it in quotes." }}
+  {{- end }}
+  {{- $present := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $prefix $name)) | int }}
+  {{- $presentOwners := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $prefix $name "-owner")) }}
   {{- if not (or $.Values.hub.enabled $region.upstreams) }}
     {{- fail (printf "Without a hub, set %s.upstreams to the gateways of its members, or %s.enabled to false." $at $at) }}
   {{- end }}
@@ -76,18 +81,21 @@
     {{- if gt $owners (mul $copies (dig "count" 32 $shards)) }}
       {{- fail (printf "%s has more owners than copies of shards. Raise shards.count." $at) }}
     {{- end }}
+    {{- if and $owners (not $presentOwners) (lt (int $region.edges) $present) }}
+      {{- fail (printf "%s: its %d nodes must serve until the owners have the values. Set edges to %d for now." $at $present $present) }}
+    {{- end }}
     {{- if not (or $owners $region.edges) }}
       {{- fail (printf "%s has no owners, so its edges get all values. Set edges to at least 1." $at) }}
     {{- end }}
   {{- else if or (hasKey $region "edges") (hasKey $region "edge") (hasKey $region "shards") }}
     {{- fail (printf "%s: edges and shards need owners." $at) }}
-  {{- else if dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $prefix $name "-owner")) }}
+  {{- else if $presentOwners }}
     {{- fail (printf "%s still has owners, and only they have its values. Set owners to 0 first, and wait until they are gone." $at) }}
   {{- end }}
 {{- end }}
 {{- end }}
 
-{{- /* What cannot change in an existing installation. A tool that only renders the chart does not get these two checks. */}}
+{{- /* A rollback, and a tool that only renders the chart, get none of the checks that look at the cluster. */}}
 {{- range $sets }}
   {{- $existing := lookup "apps/v1" "StatefulSet" $.Release.Namespace .name }}
   {{- if and (eq .role "hub") (eq (int .size) 1) (gt (dig "spec" "replicas" 0 $existing | int) 1) }}

@@ -12,7 +12,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .name }}
+  name: {{ .name | quote }}
   namespace: {{ $.Release.Namespace | quote }}
   labels: {{- include "quicksilver.labels" $ | nindent 4 }}
 spec:
@@ -26,14 +26,14 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .name }}
+  name: {{ .name | quote }}
   namespace: {{ $.Release.Namespace | quote }}
   labels: {{- include "quicksilver.labels" $ | nindent 4 }}
   annotations:
     quicksilver-orleans/revision: {{ $revision | quote }}
     quicksilver-orleans/volume: {{ printf "%s %s" .node.storage .node.storageClass | trim | quote }}
 spec:
-  serviceName: {{ .name }}
+  serviceName: {{ .name | quote }}
   {{- if eq .role "replicas" }}
   replicas: {{ .replicas | int }}
   {{- else }}

@@ -32,7 +32,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .name }}
+  name: {{ .name | quote }}
   namespace: {{ $.Release.Namespace | quote }}
   labels: {{- include "quicksilver.labels" $ | nindent 4 }}
 spec:

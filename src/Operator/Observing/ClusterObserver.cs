@@ -8,7 +8,7 @@ namespace Quicksilver.Operator;
 
 /// <summary>Asks the nodes for their status, as <c>qs status</c> does, over connections that stay open.</summary>
 /// <param name="certificate">Path of the operator's own.</param>
-internal sealed class ClusterObserver(string certificate, TimeProvider time) : IAsyncDisposable
+internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvider time) : IAsyncDisposable
 {
     private const int GatewayPort = 30000;
 
@@ -20,12 +20,14 @@ internal sealed class ClusterObserver(string certificate, TimeProvider time) : I
 
     public async Task<ClusterView> ReadAsync(IReadOnlyList<NodeSet> sets, CancellationToken cancellation)
     {
-        List<string> gateways =
+        // Without a usable authority, the operator has no certificate.
+        List<string> gateways = !File.Exists(certificate) ? [] :
         [
             .. from set in sets.OrderBy(set => set.Spec.Role != SetRole.Hub)
                let ready = set.Pods.Where(pod => pod is { IsReady: true, Address: not null })
                from pod in set.Spec.Role == SetRole.Hub ? ready : ready.Take(1)
                select new IPEndPoint(IPAddress.Parse(pod.Address!), GatewayPort).ToString(),
+            .. spec.Upstreams,
         ];
         if (!gateways.SequenceEqual(Gateways))
         {

@@ -33,15 +33,16 @@ internal static class HubPlanner
                 : new Step.Wait($"{joining.Name} to start, so that it can join the hub");
         }
 
+        // Also if it has one member so far: a second one may be about to get its vote.
+        if (spec.Size <= 1 && hub.Replicas > 1)
+        {
+            return new Step.Refuse("A hub cannot be reduced to one member, and the others cannot restart. Set hub.members to 3 or 5 now.");
+        }
+
         // Invariant: a pod is scaled away only after its node has lost its vote.
         if (members.Where(member => spec.OrdinalOf(member) >= spec.Size).MaxBy(spec.OrdinalOf) is not { } leaving)
         {
             return hub.Replicas > spec.Size ? new Step.Scale(spec.Name, spec.Size) : null;
-        }
-
-        if (spec.Size == 1)
-        {
-            return new Step.Refuse($"The hub has {members.Count} members, and cannot be reduced to one. Set hub.members to 3 or 5.");
         }
 
         return wanted.TrueForAll(pod => pod.IsReady)

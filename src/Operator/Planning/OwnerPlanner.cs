@@ -3,9 +3,10 @@ namespace Quicksilver.Operator;
 /// <summary>Makes the owners of a region's shards those that the values name.</summary>
 internal static class OwnerPlanner
 {
+    /// <param name="edges">The other pods of the region.</param>
     /// <param name="succeeded">The keys of commands that have succeeded.</param>
     /// <returns>Null if the owners are as wanted.</returns>
-    public static Step? Next(NodeSet owners, ClusterView view, IReadOnlySet<string> succeeded)
+    public static Step? Next(NodeSet owners, IReadOnlyList<Pod> edges, ClusterView view, IReadOnlySet<string> succeeded)
     {
         var (spec, region) = (owners.Spec, owners.Spec.Region);
         if (owners.Replicas < spec.Size)
@@ -26,13 +27,18 @@ internal static class OwnerPlanner
             return owners.Replicas == 0 ? null : new Step.Wait($"a node of region {region} to answer");
         }
 
-        if (shards.NextOwners is { } next && !wanted.SetEquals(next))
+        if (shards.NextOwners is { } next)
         {
-            return new Step.Run(region, $"region shard cancel {region}");
+            return new Step.Run(region, $"region shard {(wanted.SetEquals(next) ? "resume" : "cancel")} {region}");
+        }
+
+        if (spec.Size == 0 && owners.Replicas > 0 && (edges.Count == 0 || edges.Any(pod => !pod.IsReady)))
+        {
+            return new Step.Wait($"the edges of region {region} to be ready before its last owners go");
         }
 
         // The command has more options than the status shows, so it runs once in any case. It changes nothing if all is as it asks.
-        if (shards.NextOwners is not null || !wanted.SetEquals(shards.Owners) || (spec.Size > 0 && !succeeded.Contains(set)))
+        if (!wanted.SetEquals(shards.Owners) || (spec.Size > 0 && !succeeded.Contains(set)))
         {
             if (!owners.Wanted.All(pod => pod.IsReady))
             {

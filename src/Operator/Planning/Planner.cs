@@ -9,29 +9,36 @@ internal static class Planner
     /// <returns>Nothing if all is as the spec says.</returns>
     public static List<Step> Next(IReadOnlyList<NodeSet> sets, ClusterView? view, IEnumerable<string> formerSets, IReadOnlySet<string> succeeded)
     {
-        if (sets.FirstOrDefault(set => !set.IsCurrent) is { } changing)
-        {
-            return [new Step.Wait($"the change of the StatefulSet {changing.Spec.Name}")];
-        }
-
+        List<Step> rollout = sets.FirstOrDefault(set => !set.IsCurrent) is { } changing
+            ? [new Step.Wait($"the change of the StatefulSet {changing.Spec.Name}")]
+            : RolloutPlanner.Next(sets, view);
         if (view is null)
         {
-            return RolloutPlanner.Next(sets, view);
+            return rollout;
         }
 
-        var changes = sets.Select(set => set.Spec.Role switch
+        List<SetSpec> former = [.. formerSets.Select(name => new SetSpec(name, "", SetRole.Replicas))];
+        List<Pod> EdgesOf(string region) =>
+            [.. sets.Where(set => set.Spec.Role == SetRole.Replicas && set.Spec.Region == region).SelectMany(set => set.Wanted)];
+        var changes = sets.Where(set => set.IsCurrent).Select(set => set.Spec.Role switch
         {
             SetRole.Hub => HubPlanner.Next(set, view, succeeded),
-            SetRole.Owners => OwnerPlanner.Next(set, view, succeeded),
-            _ => null,
+            SetRole.Owners => OwnerPlanner.Next(set, EdgesOf(set.Spec.Region), view, succeeded),
+            _ => Unshard(set.Spec.Region, view, former),
         });
-        return [.. changes.Append(Retire(sets, view, formerSets)).OfType<Step>(), .. RolloutPlanner.Next(sets, view)];
+        return [.. changes.Append(Retire(sets, view, former)).OfType<Step>(), .. rollout];
     }
 
+    /// <summary>A rollback can remove the owners at once. The other nodes then fetch all values from their upstream.</summary>
+    private static Step.Run? Unshard(string region, ClusterView view, List<SetSpec> former) =>
+        view.Regions.GetValueOrDefault(region) is { } shards && shards.Owners.Any(owner => former.Exists(set => set.OrdinalOf(owner) is not null))
+            ? new(region, $"region shard {(shards.NextOwners is [_, ..] ? "cancel" : "off")} {region}")
+            : null;
+
     /// <summary>A node that was scaled away would be a problem in <c>qs status</c> for ever.</summary>
-    private static Step.Run? Retire(IReadOnlyList<NodeSet> sets, ClusterView view, IEnumerable<string> formerSets)
+    private static Step.Run? Retire(IReadOnlyList<NodeSet> sets, ClusterView view, List<SetSpec> former)
     {
-        List<NodeSet> all = [.. sets, .. formerSets.Select(name => new NodeSet(new(name, "", SetRole.Replicas), 0, []))];
+        List<NodeSet> all = [.. sets, .. former.Select(set => new NodeSet(set, 0, []))];
         bool IsGone(string node) => all.Exists(set => set.Spec.OrdinalOf(node) >= Math.Max(set.Replicas, set.Spec.Size)
             && !set.Pods.Any(pod => pod.Name == node));
         return view.Absent.FirstOrDefault(IsGone) is { } gone ? new("", $"node retire {gone}") : null;

@@ -15,7 +15,7 @@ internal static class RolloutPlanner
             .OrderBy(one => (one.Set.Spec.Role, one.Pod.Name == view?.Leader, -one.Set.Spec.OrdinalOf(one.Pod.Name))).ToList();
 
         // Otherwise a wrong image or setting could not be taken back.
-        if (outdated.FindAll(one => IsUseless(one.Pod, one.Set)) is [_, ..] useless)
+        if (outdated.FindAll(one => IsUseless(one.Pod, one.Set.Spec, sets)) is [_, ..] useless)
         {
             return [.. useless.Select(one => new Step.Replace(one.Pod))];
         }
@@ -43,8 +43,8 @@ internal static class RolloutPlanner
     }
 
     /// <summary>A hub member that is not ready may still vote, and an owner may still supply values to the nodes that are.</summary>
-    private static bool IsUseless(Pod pod, NodeSet set) =>
-        !pod.IsReady && (!pod.IsRunning || set.Spec.Role == SetRole.Replicas || !set.Pods.Any(other => other.IsReady));
+    private static bool IsUseless(Pod pod, SetSpec spec, IReadOnlyList<NodeSet> sets) => !pod.IsReady && (!pod.IsRunning
+        || spec.Role == SetRole.Replicas || !sets.Any(set => set.Spec.Region == spec.Region && set.Pods.Any(other => other.IsReady)));
 
     /// <summary>What readiness does not tell; null if a node of this set may stop.</summary>
     private static string? Obstacle(NodeSet set, ClusterView view)

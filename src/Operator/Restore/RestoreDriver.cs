@@ -17,7 +17,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
     /// <summary>Kubernetes replaces it with the variable of that name, so a secret in the URL stays in the pod of the Job.</summary>
     private const string Backup = "$(RESTORE_FROM)";
 
-    private readonly RestoreJobs _jobs = new(spec, api);
+    private readonly RestoreJobs _jobs = new(spec, api, time);
 
     private enum Phase
     {
@@ -93,7 +93,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
 
     private async Task<string> VerifyAsync(Attempt attempt, CancellationToken cancellation)
     {
-        string[] command = ["/qs/qs", "backup", "verify", Backup, "--timeout", "60", .. spec.Restore!.Options.Where(option => option == "--exact")];
+        string[] command = ["/qs/qs", "backup", "verify", Backup, "--timeout", "60"];
         var job = await _jobs.RunAsync("verify", attempt.Id, null, command, cancellation);
         return await AfterAsync(job, "verifying the backup", attempt, attempt with { Phase = Phase.Fetching }, cancellation);
     }

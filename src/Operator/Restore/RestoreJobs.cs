@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using k8s;
 using k8s.Models;
 
@@ -12,18 +14,22 @@ internal sealed record JobState(bool HasSucceeded, bool HasFailed, string? Detai
 }
 
 /// <summary>Runs the steps of a restore as Jobs. Only their pods have the credentials of the backup.</summary>
-internal sealed class RestoreJobs(Spec spec, KubernetesApi api)
+internal sealed class RestoreJobs(Spec spec, KubernetesApi api, TimeProvider time)
 {
     public const string Volume = "/data";
 
-    /// <summary>Says which restore a Job is part of, and which volume it has.</summary>
+    /// <summary>Says which restore a Job is part of, and which volume, command and values it has.</summary>
     private const string WorkAnnotation = "quicksilver-orleans/work";
+
+    /// <summary>A Job whose pod cannot start never fails by itself. It would run whenever somebody mends the cause, perhaps weeks later.</summary>
+    private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(15);
 
     /// <summary>Starts the Job if it does not exist, and returns how it stands.</summary>
     /// <param name="claim">Is mounted at <see cref="Volume"/>; null for none.</param>
     public async Task<JobState> RunAsync(string step, string id, V1PersistentVolumeClaim? claim, string[] command, CancellationToken cancellation)
     {
-        var (name, work) = (NameOf(step), $"{id} {claim?.Uid()}");
+        var values = SHA256.HashData(Encoding.UTF8.GetBytes($"{string.Join(' ', command)} {spec.RestorePod?.GetRawText()}"));
+        var (name, work) = (NameOf(step), $"{id} {claim?.Uid()} {Convert.ToHexString(values)}");
         if (await api.FindJobAsync(name, cancellation) is not { } job)
         {
             var owner = await api.ReferToDeploymentAsync(spec.Name, cancellation);
@@ -46,7 +52,9 @@ internal sealed class RestoreJobs(Spec spec, KubernetesApi api)
         bool Is(string type) => job.Status?.Conditions?.Any(condition => condition.Type == type && condition.Status == "True") == true;
         var pods = await api.ListPodsAsync(job.Spec.Selector.MatchLabels, cancellation);
         var newest = pods.MaxBy(pod => pod.CreationTimestamp());
-        return new(Is("Complete"), Is("Failed"), newest is null || newest.Status?.Phase == "Succeeded" ? null : PodTrouble.Of(newest));
+        var isStuck = !Is("Complete") && newest?.Status?.Phase is null or "Pending"
+            && time.GetUtcNow().UtcDateTime - (newest?.CreationTimestamp() ?? job.CreationTimestamp()) > StartLimit;
+        return new(Is("Complete"), Is("Failed") || isStuck, newest is null || newest.Status?.Phase == "Succeeded" ? null : PodTrouble.Of(newest));
     }
 
     public Task DeleteAsync(string step, CancellationToken cancellation) => api.DeleteJobAsync(NameOf(step), cancellation);

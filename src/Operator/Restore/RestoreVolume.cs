@@ -7,16 +7,18 @@ namespace Quicksilver.Operator;
 /// <param name="id">Of this attempt.</param>
 internal sealed class RestoreVolume(string volume, string id)
 {
-    private const string FetchedPrefix = "fetched-";
+    /// <summary>The name of an archive, so that <c>qs</c> can list and delete what a cancelled restore has left.</summary>
+    private const string FetchedPrefix = "set-aside-fetched-";
 
     private string Data => Path.Combine(volume, "node");
 
-    private string Fetched => Path.Combine(volume, FetchedPrefix + id);
+    private string Fetched => Path.Combine(Data, FetchedPrefix + id);
 
     /// <summary>Copies the backup beside the node's data, which it does not touch. Returns the exit code of <c>qs restore</c>.</summary>
     public async Task<int> FetchAsync(string backup, string[] options, Stream output, TextWriter errors)
     {
-        foreach (var cancelled in Directory.GetDirectories(volume, $"{FetchedPrefix}*").Where(directory => directory != Fetched))
+        PrivateFiles.CreateDirectory(Data);
+        foreach (var cancelled in Directory.GetDirectories(Data, $"{FetchedPrefix}*").Where(directory => directory != Fetched))
         {
             Directory.Delete(cancelled, recursive: true);
         }
@@ -45,7 +47,8 @@ internal sealed class RestoreVolume(string volume, string id)
         }
 
         MoveOrCreate(Data, aside);
-        MoveOrCreate(Fetched, Data);
+        MoveOrCreate(Path.Combine(aside, FetchedPrefix + id), Data);
+        DurableNames.FlushStrictly(aside);
         Directory.Move(aside, archive);
         DurableNames.FlushStrictly(Data);
         DurableNames.FlushStrictly(volume);

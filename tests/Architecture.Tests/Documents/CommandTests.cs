@@ -141,7 +141,7 @@ public sealed class CommandTests
             "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
         ["helm upgrade store infra/chart --reset-then-reuse-values --set image.tag=TAG --wait --timeout 30m"] =
             "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
-        ["helm upgrade store infra/chart --reuse-values --set restore.name=first"] =
+        ["helm upgrade store infra/chart --reuse-values --set restore.name=first,restore.at=,restore.url="] =
             "A_restore_harms_nothing_unless_the_backup_is_good_and_the_data_outlives_the_release",
         ["infra/local/cluster.sh up"] = "The_documented_commands_start_a_cluster_restart_a_node_and_stop_it",
         ["infra/local/cluster.sh restart hub-1"] = "The_documented_commands_start_a_cluster_restart_a_node_and_stop_it",

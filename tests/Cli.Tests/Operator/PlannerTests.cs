@@ -51,7 +51,7 @@ public sealed class PlannerTests
     }
 
     [Fact]
-    public void Nothing_is_done_while_an_upgrade_is_half_applied() => Assert.Equal(
+    public void No_pod_is_replaced_while_an_upgrade_is_half_applied() => Assert.Equal(
         "waiting for the change of the StatefulSet eu",
         Only(View(3), Hub(3, "old ready", "old ready", "old ready"), Region("ready") with { IsCurrent = false }));
 
@@ -93,18 +93,29 @@ public sealed class PlannerTests
         ClusterView With(ShardView shards) => View(3) with { Regions = new Dictionary<string, ShardView> { ["eu"] = shards } };
         var (two, three) = (new[] { "own-0", "own-1" }, new[] { "own-0", "own-1", "own-2" });
         var owners = Set(new("own", "eu", SetRole.Owners) { Size = 2 }, "old ready", "old ready", "old ready");
-        var set = Assert.IsType<Step.Run>(OwnerPlanner.Next(owners, With(new(three, null, true)), Nothing));
+        var set = Assert.IsType<Step.Run>(OwnerPlanner.Next(owners, [], With(new(three, null, true)), Nothing));
         Assert.Equal("region shard set eu --owners own-0,own-1", set.Line);
-        Assert.EndsWith("--new", OwnerPlanner.Next(owners, View(3), Nothing)!.Text, StringComparison.Ordinal);
+        Assert.EndsWith("--new", OwnerPlanner.Next(owners, [], View(3), Nothing)!.Text, StringComparison.Ordinal);
 
         HashSet<string> done = [set.Key!];
-        Assert.Equal(set, OwnerPlanner.Next(owners, With(new(three, two, true)), done));
-        Assert.Equal("running qs region shard cancel eu", OwnerPlanner.Next(owners, With(new(two, three, true)), done)!.Text);
-        Assert.IsType<Step.Wait>(OwnerPlanner.Next(owners, View(3), done));
-        Assert.Equal(new Step.Scale("own", 2), OwnerPlanner.Next(owners, With(new(two, null, true)), done));
+        Assert.Equal("running qs region shard resume eu", OwnerPlanner.Next(owners, [], With(new(three, two, true)), done)!.Text);
+        Assert.Equal("running qs region shard cancel eu", OwnerPlanner.Next(owners, [], With(new(two, three, true)), done)!.Text);
+        Assert.IsType<Step.Wait>(OwnerPlanner.Next(owners, [], View(3), done));
+        Assert.Equal(new Step.Scale("own", 2), OwnerPlanner.Next(owners, [], With(new(two, null, true)), done));
 
         Assert.IsType<Step.Replace>(Assert.Single(RolloutPlanner.Next([owners], With(new(two, null, HasAllCopies: true)))));
         Assert.IsType<Step.Wait>(Assert.Single(RolloutPlanner.Next([owners], With(new(two, null, HasAllCopies: false)))));
+    }
+
+    [Fact]
+    public void The_last_owners_go_only_after_ready_edges_have_all_values_or_these_fetch_them_after_a_rollback()
+    {
+        var view = new ClusterView { Regions = new Dictionary<string, ShardView> { ["eu"] = new(["own-0", "own-1"], null, true) } };
+        var owners = Set(new("own", "eu", SetRole.Owners), "ready", "ready");
+        Assert.All(Plan(view, owners, Region("ready", "unready")), step => Assert.IsType<Step.Wait>(step));
+        Assert.Equal("running qs region shard off eu", Only(view, owners, Region("ready")));
+        Assert.Equal("running qs region shard off eu", Assert.Single(Planner.Next([Region("ready")], view, ["own"], Nothing)).Text);
+        Assert.Empty(Plan(view, Region("ready")));
     }
 
     [Fact]

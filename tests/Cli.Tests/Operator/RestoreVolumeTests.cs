@@ -11,11 +11,11 @@ public sealed class RestoreVolumeTests : IDisposable
     public void Dispose() => _volume.Dispose();
 
     [Theory]
-    [InlineData("node/old fetched-7/new", "node/new node/set-aside-restore-7/old")]
-    [InlineData("set-aside-restore-7/old fetched-7/new", "node/new node/set-aside-restore-7/old")]
+    [InlineData("node/old node/set-aside-fetched-7/new", "node/new node/set-aside-restore-7/old")]
+    [InlineData("set-aside-restore-7/old set-aside-restore-7/set-aside-fetched-7/new", "node/new node/set-aside-restore-7/old")]
     [InlineData("set-aside-restore-7/old node/new", "node/new node/set-aside-restore-7/old")]
     [InlineData("node/old", "node/set-aside-restore-7/old")]
-    [InlineData("fetched-7/new", "node/new")]
+    [InlineData("node/set-aside-fetched-7/new", "node/new")]
     public void The_switch_keeps_the_old_data_and_can_be_repeated(string before, string after)
     {
         Write(before);
@@ -29,7 +29,7 @@ public sealed class RestoreVolumeTests : IDisposable
     [Fact]
     public async Task A_fetch_that_fails_leaves_only_the_old_data()
     {
-        Write("node/old fetched-6/cancelled");
+        Write("node/old node/set-aside-fetched-6/cancelled");
         Assert.NotEqual(ExitCodes.Ok, await new RestoreVolume(_volume.Path, "7").FetchAsync(_volume.Sub("missing"), [], Stream.Null, TextWriter.Null));
         Assert.Equal("node/old", Read());
     }
