@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Quicksilver.Model;
 using Quicksilver.Testing.Hosts;
 
 namespace Quicksilver.Testing.Kubernetes;
@@ -152,7 +153,9 @@ public sealed class KubeCluster : IAsyncDisposable
         using var data = JsonDocument.Parse(await KubectlAsync("-n", space, "get", "secret", secret, "-o", "jsonpath={.data}"));
         foreach (var item in data.RootElement.EnumerateObject())
         {
-            await File.WriteAllBytesAsync(Path.Combine(directory, item.Name), item.Value.GetBytesFromBase64(), _stop);
+            // A key that others can read is refused.
+            await using var file = PrivateFiles.Open(Path.Combine(directory, item.Name), new() { Mode = FileMode.Create, Access = FileAccess.Write });
+            await file.WriteAsync(item.Value.GetBytesFromBase64(), _stop);
         }
 
         return directory;
