@@ -15,9 +15,6 @@ namespace Quicksilver.Hosting;
 /// <summary>What works below the silo of a node: its runtime in the role of a hub member or a replica, its peers, and what the grains get of them.</summary>
 internal sealed class NodeEngines : IAsyncDisposable
 {
-    /// <summary>How long an empty replica waits to learn of its neighbours.</summary>
-    private static readonly TimeSpan NeighboursLimit = TimeSpan.FromSeconds(2);
-
     private readonly DataDirectory _directory;
     private readonly Downstreams _downstreams;
     private readonly NodeRuntime _runtime;
@@ -94,8 +91,9 @@ internal sealed class NodeEngines : IAsyncDisposable
             {
                 store = NodeRuntime.OpenStore(settings.ToRuntime(), directory);
                 peers = new(settings, store, registration, hub: null, time, loggers);
-                var neighbours = new Neighbours(
-                    () => peers.Directory.Sources, gateway => engines?._downstreams.Log.IsPulledBy(gateway) == true, new OwnerLinks(peers.Links));
+                var relays = peers.Relays!;
+                bool IsDownstream(string gateway) => engines?._downstreams.Log.IsPulledBy(gateway) == true && !relays.HasLeft(gateway);
+                var neighbours = new Neighbours(() => relays.Sources, IsDownstream, new OwnerLinks(peers.Links)) { FirstCopy = relays };
                 role = new ReplicaRole(settings.ToRuntime(), store, neighbours, time, loggers);
             }
 
@@ -159,7 +157,7 @@ internal sealed class NodeEngines : IAsyncDisposable
     }
 
     /// <summary>Begins to cut the log, and to look after the peers; a replica begins to pull.</summary>
-    public async Task StartWorkAsync(CancellationToken cancellation)
+    public void StartWork()
     {
         if (_registration is { } table)
         {
@@ -171,12 +169,6 @@ internal sealed class NodeEngines : IAsyncDisposable
         {
             _runtime.Meter.CreateObservableGauge(
                 "quicksilver.certificate.expires", () => (_transport.Current.Expires - _time.GetUtcNow()).TotalSeconds, unit: "s", description: "Time until the node's certificate expires.");
-        }
-
-        if (Node.Role == NodeRole.Replica && _registration is not null && Node.Store.Progress.Cluster.IsNone)
-        {
-            // A neighbour has the state near at hand.
-            await ((Task)_registration.FirstAttempt).WaitAsync(NeighboursLimit, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         Peers.Start(() => _runtime.Role.Upstream);

@@ -132,15 +132,9 @@ public sealed partial class NodeHost : IAsyncDisposable
                 await silo.StartAsync(cancellation);
                 registration?.Register(silo);
                 await app.StartAsync(cancellation);
-                if (registration is not null && settings.Role == NodeRole.Replica && engines.Node.Store.Progress.Cluster.IsNone)
-                {
-                    // Otherwise each node of a new region would copy from the hub, and not only its relays.
-                    await registration.FirstRow.WaitAsync(NodeRegistration.Period, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                }
-
                 await starting.DisposeAsync();
                 starting = null;
-                await engines.StartWorkAsync(cancellation);
+                engines.StartWork();
                 return new(settings, engines, silo, app, registration, time, loggers);
             }
             catch

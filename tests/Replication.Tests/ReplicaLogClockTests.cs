@@ -33,6 +33,14 @@ public sealed class ReplicaLogClockTests : IDisposable
     private LogTime Hub => _hub.Store.Progress.LogTime;
 
     [Fact]
+    public void A_neighbour_that_restarted_without_the_hub_is_not_silent_although_it_does_not_know_the_time()
+    {
+        var clock = new ReplicaLogClock(_hub.Store, _time);
+        clock.Hear(LogTime.None, _hub.Store.Progress.Position.Revision, _time.GetTimestamp());
+        Assert.Equal<(TimeSpan?, LogTime)>((TimeSpan.Zero, LogTime.None), (clock.Silence, clock.Now));
+    }
+
+    [Fact]
     public void A_replica_that_started_again_does_not_know_the_time_until_it_has_heard_it()
     {
         using (var replica = new ReplicaStore(_directory.Sub("replica")))

@@ -57,7 +57,7 @@ public sealed record NodeSettings
     /// <summary>Replica only: gateways to pull from and to send writes to, in order of preference.</summary>
     public IReadOnlyList<string> Upstreams { get; init; } = [];
 
-    /// <summary>The membership table in which the nodes of a region find each other; null for none. A hub needs one only beside nodes of version 0.1.</summary>
+    /// <summary>A membership table that the nodes share; null for none. It is needed only beside nodes of version 0.1.</summary>
     public MembershipStore? Membership { get; init; }
 
     /// <summary>Replica: when a source is left for another.</summary>

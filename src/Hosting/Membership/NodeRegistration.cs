@@ -51,7 +51,6 @@ internal sealed partial class NodeRegistration(
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource<Exception?> _firstAttempt = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _firstRow = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _loop = Task.CompletedTask;
     private MembershipConnection? _connection;
     private volatile IRegisteredNode? _node;
@@ -70,9 +69,6 @@ internal sealed partial class NodeRegistration(
 
     /// <summary>For how long the store has not answered; null while it does.</summary>
     public TimeSpan? AwayFor => _outage is { IsReported: true } outage ? time.GetElapsedTime(outage.Since) : null;
-
-    /// <summary>Completes after the first attempt to write this node's row. <see cref="View"/> then has the nodes that wrote theirs before.</summary>
-    public Task FirstRow => _firstRow.Task;
 
     /// <summary>True if a node is known to run version 0.1. While the store is away, it may have been upgraded.</summary>
     public bool IsOlder(NodeId node) => AwayFor is null && _view?.IsOlder(node) == true;
@@ -94,11 +90,6 @@ internal sealed partial class NodeRegistration(
         {
             var hasRow = _node is not null;
             await StepAsync(_stop.Token);
-            if (hasRow)
-            {
-                _firstRow.TrySetResult();
-            }
-
             var pause = _outage is null ? Period : 2 * Period;
             var next = hasRow ? Task.Delay(pause, time, _stop.Token) : _registered.Task.WaitAsync(pause, time, _stop.Token);
             await next.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -32,6 +32,7 @@ internal sealed class NodePeers : IAsyncDisposable
         Directory = new(settings, store, Roster, table, hub);
         Links = new(settings, store, Directory, time, loggers);
         _exchange = new(Roster, store, time);
+        Relays = hub is null ? new(settings, store, Directory, Links, _exchange, time) : null;
     }
 
     public NodeRoster Roster { get; }
@@ -39,6 +40,9 @@ internal sealed class NodePeers : IAsyncDisposable
     public PeerDirectory Directory { get; }
 
     public PeerLinks Links { get; }
+
+    /// <summary>Null in a hub.</summary>
+    public RegionRelays? Relays { get; }
 
     /// <param name="upstream">The session with the node that this one replicates from; null while there is none.</param>
     public void Start(Func<LinkSession?> upstream) => _loop = RunAsync(upstream);
@@ -60,6 +64,7 @@ internal sealed class NodePeers : IAsyncDisposable
                 checking = checking.IsCompleted ? _locator.CheckTableAsync(_store, _stop.Token) : checking;
             }
 
+            Relays?.Refresh(hasUpstream: upstream() is not null, _stop.Token);
             Links.CloseUnused();
             foreach (var peer in Links.Connected)
             {
@@ -74,7 +79,7 @@ internal sealed class NodePeers : IAsyncDisposable
             await Task.Delay(Period, _time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await Task.WhenAll(checking, _exchange.Idle).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(checking, _exchange.Idle, Relays?.Idle ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public async ValueTask DisposeAsync()

@@ -27,28 +27,10 @@ internal sealed class PeerDirectory(NodeSettings settings, NodeStore store, Node
         .OrderBy(node => node.Value, StringComparer.Ordinal),
     ];
 
-    /// <summary>
-    /// The nodes of the region that this one may replicate from. None without a membership store, which alone says who runs; until the store has answered once,
-    /// all that were there before.
-    /// </summary>
-    public IReadOnlyList<RegionPeer> Neighbours =>
-        table is null ? []
-        : table.View is null ? [.. Known.Select(entry => new RegionPeer(entry.Node, entry.LocalGateway))]
-        : [.. Listed.DistinctBy(node => node.Node).Select(node => new RegionPeer(node.Node, node.Gateway))];
-
-    /// <summary>
-    /// The gateways that a replica may pull from, best first. A sharded region must get level while it is cut off, because its nodes need each other's values.
-    /// So there every known node is a last resort, also without a membership store.
-    /// </summary>
-    public IReadOnlyList<string> Sources
-    {
-        get
-        {
-            var (owners, neighbours) = (store.Shards.Recent.Table.Current.Nodes.ToHashSet(), Neighbours);
-            var sources = RelayTopology.Of(settings.NodeId, neighbours, settings.Upstreams, settings.Relays, store.Progress.Cluster.IsNone, owners);
-            return owners.Count == 0 ? sources : [.. sources.Union(Known.ExceptBy(neighbours.Select(other => other.Node), entry => entry.Node).Select(entry => entry.LocalGateway))];
-        }
-    }
+    /// <summary>The other nodes of the region, running or not: those of the roster, and those that the membership table lists.</summary>
+    public IEnumerable<KnownPeer> Neighbours => Listed.Select(node => new KnownPeer(node.Node, node.Gateway, IsListed: true))
+        .Concat(Known.Select(entry => new KnownPeer(entry.Node, entry.LocalGateway)))
+        .DistinctBy(other => other.Node);
 
     private IEnumerable<RosterEntry> Known => roster.Entries.Where(entry => entry.IsExpected && entry.Region == settings.Region && entry.Node != settings.NodeId);
 
@@ -72,10 +54,18 @@ internal sealed class PeerDirectory(NodeSettings settings, NodeStore store, Node
         return table?.AwayFor is null ? listed?.Gateway ?? known : known ?? listed?.Gateway;
     }
 
-    /// <summary>Asks a hub member where its gateway is now. Null if it does not answer or has other data, and in a region.</summary>
+    /// <summary>
+    /// Where a peer may be that is not at its last known gateway, or null. A hub member is asked. A node of a region may have an advertised
+    /// name that has followed it: so pods find each other that have all moved while the hub is unreachable.
+    /// </summary>
     public async Task<string?> LocateAsync(NodeId node, CancellationToken cancellation)
     {
-        if (hub is not var (members, locator) || members.Agreed.Members.FirstOrDefault(member => member.Node == node) is not { } member
+        if (hub is not var (members, locator))
+        {
+            return Known.FirstOrDefault(entry => entry.Node == node)?.Gateway;
+        }
+
+        if (members.Agreed.Members.FirstOrDefault(member => member.Node == node) is not { } member
             || await locator.AskAsync(member, cancellation) is not { } card)
         {
             return null;

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
+using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;
@@ -17,6 +18,9 @@ internal sealed class RosterExchange(NodeRoster roster, NodeStore store, TimePro
 
     private static readonly TimeSpan RetryPeriod = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Questions to an upstream that has no data yet.</summary>
+    private const int MaxIntroductions = 10;
 
     /// <summary>By the grains of a connection, so that a new connection starts again.</summary>
     private readonly ConditionalWeakTable<IGrainFactory, Sent> _sent = [];
@@ -38,21 +42,48 @@ internal sealed class RosterExchange(NodeRoster roster, NodeStore store, TimePro
             return;
         }
 
-        var call = ExchangeAsync(partner, entries, stop);
+        var call = ExchangeAsync(partner, store.Progress.Cluster, entries, stop);
         _sent.AddOrUpdate(partner, new(entries, time.GetTimestamp(), call));
         _running.RemoveAll(running => running.IsCompleted);
         _running.Add(call);
+    }
+
+    /// <summary>
+    /// For a node without data: enters it in the roster of its upstream, and learns of its region. Of two nodes that do so at one upstream,
+    /// the later one learns of the earlier one. Does not throw, and may be called beside <see cref="Offer"/>.
+    /// </summary>
+    public async Task IntroduceAsync(LinkSession upstream, CancellationToken stop)
+    {
+        try
+        {
+            for (var attempt = 0; attempt < MaxIntroductions && upstream.HasRoster(); attempt++)
+            {
+                var cluster = (await upstream.Node.PingAsync().AsTask().WaitOrAbandonAsync(CallTimeout, time, stop)).Cluster;
+                if (!cluster.IsNone)
+                {
+                    await ExchangeAsync(upstream.Grains, cluster, roster.Entries, stop);
+                    return;
+                }
+
+                // A new hub opens its gateways just before it has a cluster id.
+                await Task.Delay(RetryPeriod / MaxIntroductions, time, stop);
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The node then copies by itself.
+        }
     }
 
     private bool IsDue(Sent last, IReadOnlyList<RosterEntry> entries) =>
         last.Call.IsCompletedSuccessfully
         && (last.Call.GetAwaiter().GetResult() ? last.Entries != entries || time.GetElapsedTime(last.At) > IdlePeriod : time.GetElapsedTime(last.At) > RetryPeriod);
 
-    private async Task<bool> ExchangeAsync(IGrainFactory partner, IReadOnlyList<RosterEntry> entries, CancellationToken stop)
+    private async Task<bool> ExchangeAsync(
+        IGrainFactory partner, ClusterUuid cluster, IReadOnlyList<RosterEntry> entries, CancellationToken stop)
     {
         try
         {
-            var cluster = store.Progress.Cluster;
             roster.Merge(cluster, await partner.GetGrain<IRosterGrain>(0).Exchange(cluster, [.. entries]).WaitOrAbandonAsync(CallTimeout, time, stop));
             return true;
         }

@@ -35,8 +35,8 @@ internal sealed class ReplicaRole : INodeRole
         _clock = new(store, time);
         _steering = new(neighbours.Upstreams, neighbours.IsDownstream, time, loggers.CreateLogger<PullSteering>());
         _link = new(
-            settings.NodeId, settings.Link with { Gateways = settings.Upstreams }, neighbours.Upstreams,
-            neighbours.IsDownstream, store, settings.Sources, NewRandom(), time, loggers);
+            settings.NodeId, settings.Link with { Gateways = settings.Upstreams }, neighbours, store, settings.Sources, NewRandom(), time,
+            loggers);
         _replicator = new(
             new(settings.NodeId, settings.Region, settings.Gateway), store, _link, _clock, new(), NewRandom(), time,
             loggers.CreateLogger<Replicator>(), settings.Keyspaces);
@@ -148,6 +148,7 @@ internal sealed class ReplicaRole : INodeRole
             _ when _steering.Paused is { } pause => (NodeCondition.Paused, $"paused {SteeringText.ByAndUntil(pause)}"),
             PullState.Pulling => (NodeCondition.Pulling, "pulling"),
             PullState.Bootstrapping => (NodeCondition.Bootstrapping, "bootstrapping"),
+            PullState.Disconnected when _link.Awaited is { } node => (NodeCondition.Bootstrapping, $"bootstrapping: waiting for {node}"),
             PullState.Disconnected => (NodeCondition.Disconnected, $"disconnected: {Diagnosis.InShort(_link.Trouble)}"),
             _ when status.Trouble is { } trouble => (NodeCondition.Retrying, $"retrying: {Diagnosis.InShort(trouble)}"),
             _ => (NodeCondition.Connecting, "connecting"),

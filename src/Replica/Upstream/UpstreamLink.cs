@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
 
@@ -21,21 +22,29 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
+    private readonly HashSet<string> _upstreams;
+    private readonly IFirstCopy? _firstCopy;
     private SessionMerger? _merger;
+    private bool _hasTriedNeighbours;
 
-    /// <param name="candidates">The gateways of all sources as they are known now, best first.</param>
-    /// <param name="isDownstream">True for the gateway of a node that pulls from this one.</param>
+    /// <param name="options">Its gateways are the configured upstreams; any other source is a neighbour.</param>
     public UpstreamLink(
-        NodeId self, GatewayLinkOptions options, Func<IReadOnlyList<string>> candidates, Func<string, bool> isDownstream, NodeStore store,
-        SourceOptions sources, Random random, TimeProvider time, ILoggerFactory loggers)
+        NodeId self, GatewayLinkOptions options, Neighbours neighbours, NodeStore store, SourceOptions sources, Random random,
+        TimeProvider time, ILoggerFactory loggers)
     {
+        GatewayLink.Checked(options, time, loggers);
+        _upstreams = [.. options.Gateways.Select(gateway => GatewayAddress.Parse(gateway).ToString())];
+        _firstCopy = neighbours.FirstCopy;
         _cluster = () => store.Progress.Cluster;
         History = new(store.Fence, time);
         _retryPeriod = options.RetryPeriod;
         _time = time;
         _logger = loggers.CreateLogger<UpstreamLink>();
-        _policy = new(self, candidates, store.Fence, _cluster, new(sources, random), time) { IsDownstream = isDownstream };
-        _link = new(GatewayLink.Checked(options, time, loggers), _policy, new GatewayDialer(options, time, loggers), time, loggers);
+        _policy = new(self, neighbours.Upstreams, store.Fence, _cluster, new(sources, random), time, IsNeighbour)
+        {
+            IsDownstream = neighbours.IsDownstream,
+        };
+        _link = new(options, _policy, new GatewayDialer(options, time, loggers), time, loggers);
         _writes = new(_link, options, time, loggers, _cluster) { Newest = () => store.Fence.Newest };
     }
 
@@ -49,6 +58,9 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
 
     /// <summary>For how long the session has been there; null while the link is down.</summary>
     public TimeSpan? ConnectedFor => _link.Current is null ? null : _policy.ConnectedFor;
+
+    /// <inheritdoc cref="IFirstCopy.Awaited"/>
+    public NodeId? Awaited => _firstCopy?.Awaited;
 
     /// <summary>Why the link is down, for people.</summary>
     public string Trouble => _link.Trouble;
@@ -105,13 +117,13 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
             try
             {
                 session = await _link.ConnectAsync(TimeSpan.FromMinutes(1), cancellation).ConfigureAwait(false);
-                if (!DropIfExcluded(session))
+                if (!await DropForNeighbourAsync(session, cancellation).ConfigureAwait(false) && !DropIfExcluded(session))
                 {
                     return new(
                         new GrainLogSource(session), new GrainSnapshotSource(session), session.Hello.Node, session.Gateway, session.Lost);
                 }
 
-                // It was being opened when the pin came.
+                // The link notices in a moment that the session was dropped.
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(session.Lost, cancellation);
                 await Task.Delay(_retryPeriod, _time, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 cancellation.ThrowIfCancellationRequested();
@@ -132,6 +144,30 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
                 await Task.Delay(Backoff.Jittered(_retryPeriod), _time, cancellation).ConfigureAwait(false);
             }
         }
+    }
+
+    private bool IsNeighbour(string gateway) => !_upstreams.Contains(gateway);
+
+    /// <summary>
+    /// Before the first copy over the WAN: true if the session was given up, because a neighbour has data. Only once, since that neighbour
+    /// may fail. The session serves forwarded reads while this waits.
+    /// </summary>
+    private async Task<bool> DropForNeighbourAsync(LinkSession session, CancellationToken cancellation)
+    {
+        if (_firstCopy is null || _hasTriedNeighbours || !_cluster().IsNone || IsNeighbour(session.Gateway))
+        {
+            return false;
+        }
+
+        _hasTriedNeighbours = await _firstCopy.FindNeighbourAsync(session, cancellation).ConfigureAwait(false);
+        cancellation.ThrowIfCancellationRequested();
+        if (_hasTriedNeighbours)
+        {
+            _policy.ForgiveNeighbours();
+            _link.Drop(session);
+        }
+
+        return _hasTriedNeighbours || session.Lost.IsCancellationRequested;
     }
 
     /// <inheritdoc/>

@@ -8,13 +8,14 @@ namespace Quicksilver.Hosting;
 
 /// <summary>Lets <see cref="UpstreamChooser"/> decide for the link of a replica. Safe for concurrent use: the replica says at any time what it hears.</summary>
 internal sealed class UpstreamPolicy(
-    NodeId self, Func<IReadOnlyList<string>> candidates, HistoryFence fence, Func<ClusterUuid> cluster, SourceSelector choice, TimeProvider time)
+    NodeId self, Func<IReadOnlyList<string>> candidates, HistoryFence fence, Func<ClusterUuid> cluster, SourceSelector choice, TimeProvider time,
+    Func<string, bool>? isNeighbour = null)
     : GatewayPolicy(candidates, time)
 {
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
-    private readonly UpstreamChooser _chooser = new(self, choice);
+    private readonly UpstreamChooser _chooser = new(self, choice, isNeighbour);
     private TimeSpan _connectedAt;
     private LinkSession? _session;
 
@@ -56,6 +57,9 @@ internal sealed class UpstreamPolicy(
 
     /// <inheritdoc/>
     public override void OnLost() => Locked(() => _chooser.OnLost(Now));
+
+    /// <inheritdoc cref="UpstreamChooser.ForgiveNeighbours"/>
+    public void ForgiveNeighbours() => Locked(() => _chooser.ForgiveNeighbours(Gateways));
 
     /// <summary>Another node of the region is ahead of this one.</summary>
     public void OnBehind() => Locked(() => _chooser.OnBehind(Now));

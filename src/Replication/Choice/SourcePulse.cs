@@ -89,8 +89,11 @@ internal sealed class SourcePulse
     private int Relapses(TimeSpan now) => now - _leftSilentAt < RelapseWithin ? _relapses : 0;
 
     /// <summary>True if the source is in trouble, and another one has been in sync with a leader since that began.</summary>
-    public bool IsWorseThan(SourceDescription other, NodeId self, TimeSpan now) =>
-        Trouble(now) is { } trouble && !other.Path.Contains(self) && SourceAge.Known(other.Age) + Margin <= trouble;
+    public bool IsWorseThan(SourceDescription other, NodeId self, TimeSpan now) => WasInSyncDuring(Trouble(now), other, self);
+
+    /// <param name="trouble">For how long the current source has been in trouble; null if it is not.</param>
+    public static bool WasInSyncDuring(TimeSpan? trouble, SourceDescription other, NodeId self) =>
+        !other.Path.Contains(self) && SourceAge.Known(other.Age) + Margin <= trouble;
 
     /// <summary>The source is left because of its trouble.</summary>
     public void OnLeft(TimeSpan now)

@@ -125,6 +125,9 @@ public sealed class SourceSelector(SourceOptions options, Random random)
         }
     }
 
+    /// <inheritdoc cref="EndpointSelector.Forgive"/>
+    internal void Forgive(string source) => _selector.Forgive(source);
+
     /// <summary>A neighbour is ahead of this node, and a read has failed for it. Unless the source advances soon, it counts as stale for a while.</summary>
     internal void OnBehind(TimeSpan now) => _behindAt = now - _behindAt < 2 * options.LookPeriod + BehindAfter ? _behindAt : now;
 

@@ -22,10 +22,11 @@ internal sealed class SourceLook(string gateway, bool isHub, TimeSpan began)
 }
 
 /// <summary>
-/// All that the link of a replica decides: joins the preferences of <see cref="SourceSelector"/> with the early failover of <see cref="SourcePulse"/>.
-/// The link's policy and the simulation make the calls and do the waiting. No clock or sockets; not thread-safe.
+/// All that the link of a replica decides: joins the preferences of <see cref="SourceSelector"/> with the early failover of <see cref="SourcePulse"/>
+/// and <see cref="RelayStall"/>. The link's policy and the simulation make the calls and do the waiting. No clock or sockets; not thread-safe.
 /// </summary>
-internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
+/// <param name="isNeighbour">True for a source that is not a configured upstream, but a node of this region; null if there are none.</param>
+internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<string, bool>? isNeighbour = null)
 {
     /// <summary>Between two questions to a source that is watched.</summary>
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
@@ -33,8 +34,13 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
     /// <summary>How long another source is watched while the current one is in trouble: an election ends within it.</summary>
     private static readonly TimeSpan WatchFor = TimeSpan.FromSeconds(5);
 
+    /// <summary>The same for the successor of a stalled relay, which notices the stall when this node does.</summary>
+    private static readonly TimeSpan WatchSuccessorFor = TimeSpan.FromSeconds(3);
+
     private readonly SourcePulse _pulse = new();
+    private readonly RelayStall _stall = new();
     private bool _isAtHub;
+    private bool _isAtNeighbour;
     private bool _looksInTrouble;
 
     /// <summary>
@@ -51,8 +57,8 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
     /// <summary>Between two calls of <see cref="TakeProbes"/>.</summary>
     public TimeSpan Period => IsWatched ? Tick : TimeSpan.FromSeconds(1);
 
-    /// <summary>The age of a replica says nothing so soon, and without another source there is nothing to choose.</summary>
-    private bool IsWatched => _isAtHub && choice.Others > 0;
+    /// <summary>The age of another region says nothing so soon, and without another source there is nothing to choose.</summary>
+    private bool IsWatched => (_isAtHub || _isAtNeighbour) && choice.Others > 0;
 
     /// <summary>The sources to try now, best first.</summary>
     /// <param name="isDownstream">True for the gateway of a node that pulls from this one.</param>
@@ -65,11 +71,21 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
     /// <summary>A source was given up, or could not be used.</summary>
     public void OnLeft(string gateway, SourceFault fault, TimeSpan now) => choice.OnLeft(gateway, fault, now);
 
+    /// <summary>A neighbour has data now: that it had none does not count any more.</summary>
+    public void ForgiveNeighbours(IReadOnlyList<string> candidates)
+    {
+        foreach (var gateway in candidates.Where(IsNeighbour))
+        {
+            choice.Forgive(gateway);
+        }
+    }
+
     /// <param name="isHub">The source is a hub member.</param>
     public void OnConnected(string gateway, bool isHub, TimeSpan now)
     {
-        _isAtHub = isHub;
+        (_isAtHub, _isAtNeighbour) = (isHub, !isHub && IsNeighbour(gateway));
         _pulse.OnUp(now);
+        _stall.OnUp(now);
         choice.OnUp(gateway, now);
     }
 
@@ -87,6 +103,7 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
             choice.OnHeard(age, position, now);
             choice.SetPaused(isPaused);
             _pulse.OnPage(age, now);
+            _stall.OnHeard(age, position, now);
         }
     }
 
@@ -106,6 +123,7 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
         }
 
         _pulse.OnAnswer(seen.Age, now);
+        _stall.OnDescribed(seen, now);
         choice.OnHeard(seen.Age, seen.Position, now);
     }
 
@@ -115,6 +133,13 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
         choice.SetCandidates(candidates);
         _looksInTrouble = IsInTrouble(now) || choice.IsBehind(now);
         IReadOnlyList<string> probes = _looksInTrouble ? choice.NextLooksInTrouble(now) : choice.NextLook(now) is { } look ? [look] : [];
+        if (_isAtNeighbour && IsInTrouble(now))
+        {
+            // The neighbours behind the upstreams pull from the same relay, and there may be a hundred of them.
+            var near = candidates.TakeWhile(IsNeighbour).ToList();
+            probes = [.. probes.Where(gateway => near.Contains(gateway) || !IsNeighbour(gateway))];
+        }
+
         return [.. probes.Where(gateway => !Excludes(gateway) && !isDownstream(gateway))];
     }
 
@@ -136,16 +161,19 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
         }
 
         // Twice in a row, with a question to the current source in between: after an election, members learn of the leader one by one.
-        var isBetter = _pulse.IsWorseThan(seen, self, now);
+        var isBetter = SourcePulse.WasInSyncDuring(Trouble(now), seen, self);
         if (isBetter && look.WasBetter)
         {
-            _pulse.OnLeft(now);
+            if (_isAtHub)
+            {
+                _pulse.OnLeft(now);
+            }
+
             choice.OnFailover(look.Gateway, now);
             return true;
         }
 
-        // Only a member is worth waiting for. A replica gets its news seconds later.
-        if (!isBetter && (now >= look.Began + WatchFor || !look.IsHub))
+        if (!isBetter && now >= look.Began + WatchTimeOf(look))
         {
             return IsPreferred(look, seen, cluster, now);
         }
@@ -154,7 +182,31 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice)
         return null;
     }
 
-    private bool IsInTrouble(TimeSpan now) => IsWatched && _pulse.Trouble(now) is not null;
+    /// <summary>Only a member or the successor of a relay is worth waiting for. Any other replica gets its news seconds later.</summary>
+    private TimeSpan WatchTimeOf(SourceLook look)
+    {
+        if (look.IsHub)
+        {
+            return WatchFor;
+        }
+
+        return _isAtNeighbour && IsNeighbour(look.Gateway) ? WatchSuccessorFor : TimeSpan.Zero;
+    }
+
+    private bool IsNeighbour(string gateway) => isNeighbour?.Invoke(gateway) == true;
+
+    private bool IsInTrouble(TimeSpan now) => IsWatched && Trouble(now) is not null;
+
+    private TimeSpan? Trouble(TimeSpan now)
+    {
+        if (_isAtHub)
+        {
+            return _pulse.Trouble(now);
+        }
+
+        // A stale neighbour is left by the slower rule, for any source that has more.
+        return choice.IsStale(now) ? null : _stall.Trouble(now);
+    }
 
     /// <summary>Neither an election nor a member without a leader is a reason to fail back.</summary>
     private bool IsPreferred(SourceLook look, SourceDescription seen, ClusterUuid cluster, TimeSpan now)

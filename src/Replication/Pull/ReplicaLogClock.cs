@@ -13,6 +13,7 @@ public sealed class ReplicaLogClock(NodeStore store, TimeProvider time) : ILogCl
     private readonly Lock _gate = new();
     private Heard? _heard;
     private Mark? _level;
+    private long? _answeredAt;
 
     private sealed record Heard(LogTime LogTime, Revision Source, long At);
 
@@ -24,8 +25,17 @@ public sealed class ReplicaLogClock(NodeStore store, TimeProvider time) : ILogCl
 
     public TimeSpan? Age => Volatile.Read(ref _level) is { } level ? time.GetElapsedTime(level.At) + level.SourceAge : null;
 
-    /// <summary>Since the source last answered; null where it has never.</summary>
-    public TimeSpan? Silence => Volatile.Read(ref _heard) is { } heard ? time.GetElapsedTime(heard.At) : null;
+    /// <summary>Since the source last answered, also if it did not know the time; null if it never has.</summary>
+    public TimeSpan? Silence
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _answeredAt is { } at ? time.GetElapsedTime(at) : null;
+            }
+        }
+    }
 
     /// <summary>Revisions the source had, as it last said, that this replica does not; null where it has said nothing.</summary>
     public long? LagRevisions => Volatile.Read(ref _heard) is { } heard
@@ -40,6 +50,7 @@ public sealed class ReplicaLogClock(NodeStore store, TimeProvider time) : ILogCl
     {
         lock (_gate)
         {
+            _answeredAt = Math.Max(_answeredAt ?? at, at);
             if (logTime != LogTime.None && (_heard is not { } heard || at >= heard.At))
             {
                 Volatile.Write(ref _heard, new(logTime, source, at));

@@ -73,6 +73,54 @@ public sealed class RegionPeersTests : IDisposable
         await SurveyAsync(other, $"eu-0@{relay.Settings.GatewayText}", $"eu-1@{other.Settings.GatewayText}");
     }
 
+    [Fact(Explicit = true)]
+    public async Task Without_a_store_a_new_region_copies_once_and_its_nodes_find_each_other_at_new_addresses()
+    {
+        string[] region = ["ap-0", "ap-1", "ap-2"];
+        await using var cluster = await LiveCluster.StartAsync(Stop);
+        await using var names = new TcpProxy(Ports.Free());
+        foreach (var node in region)
+        {
+            cluster.Add(node, like: "eu");
+            cluster.Change(node, settings => settings with
+            {
+                Region = RegionName.Parse("ap"), AdvertisedGateway = node == "ap-0" ? names.Address : null,
+                Sources = new() { ReturnAfter = TimeSpan.FromSeconds(1), FirstReturnAfter = TimeSpan.FromSeconds(1) },
+            });
+        }
+
+        await using var client = cluster.Connect("hub");
+        await client.Catalog.CreateAsync("flags", cancellation: Stop);
+        await client.Keyspace("flags").PutAsync("k", new byte[100_000], cancellation: Stop);
+        await Task.WhenAll(cluster.LevelAsync("eu", Stop), cluster.LevelAsync("us", Stop));
+        var hub = cluster["hub"].Services.GetRequiredService<Replication.LogSource>();
+        var before = hub.Bytes.Raw;
+        await RestartAsync();
+        await SourcesAsync("hub ap-0 ap-0");
+        await Task.WhenAll(region.Select(node => cluster.LevelAsync(node, Stop)));
+        Assert.InRange(hub.Bytes.Raw - before, 100_000, 150_000);
+
+        // The hub tells the nodes where the others are now; without it, the advertised name of ap-0 does.
+        await RestartAsync();
+        await SourcesAsync("hub ap-0 ap-0");
+        await cluster.StopAsync("hub");
+        await RestartAsync();
+        await SurveyAsync(cluster["ap-0"], [.. region.Select(node => $"{node}@{cluster.Gateway(node)}")]);
+        await cluster.StartAsync("hub", Stop);
+        await SourcesAsync("hub ap-0 ap-0");
+
+        async Task RestartAsync()
+        {
+            await Task.WhenAll(region.Where(cluster.IsRunning).Select(cluster.StopAsync));
+            Array.ForEach(region, node => cluster.Change(node, old => old with { Ports = new(Ports.Free(), Ports.Free(), Ports.Free()) }));
+            names.Target = cluster.SettingsOf("ap-0").Ports.Gateway;
+            await Task.WhenAll(region.Select(node => Task.Run(() => cluster.StartAsync(node, Stop))));
+        }
+
+        string Sources() => string.Join(' ', region.Select(node => cluster[node].Status.Path.FirstOrDefault().Value));
+        Task SourcesAsync(string expected) => Eventually.TrueAsync(() => Sources() == expected, expected, Stop, found: Sources);
+    }
+
     [Fact]
     public async Task A_region_that_restarts_without_its_store_and_the_hub_serves_and_its_nodes_find_each_other()
     {

@@ -41,7 +41,8 @@ internal sealed class TableCluster : IAsyncDisposable
             Live.Add(NameOf(node), like: "eu");
             Live.Change(NameOf(node), settings => Prepare(settings, RegionOf(node)) with
             {
-                Upstreams = [settings.Upstreams[0]],
+                // Owner and edge both pull from the hub, so that each enters a state by itself.
+                Upstreams = [settings.Upstreams[0]], Relays = 2,
                 Keyspaces = node == Node.Partial ? ShardedCluster.Patterns("held*", "quicksilver.*") : Subscription.All,
             });
         }

@@ -10,7 +10,8 @@ namespace Quicksilver.Simulation.Replication;
 /// </summary>
 internal sealed class SimulatedUpstream(World world, SimulatedNode node)
 {
-    private readonly UpstreamChooser _chooser = new(node.Id, new(Tuning.Sources, new Random(world.Random.Next())));
+    private readonly UpstreamChooser _chooser = new(
+        node.Id, new(Tuning.Sources, new Random(world.Random.Next())), gateway => !node.Upstreams.Contains(gateway));
     private TimeSpan _began;
 
     private sealed class Link(SimulatedUpstream upstream, World world, Connection connection) : IPullLink

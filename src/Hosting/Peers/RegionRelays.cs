@@ -1,0 +1,147 @@
+using System.Collections.Concurrent;
+using Quicksilver.Client;
+using Quicksilver.Contracts;
+using Quicksilver.Grains;
+using Quicksilver.Model;
+using Quicksilver.Replica;
+using Quicksilver.Replication;
+using Quicksilver.Storage;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>
+/// Gives <see cref="RelayTopology"/> and <see cref="FirstCopyTurn"/> what the roster, the membership table and the links tell of the other
+/// nodes of this region. Safe for concurrent use.
+/// </summary>
+internal sealed class RegionRelays(
+    NodeSettings settings, NodeStore store, PeerDirectory directory, IPeerLinks links, RosterExchange exchange, TimeProvider time) : IFirstCopy
+{
+    /// <summary>Between two questions to a neighbour while it has no data, or this node no upstream.</summary>
+    private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Otherwise: only its keyspaces can change.</summary>
+    private static readonly TimeSpan Rarely = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long an answer may take, and how long the path in it counts.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    private readonly ConcurrentDictionary<NodeId, Heard> _heard = new();
+    private readonly ConcurrentDictionary<NodeId, Task> _asking = new();
+    private volatile string? _awaited;
+
+    /// <summary>Counts for as long as the link over which it came.</summary>
+    private sealed record Heard(NodeStatus Status, long At, CancellationToken Lost);
+
+    /// <summary>The gateways that this node may pull from, best first.</summary>
+    public IReadOnlyList<string> Sources => Choose().Sources;
+
+    /// <inheritdoc/>
+    public NodeId? Awaited => _awaited is { } name ? NodeId.Parse(name) : null;
+
+    /// <summary>Completes when the questions that were asked so far have ended.</summary>
+    public Task Idle => Task.WhenAll(_asking.Values);
+
+    /// <summary>True if a neighbour has just reported that it pulls from elsewhere. Its session here would hide that for seconds.</summary>
+    public bool HasLeft(string gateway) => _heard.Values.Any(heard =>
+        heard.Status is { Path: [_, ..] path } && heard.Status.Gateway == gateway && !path.Contains(settings.NodeId)
+        && time.GetElapsedTime(heard.At) < Patience);
+
+    private (IReadOnlyList<string> Sources, List<NodeId> Linked) Choose()
+    {
+        List<NodeId> linked = [];
+        var known = directory.Neighbours.Select(other => other with { CanServe = HeardOf(other.Node) is not { } heard || CanServe(heard.Status) });
+        var owners = store.Shards.Recent.Table.Current.Nodes.ToHashSet();
+        var isEmpty = store.Progress.Cluster.IsNone;
+        return (RelayTopology.Of(settings.NodeId, known, IsLinked, settings.Upstreams, settings.Relays, isEmpty, owners), linked);
+
+        bool IsLinked(NodeId node)
+        {
+            // In this order: a link is up before its first attempt has ended.
+            var isLinked = links.IsConnecting(node) || links.Current(node) is not null;
+            if (isLinked)
+            {
+                linked.Add(node);
+            }
+
+            return isLinked;
+        }
+    }
+
+    private Heard? HeardOf(NodeId node) => _heard.TryGetValue(node, out var heard) && !heard.Lost.IsCancellationRequested ? heard : null;
+
+    private bool CanServe(NodeStatus status) =>
+        !status.Cluster.IsNone && Subscription.TryCreate(status.Keyspaces, out var held, out _) && held.Covers(settings.Keyspaces);
+
+    /// <summary>Asks the linked neighbours that are due for their status. Does not wait for them. One caller at a time.</summary>
+    public void Refresh(bool hasUpstream, CancellationToken stop)
+    {
+        var linked = Choose().Linked;
+        foreach (var node in _asking.Where(asked => asked.Value.IsCompleted).Select(asked => asked.Key))
+        {
+            _asking.TryRemove(node, out _);
+        }
+
+        foreach (var node in _heard.Keys.Except(linked))
+        {
+            _heard.TryRemove(node, out _);
+        }
+
+        foreach (var node in linked.Where(node => !_asking.ContainsKey(node)))
+        {
+            var isDue = HeardOf(node) is not { } heard
+                || time.GetElapsedTime(heard.At) >= (hasUpstream && !heard.Status.Cluster.IsNone ? Rarely : Soon);
+            if (isDue && links.Current(node) is { } peer)
+            {
+                _asking[node] = AskAsync(peer, stop);
+            }
+        }
+    }
+
+    private async Task AskAsync(Peer peer, CancellationToken stop)
+    {
+        try
+        {
+            var status = await peer.Service.Describe().WaitOrAbandonAsync(Patience, time, stop);
+            _heard[peer.Node] = new(status, time.GetTimestamp(), peer.Lost);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // Whether the neighbour runs is for the heartbeat of its link to say.
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task<bool> FindNeighbourAsync(LinkSession upstream, CancellationToken cancellation)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(upstream.Lost, cancellation);
+        await exchange.IntroduceAsync(upstream, ended.Token);
+        var turn = new FirstCopyTurn(settings.NodeId, time.GetElapsedTime(0));
+        try
+        {
+            while (!ended.IsCancellationRequested)
+            {
+                var linked = Choose().Linked.ConvertAll(node => (Node: node, HeardOf(node)?.Status));
+                if (linked.Exists(other => other.Status is { } status && CanServe(status)))
+                {
+                    return true;
+                }
+
+                List<(NodeId, long?)> empty =
+                    [.. linked.Where(other => other.Status?.Cluster.IsNone != false).Select(other => (other.Node, other.Status?.Copy?.ReceivedBytes))];
+                _awaited = turn.Awaited(empty, time.GetElapsedTime(0))?.Value;
+                if (_awaited is null)
+                {
+                    break;
+                }
+
+                await Task.Delay(Soon, time, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            return false;
+        }
+        finally
+        {
+            _awaited = null;
+        }
+    }
+}
