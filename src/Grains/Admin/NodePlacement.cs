@@ -6,19 +6,32 @@ using Quicksilver.Model;
 namespace Quicksilver.Grains;
 
 /// <summary>
-/// Finds the nodes of this hub or region by name. This node and those of version 0.1 are silos of one Orleans cluster; all others are reached over links.
+/// Finds the nodes of this hub or region by name: this node, and its peers however they are reached.
 /// </summary>
 public sealed class NodeDirectory(IClusterMembershipService membership)
 {
-    /// <summary>Null if there are only silos.</summary>
+    /// <summary>This node, and the grains of its silo.</summary>
+    internal (NodeId Node, IGrainFactory Grains) Own { get; init; }
+
+    /// <summary>The peers behind gateways.</summary>
     internal IPeerLinks? Links { get; init; }
+
+    /// <summary>The peers that are silos of this node's Orleans cluster.</summary>
+    internal IPeerLinks? Silos { get; init; }
 
     /// <summary>All nodes that should answer, this one included, by name.</summary>
     internal IReadOnlyList<NodeId> Expected() => [.. Active().Select(silo => silo.Node).Union(Links?.Expected ?? []).OrderBy(node => node.Value, StringComparer.Ordinal)];
 
     /// <summary>A node that can be called without waiting for a connection, or null.</summary>
-    internal Peer? Current(NodeId node, INodeServiceClient services) =>
-        Links?.Current(node) ?? (Find(node) is { } silo ? new(node, services.On(silo)) : null);
+    internal Peer? Current(NodeId node, INodeServiceClient services)
+    {
+        if (node != Own.Node)
+        {
+            return Links?.Current(node) ?? Silos?.Current(node);
+        }
+
+        return Find(node) is { } silo ? new(node, services.On(silo), Own.Grains) : null;
+    }
 
     /// <summary>As <see cref="Current"/>, but waits for one attempt to connect.</summary>
     internal async Task<Peer?> ConnectAsync(NodeId node, INodeServiceClient services) =>

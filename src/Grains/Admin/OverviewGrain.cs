@@ -12,12 +12,12 @@ namespace Quicksilver.Grains;
 /// because it asks all below to report.
 /// </summary>
 [Reentrant, GrainType(IOverviewGrain.Type)]
+#pragma warning disable CS9113 // The released constructor has the manifests.
 public sealed class OverviewGrain(
     NodeContext node, INodeMonitor monitor, IReports reports, NodeSurvey survey, NodeDirectory nodes, INodeServiceClient services, IClusterManifestProvider manifests, TimeProvider time)
     : Grain, IOverviewGrain
+#pragma warning restore CS9113
 {
-    private static readonly GrainType Own = GrainType.Create(IOverviewGrain.Type);
-
     /// <summary>How long another node may take to send a report.</summary>
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(5);
 
@@ -114,8 +114,8 @@ public sealed class OverviewGrain(
     {
         try
         {
-            return FindEarlier(out _) is { Grains: { } grains } first
-                ? await call(grains.GetGrain<IOverviewGrain>(0)).AsTask().WaitAsync(PassTimeout, time, first.Lost)
+            return FindEarlier(out _) is { } first
+                ? await call(first.Grains.GetGrain<IOverviewGrain>(0)).AsTask().WaitAsync(PassTimeout, time, first.Lost)
                 : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -193,7 +193,7 @@ public sealed class OverviewGrain(
     {
         foreach (var other in nodes.Expected())
         {
-            if (nodes.Current(other, services) is not { } peer || (peer.Grains is null && !HasOverview(other)))
+            if (nodes.Current(other, services) is not { SendsReports: true } peer)
             {
                 continue;
             }
@@ -213,10 +213,6 @@ public sealed class OverviewGrain(
 
         return null;
     }
-
-    /// <summary>The silo of a build without this grain would write an error into its log.</summary>
-    private bool HasOverview(NodeId other) =>
-        nodes.Find(other) is { } silo && manifests.Current.Silos.TryGetValue(silo, out var manifest) && manifest.Grains.ContainsKey(Own);
 
     /// <summary>One question at a time, for all who wait for it.</summary>
     private Task AskNodesAsync(OverviewBook book)

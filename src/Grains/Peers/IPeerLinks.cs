@@ -3,9 +3,13 @@ using Quicksilver.Model;
 namespace Quicksilver.Grains;
 
 /// <summary>Another node of this hub or region that can be called now.</summary>
-/// <param name="Grains">The grains of that node; null if it is reached as a silo of this node's own Orleans cluster.</param>
+/// <param name="Grains">Leads to the grains that are placed on that node.</param>
 /// <param name="Lost">Cancelled when the link is lost. Calls in flight hang until their timeout unless they are bound to it.</param>
-internal sealed record Peer(NodeId Node, INodeService Service, IGrainFactory? Grains = null, CancellationToken Lost = default);
+internal sealed record Peer(NodeId Node, INodeService Service, IGrainFactory Grains, CancellationToken Lost = default)
+{
+    /// <summary>False if its build does not have <see cref="INodeService.SendReport"/>.</summary>
+    public bool SendsReports { get; init; } = true;
+}
 
 /// <summary>The links of a node to the other nodes of its hub or region. A link is opened when it is first used. Safe for concurrent use.</summary>
 internal interface IPeerLinks

@@ -22,12 +22,12 @@ internal static class NodeForwarding
     private static async Task ForwardAsync(IIncomingGrainCallContext call, Type contract, NodeId node)
     {
         var links = call.TargetContext.ActivationServices.GetRequiredService<IPeerLinks>();
-        if (await links.ConnectAsync(node) is not { Grains: { } grains } peer)
+        if (await links.ConnectAsync(node) is not { } peer)
         {
             throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"Node '{node}' does not respond.", WriteOutcome.NotCommitted);
         }
 
-        call.Request.SetTarget(new Target(grains.GetGrain(contract, node.Value)));
+        call.Request.SetTarget(new Target(peer.Grains.GetGrain(contract, node.Value)));
         call.Response = await call.Request.Invoke().AsTask().WaitAsync(peer.Lost);
     }
 

@@ -1,5 +1,4 @@
 using Orleans.Runtime;
-using Orleans.Serialization.Invocation;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
 
@@ -18,9 +17,6 @@ internal sealed class ExternalCallerFilter(PeerGate peers) : IIncomingGrainCallF
         "Orleans.Runtime.IAsyncEnumerableGrainExtension",
     ];
 
-    /// <summary>By this call, silos of version 0.1 pass their membership table on. This silo would take it for its own, and end if it is dead there.</summary>
-    private const string Gossip = "MembershipChangeNotification";
-
     public Task Invoke(IIncomingGrainCallContext context)
     {
         // "hosted-..." is this cluster's own co-hosted client.
@@ -32,13 +28,7 @@ internal sealed class ExternalCallerFilter(PeerGate peers) : IIncomingGrainCallF
             throw new UnauthorizedAccessException($"{type.Name} cannot be called from outside the cluster.");
         }
 
-        if (!external && context.InterfaceMethod.Name == Gossip)
-        {
-            context.Response = Response.Completed;
-            return Task.CompletedTask;
-        }
-
-        return context.Invoke();
+        return external ? context.Invoke() : GossipFilter.InvokeAsync(context);
     }
 
     internal static bool IsOpen(Type type) =>

@@ -61,7 +61,7 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
     /// <summary>Null if the member does not answer, or runs version 0.1.</summary>
     public async Task<MemberCard?> AskAsync(HubMember member, CancellationToken cancellation)
     {
-        if (table?.IsOlder(member.Node) == true)
+        if (!OlderNodes.MayBeDialled(table, member.Node))
         {
             return null;
         }

@@ -39,9 +39,6 @@ internal sealed partial class NodeRegistration(
     /// <summary>After this silence any row is marked as dead, so that it is deleted in the end. Its node revives it if it still runs.</summary>
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromHours(1);
 
-    /// <summary>The same for a row of version 0.1, which counts as running until it is dead. After the upgrade no silo is left to declare that.</summary>
-    private static readonly TimeSpan OlderAbandonedAfter = TimeSpan.FromMinutes(5);
-
     private static readonly TimeSpan KeepDeadRowsFor = TimeSpan.FromDays(1);
 
     /// <summary>Writes in one step. Each can lose against that of another node.</summary>
@@ -69,9 +66,6 @@ internal sealed partial class NodeRegistration(
 
     /// <summary>For how long the store has not answered; null while it does.</summary>
     public TimeSpan? AwayFor => _outage is { IsReported: true } outage ? time.GetElapsedTime(outage.Since) : null;
-
-    /// <summary>True if a node is known to run version 0.1. While the store is away, it may have been upgraded.</summary>
-    public bool IsOlder(NodeId node) => AwayFor is null && _view?.IsOlder(node) == true;
 
     /// <summary>Starts to read the table.</summary>
     public void Start() => _loop = RunAsync();
@@ -171,7 +165,7 @@ internal sealed partial class NodeRegistration(
             return true;
         }
 
-        if (_view!.OlderSilos.Count == 0 || own.Status != SiloStatus.Active)
+        if (!_view!.Older.RequireRejoin(own))
         {
             return await LimitAsync(table.UpdateRowAsync(own, tag, next, stop), stop);
         }
@@ -191,7 +185,7 @@ internal sealed partial class NodeRegistration(
         var silence = tracker.SilenceOf(row);
         var label = RowLabel.Of(row);
         var mayBeOwn = label is null || label.Cluster.IsNone || label.Cluster == RowLabel.Of(own)?.Cluster;
-        return silence > (label is null ? OlderAbandonedAfter : AbandonedAfter)
+        return silence > (label is null ? OlderNodes.AbandonedAfter : AbandonedAfter)
             || (row.SiloAddress.Endpoint.Equals(own.SiloAddress.Endpoint) && (mayBeOwn || silence > ReplacedAfter))
             || (row.SiloName == own.SiloName && mayBeOwn && silence > ReplacedAfter);
     }

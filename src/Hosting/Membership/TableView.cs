@@ -10,16 +10,8 @@ internal sealed record TableNode(NodeId Node, string Gateway, RowLabel? Label);
 
 /// <summary>What a node has read in the membership table. Immutable.</summary>
 /// <param name="Running">Of all clusters that share the table, and possibly with the name of this node.</param>
-/// <param name="OlderSilos">The rows of version 0.1 that are not dead.</param>
 /// <param name="Version">Of the table.</param>
-internal sealed record TableView(IReadOnlyList<TableNode> Running, IReadOnlyList<MembershipEntry> OlderSilos, int Version)
-{
-    /// <summary>The nodes of version 0.1 whose heartbeats arrive.</summary>
-    public IReadOnlyList<string> HeardOlder { get; init; } = [];
-
-    /// <summary>True if a node runs version 0.1. The row of one that was killed stays for a while beside that of its upgraded successor.</summary>
-    public bool IsOlder(NodeId node) => HeardOlder.Contains(node.Value) && !Running.Any(other => other.Node == node && other.Label is not null);
-}
+internal sealed record TableView(IReadOnlyList<TableNode> Running, OlderNodes Older, int Version);
 
 /// <summary>
 /// Follows the rows of the membership table from read to read, and says which nodes run. Silence is measured by this node's clock, from the last time that it saw
@@ -78,18 +70,14 @@ internal sealed class TableTracker(NodeId self, IPEndPoint own, TimeProvider tim
             .Select(seen => (seen.Row, Label: RowLabel.Of(seen.Row), IsHeard: !seen.IsStale && time.GetElapsedTime(seen.HeardAt) < SilentAfter))
             .ToList();
 
-        // Silos of version 0.1 declare each other dead, so the status of their rows is all that counts.
         return new(
             [
                 .. from other in others
-                   where other.Row.ProxyPort > 0 && (other.Label is null ? other.Row.Status == SiloStatus.Active : other.IsHeard)
+                   where other.Row.ProxyPort > 0 && (other.Label is null ? OlderNodes.IsRunning(other.Row) : other.IsHeard)
                    let gateway = new IPEndPoint(other.Row.SiloAddress.Endpoint.Address, other.Row.ProxyPort)
                    select new TableNode(NodeId.Parse(other.Row.SiloName), gateway.ToString(), other.Label),
             ],
-            [.. others.Where(other => other.Label is null && other.Row.SiloName != self.Value).Select(other => other.Row)],
-            table.Version.Version)
-        {
-            HeardOlder = [.. others.Where(other => other.Label is null && other.IsHeard).Select(other => other.Row.SiloName)],
-        };
+            new(self, others),
+            table.Version.Version);
     }
 }

@@ -68,7 +68,7 @@ internal sealed class NodePeers : IAsyncDisposable
             Links.CloseUnused();
             foreach (var peer in Links.Connected)
             {
-                _exchange.Offer(peer.Grains!, _stop.Token);
+                _exchange.Offer(peer.Grains, _stop.Token);
             }
 
             if (upstream() is { } session && session.HasRoster())

@@ -11,5 +11,5 @@ internal sealed class OwnerLinks(IPeerLinks links) : IRegionLinks
     public void Keep(NodeId node) => links.IsConnecting(node);
 
     public async ValueTask<(IGrainFactory Grains, CancellationToken Lost)?> ConnectAsync(NodeId node) =>
-        (links.Current(node) ?? await links.ConnectAsync(node).ConfigureAwait(false)) is { Grains: { } grains } peer ? (grains, peer.Lost) : null;
+        (links.Current(node) ?? await links.ConnectAsync(node).ConfigureAwait(false)) is { } peer ? (peer.Grains, peer.Lost) : null;
 }

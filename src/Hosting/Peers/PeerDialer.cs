@@ -46,8 +46,8 @@ internal sealed class PeerDialer(
     /// <summary>True if the peer has answered the probe of the latest attempt.</summary>
     public bool HasAnswered => _hasAnswered;
 
-    /// <summary>False for a node of version 0.1, which is called over the silo port.</summary>
-    public bool NeedsLink => !directory.IsOlder(node);
+    /// <inheritdoc cref="PeerDirectory.MayBeDialled"/>
+    public bool NeedsLink => directory.MayBeDialled(node);
 
     /// <inheritdoc/>
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)

@@ -40,8 +40,8 @@ internal sealed class PeerDirectory(NodeSettings settings, NodeStore store, Node
     private bool IsOfThisCluster(RowLabel? label) =>
         label is null || (store.Progress.Cluster is { IsNone: false } own && !label.Cluster.IsNone ? label.Cluster == own : label.Upstreams == _upstreams);
 
-    /// <summary>True if the table says that a node runs version 0.1.</summary>
-    public bool IsOlder(NodeId node) => table?.IsOlder(node) == true;
+    /// <inheritdoc cref="OlderNodes.MayBeDialled"/>
+    public bool MayBeDialled(NodeId node) => OlderNodes.MayBeDialled(table, node);
 
     /// <summary>The last known gateway of a peer, or null.</summary>
     public string? GatewayOf(NodeId node)

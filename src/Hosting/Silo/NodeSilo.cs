@@ -22,9 +22,6 @@ namespace Quicksilver.Hosting;
 /// </summary>
 internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
 {
-    /// <summary>How long a silo that is replaced may take to stop.</summary>
-    private static readonly TimeSpan ReplaceLimit = TimeSpan.FromSeconds(2);
-
     private readonly NodeSettings _settings;
     private readonly NodeEngines _engines;
     private readonly NodeRegistration? _registration;
@@ -119,7 +116,12 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
 
         // By default it has room for a million grains of other silos, which every garbage collection would look through.
         silo.Configure<GrainDirectoryOptions>(o => o.CacheSize = 1_000);
-        silo.Services.AddSingleton(provider => new NodeDirectory(provider.GetRequiredService<IClusterMembershipService>()) { Links = _engines.Peers.Links });
+        silo.Services.AddSingleton(provider => new NodeDirectory(provider.GetRequiredService<IClusterMembershipService>())
+        {
+            Own = (settings.NodeId, provider.GetRequiredService<IGrainFactory>()),
+            Links = _engines.Peers.Links,
+            Silos = ActivatorUtilities.CreateInstance<SiloPeers>(provider),
+        });
         silo.Services.AddPlacementDirector<NodePlacement, NodePlacementDirector>();
         silo.Services.AddSingleton<IPlacementStrategyResolver, LocalOverviewPlacement>();
         silo.AddGrainService<NodeService>();
@@ -149,22 +151,7 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public async Task RejoinAsync(CancellationToken cancellation)
-    {
-        try
-        {
-            using var limit = new CancellationTokenSource(ReplaceLimit, _time);
-            await StopAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await DisposeAsync();
-            await StartAsync(cancellation);
-        }
-        catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
-        {
-            // A node without a gateway must not pass for one that runs.
-            _fault.OnFatalException(exception: e);
-            throw;
-        }
-    }
+    public Task RejoinAsync(CancellationToken cancellation) => SiloRejoin.RunAsync(this, _fault, _time, cancellation);
 
     public Task StopAsync(CancellationToken cancellation) => _running?.Host.StopAsync(cancellation) ?? Task.CompletedTask;
 

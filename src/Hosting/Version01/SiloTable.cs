@@ -23,7 +23,7 @@ internal sealed class SiloTable(SiloAddress self, Func<TableView?> shared) : IMe
         {
             // Orleans lets a silo become active only if it reaches all others that it sees.
             var view = _own?.Status >= SiloStatus.Active ? shared() : null;
-            var others = view?.OlderSilos ?? [];
+            var others = view?.Older.OlderSilos ?? [];
             var shown = others.Select(row => (row.SiloAddress, row.Status)).ToHashSet();
 
             // Not below the version of the store: the grain directory holds a call back until it has the version that the caller had.
