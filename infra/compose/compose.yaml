@@ -1,0 +1,68 @@
+# For a first try: a hub of one node, the region eu and the dashboard. See docs/deployment.md.
+# There are no certificates, so the ports are published on loopback only. Every program on this machine can read and write.
+name: quicksilver
+
+x-container: &container
+  image: ${QUICKSILVER_IMAGE:-localhost/quicksilver:dev}
+  restart: unless-stopped
+  read_only: true
+  tmpfs: [/tmp]
+  cap_drop: [ALL]
+  security_opt: [no-new-privileges]
+  stop_grace_period: 30s
+
+x-settings: &settings
+  Quicksilver__DataDirectory: /data/node
+  Quicksilver__BindAddress: 0.0.0.0
+  Quicksilver__AllowInsecure: "true"
+
+x-health: &health
+  interval: 30s
+  timeout: 20s
+  start_period: 60s
+
+services:
+  hub:
+    <<: *container
+    environment:
+      <<: *settings
+      Quicksilver__Role: hub
+      Quicksilver__NodeId: hub-0
+      Quicksilver__Hub__Members: hub-0=127.0.0.1:32000
+      # The name by which eu knows it. Otherwise qs status would take that name for another node, and report it as down.
+      Quicksilver__AdvertisedGateway: hub:30000
+    ports: ["127.0.0.1:30000:30000", "127.0.0.1:8080:8080"]
+    volumes: ["hub:/data"]
+    healthcheck:
+      <<: *health
+      test: [CMD, /qs/qs, keyspace, list, --gateway, "127.0.0.1:30000"]
+
+  # A node announces its own ports, so they are the same inside and outside of its container.
+  eu:
+    <<: *container
+    environment:
+      <<: *settings
+      Quicksilver__Role: replica
+      Quicksilver__NodeId: eu-0
+      Quicksilver__Region: eu
+      Quicksilver__Upstreams: hub:30000
+      Quicksilver__Ports__Gateway: "30001"
+      Quicksilver__Ports__Http: "8081"
+    ports: ["127.0.0.1:30001:30001", "127.0.0.1:8081:8081"]
+    volumes: ["eu:/data"]
+    healthcheck:
+      <<: *health
+      test: [CMD, /qs/qs, keyspace, list, --gateway, "127.0.0.1:30001"]
+
+  # Without a certificate it listens on loopback only, which a published port cannot reach. So it uses the network of the host.
+  # Its address, with the key: docker compose logs dashboard
+  dashboard:
+    <<: *container
+    network_mode: host
+    entrypoint: [/qs/qs, dashboard, --write, --no-browser, --port, "8090"]
+    environment:
+      QUICKSILVER_GATEWAY: 127.0.0.1:30000,127.0.0.1:30001
+
+volumes:
+  hub:
+  eu:
