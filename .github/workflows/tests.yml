@@ -5,6 +5,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
@@ -47,7 +48,7 @@ jobs:
           global-json-file: global.json
       - uses: actions/setup-node@v5.0.0
         with:
-          node-version: 20.20.2
+          node-version: 24.16.0
       - uses: mamba-org/setup-micromamba@v2.0.5
         with:
           micromamba-version: 2.9.0-0

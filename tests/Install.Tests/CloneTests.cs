@@ -13,7 +13,7 @@ public sealed class CloneTests(Installation installation)
     [Fact(Explicit = true)]
     public async Task Tool_packed_from_a_clone_installs_and_works()
     {
-        await CloneAsync("tool-source");
+        await installation.CloneAsync("tool-source");
 
         // The sources were analyzed when the tests were built.
         await installation.DotnetAsync(installation.Sub("tool-source"), Stop, "pack", "src/Cli", "-o", "packages", "-p:RunAnalyzers=false");
@@ -23,19 +23,8 @@ public sealed class CloneTests(Installation installation)
     [Fact(Explicit = true)]
     public async Task Node_published_from_a_clone_starts()
     {
-        await CloneAsync("node-source");
+        await installation.CloneAsync("node-source");
         await installation.DotnetAsync(installation.Sub("node-source"), Stop, "publish", "src/Silo", "-o", "published");
         await installation.AssertStartsAsync(installation.Sub("node-source", "published", "Quicksilver.Orleans.Silo"), installation.Sub("node-source", "data"));
-    }
-
-    /// <summary>Also where the repository belongs to somebody else, from whom git does not clone by itself.</summary>
-    private async Task CloneAsync(string folder)
-    {
-        Needs.Program("git", "git");
-        Assert.SkipUnless(Path.Exists(Repository.PathOf(".git")), "This needs a clone of the repository (git clone), not an archive of it.");
-        var settings = installation.Sub($"{folder}.gitconfig");
-        await File.WriteAllTextAsync(settings, "[safe]\n\tdirectory = *\n", Stop);
-        await installation.RunAsync(
-            "env", installation.Sub(), Stop, $"GIT_CONFIG_GLOBAL={settings}", "git", "clone", "--quiet", "--depth", "1", new Uri(Repository.Root).AbsoluteUri, folder);
     }
 }

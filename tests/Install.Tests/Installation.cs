@@ -93,19 +93,31 @@ public sealed class Installation : IAsyncLifetime
     /// A package folder of its own for what is restored here, with links to everything that is restored already but an earlier build of this product:
     /// NuGet takes a package of the same version from there and does not look at a newer one.
     /// </summary>
-    public void LinkRestoredPackages()
+    public void LinkRestoredPackages(string folder = "restored")
     {
         var restored = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
             ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
-        Directory.CreateDirectory(Sub("restored"));
+        Directory.CreateDirectory(Sub(folder));
         foreach (var package in Directory.GetDirectories(restored).Where(path => !Path.GetFileName(path).StartsWith("quicksilver", StringComparison.Ordinal)))
         {
-            var link = Sub("restored", Path.GetFileName(package));
+            var link = Sub(folder, Path.GetFileName(package));
             if (!Path.Exists(link))
             {
                 Directory.CreateSymbolicLink(link, package);
             }
         }
+    }
+
+    /// <summary>Clones the repository, also if it belongs to another user, from whom git does not clone by itself.</summary>
+    public async Task CloneAsync(string folder)
+    {
+        var stop = TestContext.Current.CancellationToken;
+        Needs.Program("git", "git");
+        Assert.SkipUnless(Path.Exists(Repository.PathOf(".git")), "This needs a clone of the repository (git clone), not an archive.");
+        var settings = Sub($"{folder}.gitconfig");
+        await File.WriteAllTextAsync(settings, "[safe]\n\tdirectory = *\n", stop);
+        var origin = new Uri(Repository.Root).AbsoluteUri;
+        await RunAsync("env", Sub(), stop, $"GIT_CONFIG_GLOBAL={settings}", "git", "clone", "--quiet", "--depth", "1", origin, folder);
     }
 
     /// <summary>Runs <c>dotnet</c>; fails with what it printed.</summary>

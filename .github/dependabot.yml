@@ -1,0 +1,33 @@
+# Weekly updates. CONTRIBUTING.md says what to check before DotNext is upgraded, and how to rebuild the dashboard's bundle.
+version: 2
+updates:
+  - package-ecosystem: nuget
+    directory: /
+    schedule:
+      interval: weekly
+    groups:
+      nuget:
+        patterns: ["*"]
+        exclude-patterns: ["DotNext*"]
+        update-types: [minor, patch]
+    ignore:
+      # Orleans' provider is built for version 2.
+      - dependency-name: StackExchange.Redis
+        update-types: ["version-update:semver-major"]
+      # Version 9 and later have a fee.
+      - dependency-name: JsonSchema.Net
+        update-types: ["version-update:semver-major"]
+  - package-ecosystem: npm
+    directory: /src/Dashboard/page
+    schedule:
+      interval: weekly
+    groups:
+      npm:
+        patterns: ["*"]
+  - package-ecosystem: github-actions
+    directory: /
+    schedule:
+      interval: weekly
+    groups:
+      actions:
+        patterns: ["*"]

@@ -1,0 +1,39 @@
+# Fails if a package has an advisory, or if .NET has a newer patch than the one that is shipped. Dependabot proposes the updates.
+name: Advisories
+
+on:
+  schedule:
+    - cron: "43 5 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5.0.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v5.0.0
+        with:
+          global-json-file: global.json
+      - uses: actions/setup-node@v5.0.0
+        with:
+          node-version: 24.16.0
+      # Warnings are errors, so an advisory fails the restore, and so does an advisory database that is unreachable.
+      - name: NuGet
+        run: dotnet restore Quicksilver.Orleans.sln -p:NuGetAudit=true -p:NuGetAuditMode=all -p:NuGetAuditLevel=low
+      - name: npm
+        if: ${{ !cancelled() }}
+        working-directory: src/Dashboard/page
+        run: npm audit --package-lock-only
+      - name: .NET runtime
+        if: ${{ !cancelled() }}
+        run: infra/release/check.sh --runtime
