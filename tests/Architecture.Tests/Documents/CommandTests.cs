@@ -151,8 +151,11 @@ public sealed class CommandTests
         ["tests/Upgrade.Tests/Released/add.sh COMMIT"] = "Adds files to this repository, when a build is released.",
         ["dotnet build tests/Storage.Tests -c Release"] = "A part of what test.sh builds.",
         ["dotnet pack Quicksilver.Orleans.sln -c Release -o artifacts/packages"] = "Packages_have_documentation_symbols_and_true_metadata",
-        ["dotnet pack Quicksilver.Orleans.sln -c Release -o artifacts/packages -p:Precompile=true"] =
-            "Precompiled_tools_install_and_work_and_so_does_their_fallback",
+        ["infra/image/build.sh localhost/quicksilver:dev"] = "Needs buildah, and takes a minute.",
+        ["docker compose -f infra/compose/compose.yaml up -d"] = "Needs a container engine, and fixed ports.",
+        ["docker compose -f infra/compose/compose.yaml logs dashboard"] = "Needs a container engine, and fixed ports.",
+        ["infra/release/build.sh --trial --platforms linux-x64"] = "Archives_work_without_an_installed_runtime",
+        ["infra/release/check.sh v0.3.0"] = "Release_is_accepted_only_with_the_newest_runtime_and_on_the_commit_of_its_tag",
         ["dotnet pack src/Cli -c Release -o packages -p:Precompile=true -p:ToolPlatforms=linux-x64"] =
             "Precompiled_tools_install_and_work_and_so_does_their_fallback",
         ["QS_WRITE_GOLDEN=1 dotnet run --project tests/Architecture.Tests"] = "The_contract_is_the_one_in_the_manifest",
