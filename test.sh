@@ -18,7 +18,7 @@ packages=(publicsuffix strace curl nginx chromium-headless-shell fonts-liberatio
     protobuf-compiler protobuf-compiler-grpc libprotobuf-dev python3-grpcio python3-protobuf)
 if [ "${1:-}" = --soak ]; then
     explicit=only
-    packages+=(nftables iproute2 libfaketime redis-server postgresql buildah podman runc wine wine64)
+    packages+=(nftables iproute2 libfaketime redis-server postgresql buildah podman runc file jq unzip zip wine wine64)
     [[ "${2:-1}" =~ ^([1-9][0-9]*|full)$ ]] || usage
     [ $# -le 2 ] || usage
     if [ "${2:-}" = full ]; then unset QS_SOAK; else export QS_SOAK="${2:-1}"; fi
