@@ -117,7 +117,7 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         switch (step)
         {
             case Step.Run run:
-                return await _commands.StartAsync(run, _cluster.Gateways);
+                return await _commands.StartAsync(run, run.Subject == "hub" ? _cluster.HubGateways : _cluster.Gateways);
             case Step.Scale scale:
                 await api.ScaleAsync(scale.Set, scale.Replicas, cancellation);
                 break;

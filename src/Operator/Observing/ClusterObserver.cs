@@ -18,17 +18,20 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
     /// <summary>Of the last read: the ready hub members, then a node of each region. DNS would lag behind the pods.</summary>
     public IReadOnlyList<string> Gateways { get; private set; } = [];
 
+    /// <summary>Those of <see cref="Gateways"/> that take changes of the hub's members.</summary>
+    public IReadOnlyList<string> HubGateways { get; private set; } = [];
+
     public async Task<ClusterView> ReadAsync(IReadOnlyList<NodeSet> sets, CancellationToken cancellation)
     {
         // Without a usable authority, the operator has no certificate.
-        List<string> gateways = !File.Exists(certificate) ? [] :
-        [
-            .. from set in sets.OrderBy(set => set.Spec.Role != SetRole.Hub)
-               let ready = set.Pods.Where(pod => pod is { IsReady: true, Address: not null })
-               from pod in set.Spec.Role == SetRole.Hub ? ready : ready.Take(1)
-               select new IPEndPoint(IPAddress.Parse(pod.Address!), GatewayPort).ToString(),
-            .. spec.Upstreams,
-        ];
+        if (!File.Exists(certificate))
+        {
+            return new();
+        }
+
+        HubGateways = [.. sets.Where(set => set.Spec.Role == SetRole.Hub).SelectMany(GatewaysOf)];
+        var regions = sets.Where(set => set.Spec.Role != SetRole.Hub).SelectMany(set => GatewaysOf(set).Take(1));
+        List<string> gateways = [.. HubGateways, .. regions, .. spec.Upstreams];
         if (!gateways.SequenceEqual(Gateways))
         {
             await DisposeAsync();
@@ -46,6 +49,9 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
             return new();
         }
     }
+
+    private static IEnumerable<string> GatewaysOf(NodeSet set) => set.Pods.Where(pod => pod is { IsReady: true, Address: not null })
+        .Select(pod => new IPEndPoint(IPAddress.Parse(pod.Address!), GatewayPort).ToString());
 
     private static ClusterView ViewOf(ClusterWalk walk)
     {

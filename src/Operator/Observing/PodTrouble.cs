@@ -16,7 +16,7 @@ internal static class PodTrouble
         }
 
         var container = pod.Status?.ContainerStatuses?.FirstOrDefault();
-        if (container?.State?.Running is not null)
+        if (container?.State is { Running: not null } or { Terminated.ExitCode: 0 })
         {
             return null;
         }

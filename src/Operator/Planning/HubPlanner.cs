@@ -15,7 +15,8 @@ internal static class HubPlanner
             return new Step.Scale(spec.Name, spec.Size);
         }
 
-        if (view.Members is not { } members)
+        // Commands go to ready members.
+        if (view.Members is not { } members || !hub.Pods.Any(pod => pod.IsReady))
         {
             return new Step.Wait("a leader of the hub");
         }

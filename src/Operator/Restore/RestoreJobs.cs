@@ -54,7 +54,7 @@ internal sealed class RestoreJobs(Spec spec, KubernetesApi api, TimeProvider tim
         var newest = pods.MaxBy(pod => pod.CreationTimestamp());
         var isStuck = !Is("Complete") && newest?.Status?.Phase is null or "Pending"
             && time.GetUtcNow().UtcDateTime - (newest?.CreationTimestamp() ?? job.CreationTimestamp()) > StartLimit;
-        return new(Is("Complete"), Is("Failed") || isStuck, newest is null || newest.Status?.Phase == "Succeeded" ? null : PodTrouble.Of(newest));
+        return new(Is("Complete"), Is("Failed") || isStuck, newest is null ? null : PodTrouble.Of(newest));
     }
 
     public Task DeleteAsync(string step, CancellationToken cancellation) => api.DeleteJobAsync(NameOf(step), cancellation);
