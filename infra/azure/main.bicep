@@ -2,14 +2,14 @@
 targetScope = 'subscription'
 
 type regionType = {
-  @description('As in the manifests of infra/kubernetes/azure.')
+  @description('As in the files of infra/azure/values.')
   name: string
   location: string
   @description('A /16 that no other region has.')
   cidr: string
 }
 
-@description('The first one is the hub and needs three zones. infra/kubernetes/azure/hub has addresses of its network.')
+@description('The first one is the hub and needs three zones. infra/azure/values/hub.yaml has addresses of its network.')
 param regions regionType[] = [
   { name: 'hub', location: 'westeurope', cidr: '10.10.0.0/16' }
   { name: 'eu', location: 'northeurope', cidr: '10.20.0.0/16' }
@@ -21,10 +21,16 @@ param prefix string = 'quicksilver'
 @description('Object ID of the Entra group that may administer the Kubernetes clusters.')
 param administrators string
 
-@description('Password of the PostgreSQL servers, in which the nodes of a region find each other.')
+@description('Machines for the pods of Quicksilver in each cluster: at least one for each member of the hub.')
+@minValue(3)
+param machines int = 3
+
+param machineSize string = 'Standard_D4ds_v5'
+
+@description('Only for a deployment that has PostgreSQL servers: their password. Without it none is created, changed or deleted.')
 @secure()
 @minLength(16)
-param password string
+param password string?
 
 resource groups 'Microsoft.Resources/resourceGroups@2024-03-01' = [for r in regions: {
   name: '${prefix}-${r.name}'
@@ -39,6 +45,8 @@ module region 'modules/region.bicep' = [for (r, i) in regions: {
     location: r.location
     cidr: r.cidr
     administrators: administrators
+    machines: machines
+    machineSize: machineSize
     password: password
   }
 }]
@@ -71,5 +79,17 @@ module backups 'modules/backup.bicep' = {
   params: { name: '${prefix}-backup', location: regions[0].location, issuer: region[0].outputs.issuer }
 }
 
+module images 'modules/registry.bicep' = {
+  name: 'registry'
+  scope: groups[0]
+  params: {
+    location: regions[0].location
+    kubelets: [for (r, i) in regions: region[i].outputs.kubelet]
+  }
+}
+
+output registry string = images.outputs.host
 output backup object = { url: backups.outputs.url, clientId: backups.outputs.clientId }
+
+@description('The hosts are empty without a password.')
 output postgresql array = [for (r, i) in regions: { region: r.name, host: region[i].outputs.postgresql }]

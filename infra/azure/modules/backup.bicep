@@ -1,4 +1,4 @@
-// Storage for backups, and the identity that the jobs of infra/kubernetes/backup and infra/kubernetes/restore have there.
+// Storage for backups, and the identity that the jobs for backup and restore have there.
 param name string
 param location string
 

@@ -1,4 +1,4 @@
-// A region: network, Kubernetes cluster, and the PostgreSQL server in which its nodes find each other.
+// A region: network and Kubernetes cluster.
 @export()
 type networkType = { name: string, id: string }
 
@@ -6,8 +6,10 @@ param name string
 param location string
 param cidr string
 param administrators string
+param machines int
+param machineSize string
 @secure()
-param password string
+param password string?
 
 resource network 'Microsoft.Network/virtualNetworks@2024-05-01' = {
   name: name
@@ -18,6 +20,7 @@ resource network 'Microsoft.Network/virtualNetworks@2024-05-01' = {
       { name: 'nodes', properties: { addressPrefix: cidrSubnet(cidr, 20, 0) } }
       { name: 'gateways', properties: { addressPrefix: cidrSubnet(cidr, 24, 16) } }
       {
+        // Also without a server: Azure cannot remove the subnet of one that exists.
         name: 'postgresql'
         properties: {
           addressPrefix: cidrSubnet(cidr, 24, 17)
@@ -82,33 +85,26 @@ resource cluster 'Microsoft.ContainerService/managedClusters@2025-01-01' = {
   dependsOn: [mayUseNetwork]
 }
 
-resource zone 'Microsoft.Network/privateDnsZones@2024-06-01' = {
-  name: '${name}.private.postgres.database.azure.com'
-  location: 'global'
-
-  resource link 'virtualNetworkLinks' = {
-    name: name
-    location: 'global'
-    properties: { virtualNetwork: { id: network.id }, registrationEnabled: false }
+// The files of infra/azure/values select this pool. The system pool is left to DNS and the other pods of Kubernetes.
+resource pool 'Microsoft.ContainerService/managedClusters/agentPools@2025-01-01' = {
+  parent: cluster
+  name: 'quicksilver'
+  properties: {
+    mode: 'User'
+    count: machines
+    vmSize: machineSize
+    availabilityZones: ['1', '2', '3']
+    vnetSubnetID: network::nodes.id
+    podSubnetID: network::pods.id
   }
 }
 
-resource postgresql 'Microsoft.DBforPostgreSQL/flexibleServers@2024-08-01' = {
-  name: '${name}-${uniqueString(resourceGroup().id)}'
-  location: location
-  sku: { name: 'Standard_B1ms', tier: 'Burstable' }
-  properties: {
-    version: '17'
-    administratorLogin: 'quicksilver'
-    administratorLoginPassword: password
-    storage: { storageSizeGB: 32 }
-    network: { delegatedSubnetResourceId: network::servers.id, privateDnsZoneArmResourceId: zone.id }
-  }
-  dependsOn: [zone::link]
-
-  resource database 'databases' = { name: 'quicksilver' }
+module store 'postgresql.bicep' = if (password != null) {
+  name: 'postgresql'
+  params: { name: name, location: location, networkId: network.id, subnetId: network::servers.id, password: password! }
 }
 
 output network networkType = { name: network.name, id: network.id }
-output postgresql string = postgresql.properties.fullyQualifiedDomainName
+output postgresql string = store.?outputs.host ?? ''
+output kubelet string = cluster.properties.identityProfile.kubeletidentity.objectId
 output issuer string = cluster.properties.oidcIssuerProfile.issuerURL
