@@ -19,7 +19,10 @@ internal sealed class SetObserver(Spec spec, KubernetesApi api, TimeProvider tim
                 ?? throw new OperatorException($"waiting for the StatefulSet {wanted.Name}, which does not exist");
             var pods = (await api.ListPodsAsync(set.Spec.Selector.MatchLabels, cancellation))
                 .Where(pod => wanted.OrdinalOf(pod.Name()) is not null);
-            sets.Add(new(wanted, set.Spec.Replicas ?? 1, [.. pods.Select(pod => Describe(pod, set, readySince))])
+
+            // An operator that cannot reach the nodes scales nothing, so the StatefulSet has the size.
+            var replicas = set.Spec.Replicas ?? 1;
+            sets.Add(new(spec.Tls is null ? wanted with { Size = replicas } : wanted, replicas, [.. pods.Select(pod => Describe(pod, set, readySince))])
             {
                 Uid = set.Uid(),
                 IsCurrent = set.Status?.ObservedGeneration == set.Generation()
