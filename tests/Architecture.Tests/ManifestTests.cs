@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
 using k8s;
 using k8s.Models;
 using Quicksilver.Testing;
@@ -5,11 +7,13 @@ using Quicksilver.Testing;
 namespace Quicksilver.Architecture.Tests;
 
 /// <summary>
-/// Goal: Kubernetes takes the manifests of infra/kubernetes, and a node the settings in them. Method: kubectl builds each directory; what it prints is read
-/// with the models of the API, which know every field, and compared with the manual's settings.
+/// Goal: the parts of infra/kubernetes and infra/azure/values that no test runs on kubelets fit together. Method: kubectl builds all
+/// directories in two runs, and Helm the values; what they print is read with the models of the API, which know every field.
 /// </summary>
 public sealed class ManifestTests
 {
+    private const string Component = "app.kubernetes.io/component";
+
     /// <summary>Kinds of cert-manager, with the fields that the manifests use.</summary>
     private static readonly Dictionary<string, Type> OtherKinds = new()
     {
@@ -17,113 +21,143 @@ public sealed class ManifestTests
         ["cert-manager.io/v1/Issuer"] = typeof(Issuer),
     };
 
-    private static readonly HashSet<string> Settings =
-        [.. Document.TablesWith("key", "default").SelectMany(table => table.Rows).Select(row => $"Quicksilver__{row[0].Trim('`').Replace(":", "__", StringComparison.Ordinal)}")];
+    /// <summary>What can be applied together. The Azure overlays have the hub and the region.</summary>
+    private static readonly Lazy<Task<List<object>>> Objects =
+        new(() => BuildAsync("namespace", "azure/hub", "dashboard", "backup", "sharded/owners", "sharded/edges"));
 
-    /// <summary>What can be applied: the others are parts of these.</summary>
-    public static TheoryData<string> Directories =>
-    [
-        .. Directory.EnumerateFiles(Repository.PathOf("infra", "kubernetes"), "kustomization.yaml", SearchOption.AllDirectories)
-            .Where(file => File.ReadLines(file).Contains("kind: Kustomization")).Select(file => Path.GetRelativePath(Repository.Root, Path.GetDirectoryName(file)!)).Order(),
-    ];
+    private static readonly Lazy<Task<List<object>>> Others = new(() => BuildAsync("azure/eu", "restore"));
 
-    [Theory]
-    [MemberData(nameof(Directories))]
-    public async Task Manifests_have_only_known_fields_and_settings_and_a_certificate_for_each_node(string directory)
+    [Fact]
+    public async Task Generated_manifests_are_those_of_the_chart() =>
+        await RunAsync(Repository.PathOf("infra", "kubernetes", "render.sh"), "--check");
+
+    [Fact]
+    public async Task Nodes_have_known_settings_and_certificates_for_all_pods_and_their_names()
     {
-        var objects = await LoadAsync(directory);
-        Assert.NotEmpty(objects);
-        var certificates = objects.OfType<Certificate>().ToDictionary(certificate => certificate.Spec.SecretName, certificate => Assert.Single(certificate.Spec.Uris));
-
-        // The ca.crt of a secret holds one authority, and a change of the authority needs two.
-        var pods = objects.Select(one => (one as V1StatefulSet)?.Spec.Template ?? (one as V1Deployment)?.Spec.Template ?? (one as V1CronJob)?.Spec.JobTemplate.Spec.Template);
-        foreach (var sources in pods.SelectMany(pod => pod?.Spec.Volumes ?? []).Select(volume => volume.Projected?.Sources).OfType<IList<V1VolumeProjection>>())
-        {
-            Assert.Single(sources, source => source.ConfigMap?.Name == "authorities");
-            Assert.DoesNotContain(sources.SelectMany(source => source.Secret?.Items ?? []), item => item.Path == "ca.pem");
-        }
-
+        var settings = Document.TablesWith("key", "default").SelectMany(table => table.Rows)
+            .Select(row => $"Quicksilver__{row[0].Trim('`').Replace(":", "__", StringComparison.Ordinal)}").ToList();
+        List<object> objects = [.. await Objects.Value, .. await Others.Value];
+        var certificates = objects.OfType<Certificate>().ToDictionary(certificate => certificate.Spec.SecretName, one => one.Spec);
         foreach (var set in objects.OfType<V1StatefulSet>())
         {
             var pod = set.Spec.Template.Spec;
-            var variables = Assert.Single(pod.Containers).Env;
-            Assert.Empty(variables.Select(variable => variable.Name).Where(name => name.StartsWith("Quicksilver__", StringComparison.Ordinal)).Except(Settings));
+            var variables = Assert.Single(pod.Containers).Env.Select(variable => variable.Name).ToList();
+            Assert.Empty(variables.Where(name => name.StartsWith("Quicksilver__", StringComparison.Ordinal)).Except(settings));
+            Assert.Equal("OnDelete", set.Spec.UpdateStrategy.Type);
 
-            // A variable takes the values only of those before it.
-            var seen = new HashSet<string>();
-            Assert.All(variables, variable => Assert.True(seen.Add(variable.Name) && (variable.Value is not ['$', '(', .. var rest] || seen.Contains(rest[..rest.IndexOf(')', StringComparison.Ordinal)])), variable.Name));
+            // The ca.crt of a secret holds one authority, and a change of the authority needs two.
+            var sources = pod.Volumes.Single(volume => volume.Name == "secrets").Projected.Sources;
+            Assert.Single(sources, source => source.ConfigMap?.Name == "authorities");
 
-            var region = variables.FirstOrDefault(variable => variable.Name == "Quicksilver__Region")?.Value ?? "hub";
-            Assert.Equal(region == "hub" ? "OnDelete" : null, set.Spec.UpdateStrategy?.Type);
-            var files = pod.Volumes.Where(volume => volume.Projected is not null).SelectMany(volume => volume.Projected.Sources)
-                .Where(source => source.Secret is not null).ToLookup(source => source.Secret.Name, source => source.Secret.Items);
-            for (var i = 0; i < set.Spec.Replicas; i++)
+            var region = set.Name() == "hub" ? "hub" : ValueOf(set, "Quicksilver__Region");
+            for (var i = 0; i < (region == "hub" ? set.Spec.Replicas : 16); i++)
             {
-                var node = $"{set.Metadata.Name}-{i}";
-                Assert.Equal($"quicksilver://prod/{region}/{node}", certificates[node]);
-                Assert.Superset(new HashSet<string> { $"{node}.pem", $"{node}.key" }, files[node].Single().Select(item => item.Path).ToHashSet());
+                var node = $"{set.Name()}-{i}";
+                Assert.Equal([$"quicksilver://prod/{region}/{node}"], certificates[node].Uris);
+                Assert.Contains($"*.{set.Spec.ServiceName}.quicksilver.svc", certificates[node].DnsNames);
+                var secret = sources.Single(source => source.Secret?.Name == node).Secret;
+                Assert.Equal([$"{node}.pem", $"{node}.key"], secret.Items.Select(item => item.Path));
+                Assert.Equal(i >= set.Spec.Replicas, secret.Optional == true);
             }
         }
     }
 
     [Fact]
-    public async Task Other_regions_on_Azure_reach_each_hub_member_where_it_says_that_it_is()
+    public async Task Each_set_of_a_sharded_region_has_an_operator_that_no_service_or_budget_takes_for_a_node()
     {
-        var hub = await LoadAsync("infra/kubernetes/azure/hub");
-        var ways = hub.OfType<V1Service>().Where(service => service.Spec.Type == "LoadBalancer")
-            .Select(service => (Pod: service.Spec.Selector["statefulset.kubernetes.io/pod-name"], Assert.Single(service.Spec.Ports).Port)).ToList();
-        var set = Assert.Single(hub.OfType<V1StatefulSet>());
-        Assert.Equal(Enumerable.Range(0, set.Spec.Replicas!.Value).Select(i => $"{set.Metadata.Name}-{i}"), ways.Select(way => way.Pod));
-
-        var gateways = ways.Select(way => $"{way.Pod}.quicksilver.internal:{way.Port}").ToList();
-        Assert.Equal(gateways, ways.Select(way => ValueOf(set, "Quicksilver__AdvertisedGateway").Replace("$(POD_NAME)", way.Pod, StringComparison.Ordinal)));
-        var region = Assert.Single((await LoadAsync("infra/kubernetes/azure/eu")).OfType<V1StatefulSet>());
-        Assert.Equal(gateways, ValueOf(region, "Quicksilver__Upstreams").Split(','));
+        var objects = await Objects.Value;
+        var sets = objects.OfType<V1StatefulSet>().Where(set => set.Name() != "hub").ToList();
+        Assert.Equal(["ap", "ap"], sets.Select(set => ValueOf(set, "Quicksilver__Region")));
+        Assert.Distinct(sets.Select(set => set.Spec.Selector.MatchLabels[Component]));
+        foreach (var set in sets)
+        {
+            var pod = objects.OfType<V1Deployment>().Single(deployment => deployment.Name() == $"{set.Name()}-operator").Spec.Template;
+            Assert.Contains($"\"sets\":[{{\"name\":\"{set.Name()}\"", pod.Spec.Containers[0].Env[0].Value, StringComparison.Ordinal);
+            Assert.Equal($"{set.Name()}-operator", pod.Metadata.Labels[Component]);
+        }
     }
 
     [Fact]
-    public async Task Edges_are_in_the_region_of_the_owners_and_have_a_smaller_volume_that_holds_their_cache()
+    public async Task Restore_has_no_volume_that_its_deletion_would_take_along() =>
+        Assert.Empty((await Others.Value).OfType<V1PersistentVolumeClaim>());
+
+    [Fact]
+    public async Task Overlays_for_Azure_have_the_names_and_addresses_of_the_deployment() =>
+        AssertFitsBicep(await Objects.Value, Assert.Single((await Others.Value).OfType<V1StatefulSet>()));
+
+    [Fact]
+    public async Task Values_for_Azure_have_the_names_and_addresses_of_the_deployment()
     {
-        var owners = Assert.Single((await LoadAsync("infra/kubernetes/sharded/owners")).OfType<V1StatefulSet>());
-        var edges = Assert.Single((await LoadAsync("infra/kubernetes/sharded/edges")).OfType<V1StatefulSet>());
-        static long Volume(V1StatefulSet set) => set.Spec.VolumeClaimTemplates[0].Spec.Resources.Requests["storage"].ToInt64();
-        Assert.Equal(ValueOf(owners, "Quicksilver__Region"), ValueOf(edges, "Quicksilver__Region"));
-        Assert.NotEqual(owners.Spec.Selector.MatchLabels, edges.Spec.Selector.MatchLabels);
-        Assert.InRange(Volume(edges), 2 * long.Parse(ValueOf(edges, "Quicksilver__Cache__MaxBytes"), System.Globalization.CultureInfo.InvariantCulture), Volume(owners) / 2);
+        var clusters = Regex.Matches(Bicep("main"), @"\{ name: '(\w+)', location").Select(match => match.Groups[1].Value).ToList();
+        var values = Repository.PathOf("infra", "azure", "values");
+        var releases = await Task.WhenAll(clusters.Select(async cluster => Load(await RunAsync(
+            "helm", "template", "quicksilver", Repository.PathOf("infra", "chart"), "--namespace=quicksilver", "--set=image.repository=image",
+            $"--values={values}/common.yaml,{values}/{cluster}.yaml", $"--set=backup.enabled={cluster == "hub"},backup.url=s3://backup"))));
+        var sets = releases.Select(objects => Assert.Single(objects.OfType<V1StatefulSet>())).ToList();
+        Assert.Equal(["hub", "eu", "us"], sets.Select(set => set.Name()));
+        Assert.All(sets.Skip(1), region => AssertFitsBicep(releases[0], region));
+
+        var storage = Assert.Single((await Objects.Value).OfType<V1StorageClass>()).Name();
+        foreach (var set in sets)
+        {
+            Assert.Equal(storage, set.Spec.VolumeClaimTemplates[0].Spec.StorageClassName);
+            var pool = set.Spec.Template.Spec.NodeSelector["kubernetes.azure.com/agentpool"];
+            Assert.Contains($"parent: cluster\n  name: '{pool}'", Bicep("modules/region"), StringComparison.Ordinal);
+        }
     }
 
-    [Theory]
-    [InlineData("backup", "--full-every --keep --follow-restore")]
-    [InlineData("restore", "")]
-    public async Task Job_has_a_deadline_the_identity_that_Azure_trusts_and_a_valid_command(string directory, string options)
+    private static void AssertFitsBicep(List<object> hub, V1StatefulSet region)
     {
-        var objects = await LoadAsync($"infra/kubernetes/{directory}");
-        var job = objects.OfType<V1CronJob>().Select(cron => cron.Spec.JobTemplate.Spec).Concat(objects.OfType<V1Job>().Select(once => once.Spec)).Single();
-        var account = Assert.Single(objects.OfType<V1ServiceAccount>()).Metadata;
-        Assert.NotNull(job.ActiveDeadlineSeconds);
-        Assert.Equal((account.Name, "true"), (job.Template.Spec.ServiceAccountName, job.Template.Metadata.Labels["azure.workload.identity/use"]));
-        var bicep = await File.ReadAllTextAsync(Repository.PathOf("infra", "azure", "modules", "backup.bicep"), TestContext.Current.CancellationToken);
-        Assert.Contains($"'system:serviceaccount:{account.NamespaceProperty}:{account.Name}'", bicep, StringComparison.Ordinal);
+        const string Balancer = "service.beta.kubernetes.io/azure-load-balancer";
+        static string Find(string file, string pattern) => Assert.Single(Regex.Matches(Bicep(file), pattern)).Groups[1].Value;
 
-        string[] args = [.. job.Template.Spec.Containers[0].Command.Skip(1)];
-        Assert.Empty(Cli.QsCommand.Parse(Cli.QsCommand.Build(Stream.Null, TextWriter.Null), args).Errors);
-        Assert.Equal(options, string.Join(' ', args.Where(word => word.StartsWith("--", StringComparison.Ordinal))));
+        // cidrHost counts from the first address after that of the network.
+        var network = Find("main", @"name: 'hub'.*cidr: '(\d+\.\d+)\.0\.0/16'");
+        var subnet = Find("modules/region", @"name: 'gateways'.*cidrSubnet\(cidr, 24, (\d+)\)");
+        var first = int.Parse(Find("modules/names", $@"cidrHost\(cidrSubnet\(cidr, 24, {subnet}\), (\d+) \+ i\)"), CultureInfo.InvariantCulture) + 1;
+        var members = Enumerable.Range(0, int.Parse(Find("modules/names", @"range\(0, (\d)\)"), CultureInfo.InvariantCulture)).ToList();
+        var zone = Find("modules/names", @"privateDnsZones@.*\n  name: '(.*)'");
+        Assert.Equal(
+            members.Select(i => $"hub-{i} gateways {network}.{subnet}.{first + i}:30000"),
+            hub.OfType<V1Service>().Where(service => service.Spec.Type == "LoadBalancer").Select(service =>
+                $"{service.Spec.Selector["statefulset.kubernetes.io/pod-name"]} {service.GetAnnotation($"{Balancer}-internal-subnet")} "
+                + $"{service.GetAnnotation($"{Balancer}-ipv4")}:{Assert.Single(service.Spec.Ports).Port}"));
+        var set = hub.OfType<V1StatefulSet>().Single(one => one.Name() == "hub");
+        Assert.Equal($"$(POD_NAME).{zone}:30000", ValueOf(set, "Quicksilver__AdvertisedGateway"));
+        Assert.Equal(members.Select(i => $"hub-{i}.{zone}:30000"), ValueOf(region, "Quicksilver__Upstreams").Split(','));
+
+        var backup = Assert.Single(hub.OfType<V1CronJob>());
+        var pod = backup.Spec.JobTemplate.Spec.Template;
+        Assert.Equal("true", pod.Metadata.Labels["azure.workload.identity/use"]);
+        Assert.Equal(Find("modules/backup", "'system:serviceaccount:(.*?)'"), $"{backup.Namespace()}:{pod.Spec.ServiceAccountName}");
     }
 
-    private static string ValueOf(V1StatefulSet set, string variable) => set.Spec.Template.Spec.Containers[0].Env.Single(other => other.Name == variable).Value;
+    private static string Bicep(string name) => File.ReadAllText(Repository.PathOf("infra", "azure", $"{name}.bicep"));
 
-    /// <summary>What would be applied. A field that the API does not know is an error.</summary>
-    private static async Task<List<object>> LoadAsync(string directory) => KubernetesYaml.LoadAllFromString(await BuildAsync(directory), OtherKinds, strict: true);
+    private static string ValueOf(V1StatefulSet set, string variable) =>
+        set.Spec.Template.Spec.Containers[0].Env.Single(other => other.Name == variable).Value;
 
-    private static async Task<string> BuildAsync(string directory)
+    /// <summary>A field that the API does not know is an error.</summary>
+    private static List<object> Load(string yaml) => KubernetesYaml.LoadAllFromString(yaml, OtherKinds, strict: true);
+
+    private static async Task<List<object>> BuildAsync(params string[] directories)
     {
-        await using var kubectl = ChildProcess.StartFile("kubectl", ["kustomize", Repository.PathOf(directory)]);
-        var code = await kubectl.WaitAsync(TestContext.Current.CancellationToken);
+        using var overlay = new TempDirectory();
+        var paths = directories.Select(directory => Path.GetRelativePath(overlay.Path, Repository.PathOf("infra", "kubernetes", directory)));
+        File.WriteAllText(overlay.Sub("kustomization.yaml"), $"resources: [{string.Join(", ", paths)}]");
+        return Load(await RunAsync("kubectl", "kustomize", overlay.Path));
+    }
+
+    private static async Task<string> RunAsync(string program, params string[] args)
+    {
+        await using var process = ChildProcess.StartFile(program, args);
+        var code = await process.WaitAsync(TestContext.Current.CancellationToken);
+        Assert.SkipWhen(code == 127 && Needs.Find("helm") is null, "This needs helm (the package kubernetes-helm of conda-forge).");
         Assert.SkipWhen(
             code != 0 && !await HasKubectlAsync(),
             "This needs kubectl 1.27 or later, which Debian 12 does not have (the package kubernetes-client of conda-forge does).");
-        Assert.Equal((0, ""), (code, kubectl.Errors.Trim()));
-        return kubectl.Output;
+        Assert.True(code == 0 && process.Errors.Trim().Length == 0, process.Output + process.Errors);
+        return process.Output;
     }
 
     /// <summary>Version 5 of Kustomize came with kubectl 1.27.</summary>
@@ -131,7 +165,7 @@ public sealed class ManifestTests
     {
         await using var kubectl = ChildProcess.StartFile("kubectl", ["version", "--client"]);
         await kubectl.WaitAsync(TestContext.Current.CancellationToken);
-        return System.Text.RegularExpressions.Regex.IsMatch(kubectl.Output, "Kustomize Version: v[5-9]");
+        return Regex.IsMatch(kubectl.Output, "Kustomize Version: v[5-9]");
     }
 
     private sealed class Certificate : IKubernetesObject

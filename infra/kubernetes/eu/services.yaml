@@ -6,6 +6,7 @@ spec:
   publishNotReadyAddresses: true
   ports:
     - { name: gateway, port: 30000 }
+    - { name: http, port: 8080 }
 ---
 # For applications: nodes that are ready.
 apiVersion: v1
@@ -15,6 +16,7 @@ spec:
   clusterIP: None
   ports:
     - { name: gateway, port: 30000 }
+    - { name: http, port: 8080 }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

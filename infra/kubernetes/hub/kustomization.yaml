@@ -7,3 +7,7 @@ components: [../node]
 labels:
   - pairs: { app.kubernetes.io/name: quicksilver, app.kubernetes.io/component: hub }
     includeSelectors: true
+patches:
+  - target: { kind: Certificate }
+    patch: |-
+      - { op: add, path: /spec/dnsNames/-, value: "*.hub.quicksilver.svc" }

@@ -7,6 +7,7 @@ spec:
   publishNotReadyAddresses: true
   ports:
     - { name: gateway, port: 30000 }
+    - { name: http, port: 8080 }
     - { name: raft, port: 32000 }
 ---
 # For applications: members that are ready.
@@ -17,6 +18,7 @@ spec:
   clusterIP: None
   ports:
     - { name: gateway, port: 30000 }
+    - { name: http, port: 8080 }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

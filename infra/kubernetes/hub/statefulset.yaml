@@ -22,7 +22,7 @@ spec:
             defaultMode: 0440
             sources:
               - configMap: { name: authorities }
-              - secret: { name: membership }
+              - secret: { name: membership, optional: true }
               - secret: { name: hub-0, items: [{ key: tls.crt, path: hub-0.pem }, { key: tls.key, path: hub-0.key }] }
               - secret: { name: hub-1, items: [{ key: tls.crt, path: hub-1.pem }, { key: tls.key, path: hub-1.key }] }
               - secret: { name: hub-2, items: [{ key: tls.crt, path: hub-2.pem }, { key: tls.key, path: hub-2.key }] }

@@ -5,8 +5,9 @@ spec:
   issuerRef: { kind: Issuer, name: quicksilver }
   privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
   usages: [digital signature, server auth, client auth]
-  # For monitoring, as its server_name, and for HTTP: eu-gateway.quicksilver.svc. Nodes and clients look at the URI only.
-  dnsNames: [quicksilver, "*.quicksilver.svc"]
+  # For monitoring, as its server_name, for HTTP as eu-gateway.quicksilver.svc, and for port-forward.
+  # Nodes and clients look at the URI only.
+  dnsNames: [quicksilver, "*.quicksilver.svc", localhost]
   # A node warns in the last 30 days.
   duration: 2160h
   renewBefore: 1080h
