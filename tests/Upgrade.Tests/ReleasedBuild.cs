@@ -80,6 +80,13 @@ public sealed class ReleasedBuild : IDisposable
 
     public string PathOf(string file) => Sub("build", file);
 
+    /// <summary>Unpacks its <c>infra/kubernetes</c>, which builds from the third on have, and returns the directory.</summary>
+    public string UnpackManifests()
+    {
+        Unpack("kubernetes");
+        return Sub("kubernetes");
+    }
+
     /// <summary>One of its programs, <c>qs</c> or <c>application</c>, as a process.</summary>
     public ChildProcess Start(string program, params IEnumerable<string> args) => ChildProcess.Start("", Sub("build", program), args);
 

@@ -99,17 +99,22 @@ public sealed class KubeCluster : IAsyncDisposable
     /// <summary>A path for a file of the test, which is deleted with the cluster.</summary>
     public string PathOf(string name) => _directory.Sub(name);
 
+    /// <summary>Returns the name of this build's image in buildah's store, and builds it if necessary.</summary>
+    public static async Task<string> BuildImageAsync()
+    {
+        if (Environment.GetEnvironmentVariable(ImageVariable) is { Length: > 0 } image)
+        {
+            return image;
+        }
+
+        await Containers.BuildAsync();
+        return Containers.Image;
+    }
+
     /// <summary>Gives all machines the image of this build, as <see cref="ImageName"/> with both tags.</summary>
     public async Task LoadBuildAsync()
     {
-        var image = Environment.GetEnvironmentVariable(ImageVariable);
-        if (string.IsNullOrEmpty(image))
-        {
-            await Containers.BuildAsync();
-            image = Containers.Image;
-        }
-
-        await LoadImageAsync(image, $"{ImageName}:{Tag}");
+        await LoadImageAsync(await BuildImageAsync(), $"{ImageName}:{Tag}");
         await TagImageAsync($"{ImageName}:{Tag}", $"{ImageName}:{SecondTag}");
     }
 

@@ -122,6 +122,8 @@ mkdir "$here/$name"
 cd "$here/$name"
 tar --sort=name --owner=0 --group=0 --numeric-owner -czf build.tar.gz -C "$work/build" $(ls "$work/build")
 tar --sort=name --owner=0 --group=0 --numeric-owner -czf data.tar.gz -C "$work/data" $(ls "$work/data")
+manifests=$work/source/infra/kubernetes
+tar --sort=name --owner=0 --group=0 --numeric-owner -czf kubernetes.tar.gz -C "$manifests" $(ls "$manifests")
 head -n 1 "$work/verified" >verified.json
 head -n 1 "$work/verified-hub" >verified-hub.json
 cat "$work"/build/*.deps.json | grep -B 1 '"type": "package"' | grep -oE '[A-Za-z][^"/ ]*/[0-9][^"]*' | sort -u >packages.txt
