@@ -131,9 +131,20 @@ public sealed class CommandTests
         ["dotnet run --project samples/PublicSuffix -- lookup www.example.co.uk --gateway 127.0.0.1:30001"] = "The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again",
         ["dotnet run --project samples/Shop"] = "The_shop_follows_its_settings_its_flag_and_its_route",
         ["infra/image/build.sh registry.example.com/quicksilver:0.3.0"] = "Needs buildah, and takes a minute.",
-        ["kubectl apply -k infra/kubernetes/namespace"] = "Manifests_have_only_known_fields_and_settings_and_a_certificate_for_each_node",
-        ["kubectl apply -k infra/kubernetes/test"] = "Manifests_have_only_known_fields_and_settings_and_a_certificate_for_each_node",
-        ["kubectl apply -k infra/kubernetes/azure/hub"] = "Manifests_have_only_known_fields_and_settings_and_a_certificate_for_each_node",
+        ["kubectl apply -k infra/kubernetes/namespace"] =
+            "Nodes_have_known_settings_and_certificates_for_all_pods_and_their_names",
+        ["kubectl apply -f infra/kubernetes/namespace/namespace.yaml -f infra/kubernetes/namespace/network.yaml"] =
+            "Installation_from_released_manifests_is_upgraded_restored_and_moved_to_the_chart_with_its_data",
+        ["infra/kubernetes/restore/restore.sh production/restore"] =
+            "Installation_from_released_manifests_is_upgraded_restored_and_moved_to_the_chart_with_its_data",
+        ["helm install quicksilver infra/chart -n quicksilver -f values.yaml --wait"] =
+            "Installation_from_released_manifests_is_upgraded_restored_and_moved_to_the_chart_with_its_data",
+        ["kubectl apply -f infra/kubernetes/azure/node/storage.yaml"] =
+            "Values_for_Azure_have_the_names_and_addresses_of_the_deployment",
+        ["helm install quicksilver infra/chart -n quicksilver --create-namespace -f infra/azure/values/common.yaml -f infra/azure/values/hub.yaml -f own.yaml -f backup.yaml --wait"] =
+            "Values_for_Azure_have_the_names_and_addresses_of_the_deployment",
+        ["helm install quicksilver infra/chart -n quicksilver -f infra/azure/values/common.yaml -f infra/azure/values/eu.yaml -f own.yaml --wait"] =
+            "Values_for_Azure_have_the_names_and_addresses_of_the_deployment",
         ["infra/kubernetes/hub/rollout.sh"] = "Script_waits_for_a_member_that_is_down_and_then_replaces_one_at_a_time",
         ["az deployment sub create --name quicksilver --location westeurope --template-file infra/azure/main.bicep --parameters administrators=GROUP"] = "Bicep_has_nothing_to_say_of_the_deployment",
         ["helm install NAME infra/chart --set image.repository=R --set image.tag=T"] = "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
