@@ -92,7 +92,7 @@ internal sealed class NodeEngines : IAsyncDisposable
                 store = NodeRuntime.OpenStore(settings.ToRuntime(), directory);
                 peers = new(settings, store, registration, hub: null, time, loggers);
                 var relays = peers.Relays!;
-                bool IsDownstream(string gateway) => engines?._downstreams.Log.IsPulledBy(gateway) == true && !relays.HasLeft(gateway);
+                bool IsDownstream(string gateway) => engines is not null && relays.IsDownstream(gateway, engines._downstreams.Log);
                 var neighbours = new Neighbours(() => relays.Sources, IsDownstream, new OwnerLinks(peers.Links)) { FirstCopy = relays };
                 role = new ReplicaRole(settings.ToRuntime(), store, neighbours, time, loggers);
             }

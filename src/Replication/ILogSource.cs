@@ -33,6 +33,9 @@ public interface IUpstream
     /// <summary>How many sources there are beside the one that is linked.</summary>
     int Others { get; }
 
+    /// <inheritdoc cref="PullEvent.LinkUp.Standing"/>
+    internal SourceStanding? StandingOf(UpstreamConnection connection) => null;
+
     /// <summary>Waits for a link, as long as it takes.</summary>
     ValueTask<UpstreamConnection> ConnectAsync(CancellationToken cancellation);
 

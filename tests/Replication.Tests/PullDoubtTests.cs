@@ -228,4 +228,50 @@ public sealed class PullDoubtTests
         Link(progress, "hub-1");
         AssertLeaves(SourceFault.Diverged, Open(progress, Answer(OpenPullStatus.Diverged, "hub-1")));
     }
+
+    /// <summary>Links to a source of a region with several nodes, and gives its answer. Sources named eu are neighbours.</summary>
+    private void Ask(PullStateMachine progress, OpenPullAnswer answer, int upstreams, int witnesses)
+    {
+        var node = answer.Path[0];
+        var standing = new SourceStanding(node.Value.StartsWith("eu", StringComparison.Ordinal), upstreams, witnesses);
+        _effects.Clear();
+        progress.Step(new PullEvent.LinkLost(), _effects);
+        progress.Step(new PullEvent.LinkUp(node, upstreams + 1) { Standing = standing }, _effects);
+        progress.Step(new PullEvent.Opened(Assert.IsType<PullAction.Open>(Assert.Single(_effects)).Attempt, answer), _effects);
+    }
+
+    /// <param name="answers">Paths of the sources in turn. One with = has the same records, one with + has those and more.</param>
+    [Theory]
+    [InlineData("hub-0 hub-1", 0, PullState.Stopped)]
+    [InlineData("hub-0 =eu-1 hub-1", 0, PullState.Stopped)]
+    [InlineData("hub-0 =eu-1", 0, PullState.Pulling)]
+    [InlineData("hub-0 =hub-1 hub-1", 0, PullState.Disconnected)]
+    [InlineData("hub-0 eu-1>hub-0", 0, PullState.Disconnected)]
+    [InlineData("hub-0 hub-1", 1, PullState.Disconnected)]
+    [InlineData("hub-0 hub-1 =eu-1", 1, PullState.Stopped)]
+    [InlineData("hub-0 hub-1 hub-0", 1, PullState.Stopped)]
+    [InlineData("hub-0 hub-1 +eu-1", 1, PullState.Pulling)]
+    [InlineData("hub-0 hub-1 eu-1>hub-0", 1, PullState.Bootstrapping)]
+    public void A_replica_that_all_upstreams_contradict_stops_unless_a_neighbour_decides(string answers, int witnesses, PullState expected)
+    {
+        var progress = Linked("hub-0");
+        foreach (var said in answers.Split(' '))
+        {
+            var answer = Answer(said[0] is '=' or '+' ? OpenPullStatus.Open : OpenPullStatus.Diverged, said.TrimStart('=', '+'));
+            Ask(progress, said[0] == '=' ? answer with { Source = At(10).Position } : answer, upstreams: 2, witnesses);
+        }
+
+        Assert.Equal((expected, expected == PullState.Stopped), (progress.State, progress.StopReason == StopReason.Diverged));
+    }
+
+    [Theory]
+    [InlineData("hub-0", 1, StopReason.OtherCluster)]
+    [InlineData("hub-0", 2, StopReason.None)]
+    [InlineData("eu-1", 1, StopReason.None)]
+    public void The_only_upstream_stops_a_replica_of_another_cluster_despite_neighbours(string source, int upstreams, StopReason reason)
+    {
+        var progress = Linked("hub-0");
+        Ask(progress, Answer(OpenPullStatus.OtherCluster, source), upstreams, witnesses: 1);
+        Assert.Equal(reason, progress.StopReason);
+    }
 }

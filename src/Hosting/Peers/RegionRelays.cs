@@ -19,7 +19,7 @@ internal sealed class RegionRelays(
     /// <summary>Between two questions to a neighbour while it has no data, or this node no upstream.</summary>
     private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Otherwise: only its keyspaces can change.</summary>
+    /// <summary>Otherwise: its keyspaces can change, or it can stop.</summary>
     private static readonly TimeSpan Rarely = TimeSpan.FromSeconds(30);
 
     /// <summary>How long an answer may take, and how long the path in it counts.</summary>
@@ -41,17 +41,28 @@ internal sealed class RegionRelays(
     /// <summary>Completes when the questions that were asked so far have ended.</summary>
     public Task Idle => Task.WhenAll(_asking.Values);
 
+    /// <summary>True if the node at a gateway pulls from this one.</summary>
+    public bool IsDownstream(string gateway, LogSource log) =>
+        directory.Neighbours.FirstOrDefault(other => other.Gateway == gateway) is { } neighbour
+            ? log.HasChild(neighbour.Node) && !HasLeft(neighbour.Node)
+            : log.IsPulledBy(gateway);
+
     /// <summary>True if a neighbour has just reported that it pulls from elsewhere. Its session here would hide that for seconds.</summary>
-    public bool HasLeft(string gateway) => _heard.Values.Any(heard =>
-        heard.Status is { Path: [_, ..] path } && heard.Status.Gateway == gateway && !path.Contains(settings.NodeId)
-        && time.GetElapsedTime(heard.At) < Patience);
+    private bool HasLeft(NodeId node) =>
+        _heard.TryGetValue(node, out var heard) && heard.Status is { Path: [_, ..] path } && !path.Contains(settings.NodeId)
+        && time.GetElapsedTime(heard.At) < Patience;
 
     private (IReadOnlyList<string> Sources, List<NodeId> Linked) Choose()
     {
         List<NodeId> linked = [];
-        var known = directory.Neighbours.Select(other => other with { CanServe = HeardOf(other.Node) is not { } heard || CanServe(heard.Status) });
-        var owners = store.Shards.Recent.Table.Current.Nodes.ToHashSet();
         var isEmpty = store.Progress.Cluster.IsNone;
+
+        // A node without data cannot check what it gets, so it waits for the status. A listed node may be too old to tell one.
+        var known = directory.Neighbours.Select(other => other with
+        {
+            CanServe = HeardOf(other.Node) is { } heard ? CanServe(heard.Status) : !isEmpty || other.IsListed,
+        });
+        var owners = store.Shards.Recent.Table.Current.Nodes.ToHashSet();
         return (RelayTopology.Of(settings.NodeId, known, IsLinked, settings.Upstreams, settings.Relays, isEmpty, owners), linked);
 
         bool IsLinked(NodeId node)
@@ -70,7 +81,20 @@ internal sealed class RegionRelays(
     private Heard? HeardOf(NodeId node) => _heard.TryGetValue(node, out var heard) && !heard.Lost.IsCancellationRequested ? heard : null;
 
     private bool CanServe(NodeStatus status) =>
-        !status.Cluster.IsNone && Subscription.TryCreate(status.Keyspaces, out var held, out _) && held.Covers(settings.Keyspaces);
+        CanServe(status, settings.Keyspaces, store.Progress.Cluster is { IsNone: false } own ? own : exchange.UpstreamCluster);
+
+    /// <param name="cluster">The one that this node belongs to, or is to join; none if that is not known.</param>
+    internal static bool CanServe(NodeStatus status, Subscription wanted, ClusterUuid cluster) =>
+        !status.Cluster.IsNone && (cluster.IsNone || status.Cluster == cluster) && Covers(status, wanted)
+        && status.GetCondition() is not (NodeCondition.Stopped or NodeCondition.Corrupted or NodeCondition.StorageFailed);
+
+    /// <summary>True if a neighbour may get a first copy that this node can use.</summary>
+    /// <param name="status">Null if it has not answered yet.</param>
+    internal static bool IsWorthWaitingFor(NodeStatus? status, Subscription wanted) =>
+        status is null || (status.Cluster.IsNone && Covers(status, wanted));
+
+    private static bool Covers(NodeStatus status, Subscription wanted) =>
+        Subscription.TryCreate(status.Keyspaces, out var held, out _) && held.Covers(wanted);
 
     /// <summary>Asks the linked neighbours that are due for their status. Does not wait for them. One caller at a time.</summary>
     public void Refresh(bool hasUpstream, CancellationToken stop)
@@ -126,8 +150,8 @@ internal sealed class RegionRelays(
                     return true;
                 }
 
-                List<(NodeId, long?)> empty =
-                    [.. linked.Where(other => other.Status?.Cluster.IsNone != false).Select(other => (other.Node, other.Status?.Copy?.ReceivedBytes))];
+                var useful = linked.Where(other => IsWorthWaitingFor(other.Status, settings.Keyspaces));
+                List<(NodeId, long?)> empty = [.. useful.Select(other => (other.Node, other.Status?.Copy?.ReceivedBytes))];
                 _awaited = turn.Awaited(empty, time.GetElapsedTime(0))?.Value;
                 if (_awaited is null)
                 {

@@ -26,12 +26,16 @@ internal sealed class RosterExchange(NodeRoster roster, NodeStore store, TimePro
     private readonly ConditionalWeakTable<IGrainFactory, Sent> _sent = [];
 
     private readonly List<Task> _running = [];
+    private volatile StrongBox<ClusterUuid> _upstreamCluster = new();
 
     /// <param name="Call">True if it was answered.</param>
     private sealed record Sent(IReadOnlyList<RosterEntry> Entries, long At, Task<bool> Call);
 
     /// <summary>Completes when the calls that were started so far have ended.</summary>
     public Task Idle => Task.WhenAll(_running);
+
+    /// <summary>What the upstream said in <see cref="IntroduceAsync"/>; none before that.</summary>
+    public ClusterUuid UpstreamCluster => _upstreamCluster.Value;
 
     /// <summary>Starts an exchange over a connection if one is due. Does not wait for it: a silent partner must not hold up the others.</summary>
     public void Offer(IGrainFactory partner, CancellationToken stop)
@@ -61,6 +65,7 @@ internal sealed class RosterExchange(NodeRoster roster, NodeStore store, TimePro
                 var cluster = (await upstream.Node.PingAsync().AsTask().WaitOrAbandonAsync(CallTimeout, time, stop)).Cluster;
                 if (!cluster.IsNone)
                 {
+                    _upstreamCluster = new(cluster);
                     await ExchangeAsync(upstream.Grains, cluster, roster.Entries, stop);
                     return;
                 }

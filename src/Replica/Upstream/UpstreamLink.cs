@@ -204,6 +204,8 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
         return isExcluded;
     }
 
+    SourceStanding? IUpstream.StandingOf(UpstreamConnection connection) => _policy.StandingOf(connection.Gateway);
+
     void IUpstream.Heard(UpstreamConnection connection, TimeSpan? age, LogPosition position, bool isPaused) =>
         _policy.OnHeard(connection.Gateway, age, position, isPaused);
 

@@ -30,6 +30,9 @@ internal sealed class UpstreamPolicy(
 
     public int Others => Locked(() => _chooser.Others);
 
+    /// <inheritdoc cref="UpstreamChooser.StandingOf"/>
+    public SourceStanding StandingOf(string linked) => Locked(() => _chooser.StandingOf(linked, IsDownstream, Now));
+
     /// <inheritdoc cref="UpstreamChooser.Pin"/>
     public void Pin(string? gateway) => Locked(() => _chooser.Pin = gateway);
 

@@ -7,7 +7,7 @@ public readonly record struct RegionPeer(NodeId Node, string Gateway);
 
 /// <summary>Another node of the same region, which may be down.</summary>
 /// <param name="IsListed">A membership table says that it runs.</param>
-/// <param name="CanServe">False if it is known to have no data, or not all keyspaces of this node.</param>
+/// <param name="CanServe">False if it has no usable data, or not all keyspaces of this node.</param>
 internal sealed record KnownPeer(NodeId Node, string Gateway, bool IsListed = false, bool CanServe = true);
 
 /// <summary>

@@ -39,6 +39,7 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
 
     private readonly SourcePulse _pulse = new();
     private readonly RelayStall _stall = new();
+    private IReadOnlyList<string> _candidates = [];
     private bool _isAtHub;
     private bool _isAtNeighbour;
     private bool _looksInTrouble;
@@ -64,8 +65,29 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
     /// <param name="isDownstream">True for the gateway of a node that pulls from this one.</param>
     public IReadOnlyList<string> Order(IReadOnlyList<string> candidates, Func<string, bool> isDownstream, TimeSpan now)
     {
-        choice.SetCandidates(candidates);
-        return [.. choice.Order(now).Where(gateway => !Excludes(gateway) && !isDownstream(gateway))];
+        SetCandidates(candidates);
+        return [.. Usable(isDownstream, now)];
+    }
+
+    /// <summary>What the linked source is among the candidates that were last given.</summary>
+    public SourceStanding StandingOf(string linked, Func<string, bool> isDownstream, TimeSpan now) =>
+        new(IsNeighbour(linked), Upstreams, Usable(isDownstream, now).Count(gateway => gateway != linked && IsNeighbour(gateway)));
+
+    private int Upstreams => _candidates.Count(gateway => !IsNeighbour(gateway));
+
+    private IEnumerable<string> Usable(Func<string, bool> isDownstream, TimeSpan now) =>
+        choice.Order(now).Where(gateway => !Excludes(gateway) && !isDownstream(gateway));
+
+    /// <summary>A pinned neighbour stays a candidate, although it may not be among the first nodes of the region any more.</summary>
+    private void SetCandidates(IReadOnlyList<string> candidates)
+    {
+        _candidates = candidates;
+        if (Pin is { } pin && !candidates.Contains(pin))
+        {
+            _candidates = [.. candidates, pin];
+        }
+
+        choice.SetCandidates(_candidates);
     }
 
     /// <summary>A source was given up, or could not be used.</summary>
@@ -130,7 +152,7 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
     /// <summary>The sources that may be better than the current one and are to be looked at now, best first.</summary>
     public IReadOnlyList<string> TakeProbes(IReadOnlyList<string> candidates, Func<string, bool> isDownstream, TimeSpan now)
     {
-        choice.SetCandidates(candidates);
+        SetCandidates(candidates);
         _looksInTrouble = IsInTrouble(now) || choice.IsBehind(now);
         IReadOnlyList<string> probes = _looksInTrouble ? choice.NextLooksInTrouble(now) : choice.NextLook(now) is { } look ? [look] : [];
         if (_isAtNeighbour && IsInTrouble(now))
@@ -153,6 +175,13 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
         if (Excludes(look.Gateway))
         {
             return false;
+        }
+
+        var isOtherCluster = !cluster.IsNone && !seen.Cluster.IsNone && seen.Cluster != cluster;
+        if (isOtherCluster && _isAtNeighbour && !IsNeighbour(look.Gateway) && Upstreams == 1 && (IsInTrouble(now) || choice.IsStale(now)))
+        {
+            // That is why the relay receives nothing. The replicator must hear it and stop too, or this node would stay ready.
+            return true;
         }
 
         if (!IsInTrouble(now) || seen.Cluster.IsNone || seen.Cluster != cluster || seen.Node == self)

@@ -60,7 +60,7 @@ internal sealed partial class LinkFollower(
         try
         {
             var roundTrip = await MeasureAsync(connection).ConfigureAwait(false);
-            report(new PullEvent.LinkUp(connection.Node, upstream.Others, roundTrip), link);
+            report(new PullEvent.LinkUp(connection.Node, upstream.Others, roundTrip) { Standing = upstream.StandingOf(connection) }, link);
 
             var lost = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             using var registration = connection.Lost.Register(() => lost.TrySetResult());

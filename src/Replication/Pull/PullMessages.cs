@@ -9,7 +9,11 @@ public abstract record PullEvent
     /// <param name="Node">Whom the link leads to.</param>
     /// <param name="Others">How many other sources could be tried in its place.</param>
     /// <param name="RoundTrip">How long a call to it and back takes.</param>
-    public sealed record LinkUp(NodeId Node = default, int Others = 0, TimeSpan RoundTrip = default) : PullEvent;
+    public sealed record LinkUp(NodeId Node = default, int Others = 0, TimeSpan RoundTrip = default) : PullEvent
+    {
+        /// <summary>Null if all sources are configured upstreams.</summary>
+        internal SourceStanding? Standing { get; init; }
+    }
 
     public sealed record LinkLost : PullEvent;
 

@@ -31,7 +31,52 @@ public sealed partial class PullStateMachine
         + "a copy from 'qs restore --copy' is another cluster too. "
         + "Correct Quicksilver:Upstreams, or stop this node and empty its data directory";
 
-    private sealed record Contradiction(LogPosition Own, HistoryId History, ChainHash Chain, NodeId[] Path);
+    private sealed record Contradiction(LogPosition Own, HistoryId History, ChainHash Chain, NodeId[] Path, bool IsNeighbour);
+
+    private string Divergence => $"this replica has diverged from its upstream at revision {_own.Position.Revision}";
+
+    private bool AllUpstreamsContradict =>
+        _against.Values.Count(said => !said.IsNeighbour && said.Own == _own.Position) >= _link.Standing.Upstreams;
+
+    /// <summary>
+    /// The source has what this replica has; false if the replica stops all the same. A neighbour has the same records from the same
+    /// place, so it does not outweigh an upstream.
+    /// </summary>
+    private bool TakeAgreement(OpenPullAnswer answer, List<PullAction> effects)
+    {
+        if (!_link.Standing.IsNeighbour)
+        {
+            _against.Clear();
+        }
+        else if (AllUpstreamsContradict && answer.Source.Revision <= _own.Position.Revision)
+        {
+            StopDiverged(effects);
+            return false;
+        }
+
+        Forget(said => said.IsNeighbour);
+        _isContradicted = false;
+        return true;
+    }
+
+    private void Forget(Func<Contradiction, bool> isVoid)
+    {
+        foreach (var node in _against.Where(said => isVoid(said.Value)).Select(said => said.Key).ToList())
+        {
+            _against.Remove(node);
+        }
+    }
+
+    private void StopDiverged(List<PullAction> effects)
+    {
+        if (_link.Standing.IsNeighbour)
+        {
+            // Two stopped nodes that stay linked to each other would forward writes in a circle.
+            LeaveSource(PullProblem.Diverged, Divergence, effects);
+        }
+
+        Stop(StopReason.Diverged, Divergence);
+    }
 
     /// <summary>Notes the source's way to the hub; false where this node is on it, or it is none, and the source was left.</summary>
     private bool TakePath(NodeId[]? path, List<PullAction> effects)
@@ -71,26 +116,24 @@ public sealed partial class PullStateMachine
             return;
         }
 
-        var why = $"this replica has diverged from its upstream at revision {_own.Position.Revision}";
-        foreach (var stale in _against.Where(said => said.Value.Own != _own.Position).Select(said => said.Key).ToList())
-        {
-            _against.Remove(stale);
-        }
+        Forget(said => said.Own != _own.Position);
 
-        var now = new Contradiction(_own.Position, answer.Source.History, answer.Chain, answer.Path ?? []);
+        // Back at an upstream after all of them have spoken: the neighbours have had their turn.
+        var mayAskNeighbour = _link.Standing.Witnesses > 0 && (_link.Standing.IsNeighbour || !AllUpstreamsContradict);
+        var now = new Contradiction(_own.Position, answer.Source.History, answer.Chain, answer.Path ?? [], _link.Standing.IsNeighbour);
         _against[_link.Node] = now;
         if (_against.Any(said => said.Key != _link.Node && IsIndependent(said.Key, said.Value, now) && (said.Value.History, said.Value.Chain) == (now.History, now.Chain)))
         {
             Bootstrap(effects);
             _isContradicted = true;
         }
-        else if (_against.Count <= _link.Others)
+        else if (!AllUpstreamsContradict || mayAskNeighbour)
         {
-            LeaveSource(PullProblem.Diverged, why, effects);
+            LeaveSource(PullProblem.Diverged, Divergence, effects);
         }
         else
         {
-            Stop(StopReason.Diverged, why);
+            StopDiverged(effects);
         }
     }
 
@@ -100,7 +143,7 @@ public sealed partial class PullStateMachine
 
     private void LeaveOrStop(StopReason reason, string why, List<PullAction> effects)
     {
-        if (_link.Others > 0)
+        if (_link.Standing.IsNeighbour || _link.Standing.Upstreams > 1)
         {
             LeaveSource(PullProblem.WrongSource, why, effects);
         }

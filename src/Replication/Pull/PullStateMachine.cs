@@ -14,7 +14,7 @@ namespace Quicksilver.Replication;
 /// A source that fails again and again, or is the wrong one, is left for another where there is one. Where a source has other records at
 /// the same position, it is distrusted first. The replica's own state is given up, and kept aside, only when two independent sources agree
 /// against it: neither pulls from the other, and one of them is a replica. Members of the hub are one word, however many say it: all of them
-/// can have been put back from old copies. Where every source has spoken and no two such agree, the replica stops.
+/// can have been put back from old copies. Where every configured upstream contradicts and no neighbour decides it, the replica stops.
 ///
 /// A replica that is to hold more keyspaces than it does takes a copy of those, pulls to the revision that the copy is of, and puts it in place.
 /// Where no such copy comes, it pulls what it holds for a while before it tries again.
@@ -59,6 +59,8 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
 
         /// <summary>Sources that could be tried in its place.</summary>
         public int Others { get; set; }
+
+        public SourceStanding Standing { get; set; } = new(IsNeighbour: false, Upstreams: 1, Witnesses: 0);
 
         public TimeSpan RoundTrip { get; set; }
 
@@ -238,6 +240,7 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
         }
 
         (_link.Node, _link.IsUp, _link.Others, _link.RoundTrip) = (up.Node, true, up.Others, up.RoundTrip);
+        _link.Standing = up.Standing ?? new(IsNeighbour: false, up.Others + 1, Witnesses: 0);
         Probe(effects);
     }
 
@@ -265,14 +268,11 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
                 LeaveOrWait(PullProblem.WrongSource, "the upstream has no cluster id yet", effects);
                 break;
             case OpenPullStatus.Open:
-                if (!TakePath(answer.Path, effects))
+                if (!TakePath(answer.Path, effects) || !TakeAgreement(answer, effects))
                 {
                     break;
                 }
 
-                // It has what this replica has: whoever said otherwise is wrong.
-                _against.Clear();
-                _isContradicted = false;
                 if (_isDamaged || (_own.Cluster.IsNone && answer.Source.Revision.Value > options.MaxRecordsToBegin))
                 {
                     Bootstrap(effects);

@@ -60,6 +60,9 @@ public sealed class LogSource(
     /// <inheritdoc cref="PullServer.IsPulledBy"/>
     internal bool IsPulledBy(string gateway) => _server.IsPulledBy(gateway);
 
+    /// <inheritdoc cref="PullServer.HasChild"/>
+    internal bool HasChild(NodeId node) => _server.HasChild(node);
+
     /// <summary>How this source is.</summary>
     public SourceDescription Describe() => _server.Describe(_store.Progress);
 

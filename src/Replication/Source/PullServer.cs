@@ -48,9 +48,20 @@ internal sealed class PullServer(
     {
         lock (_gate)
         {
-            return _sessions.Values.Any(session => session.Child.Gateway == gateway && time.GetElapsedTime(session.LastSeen) < 2 * options.MaxWait);
+            return _sessions.Values.Any(session => session.Child.Gateway == gateway && IsActive(session));
         }
     }
+
+    /// <summary>As <see cref="IsPulledBy"/>, by name: a child tells its advertised gateway, and its neighbours use the local one.</summary>
+    public bool HasChild(NodeId node)
+    {
+        lock (_gate)
+        {
+            return _sessions.TryGetValue(node, out var session) && IsActive(session);
+        }
+    }
+
+    private bool IsActive(PullSession session) => time.GetElapsedTime(session.LastSeen) < 2 * options.MaxWait;
 
     /// <summary>This node, the one it pulls from, and so on.</summary>
     private NodeId[] Path

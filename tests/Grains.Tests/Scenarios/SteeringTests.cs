@@ -33,6 +33,9 @@ public sealed class SteeringTests : IAsyncLifetime
             }
             : settings);
         _cluster.Add("eu-1", like: "eu");
+
+        // A neighbour that stalls is left within seconds also without a pause; a configured upstream is not.
+        _cluster.Change("eu-1", settings => settings with { Upstreams = [_cluster.Gateway("eu"), .. settings.Upstreams] });
         await _cluster.StartAsync("eu-1", Stop);
     }
 
@@ -136,7 +139,8 @@ public sealed class SteeringTests : IAsyncLifetime
         await _cluster.StopAsync("eu");
         await UntilAsync(
             "eu-1", status => Diagnosis.OfNodes([status]).Any(problem => problem.Text.StartsWith($"eu-1 is pinned to {relay}", StringComparison.Ordinal)), "with a problem");
-        await UntilAsync("eu-1", status => status.Steering is { Source: null, Candidates: [_] }, "with the hub as its only candidate, and not connected to it");
+        await UntilAsync(
+            "eu-1", status => status.Steering is { Source: null, Candidates: [_, _] }, "with the hub as a candidate, and not connected to it");
         SteeringOf("eu-1").Unpin("test");
         await PullsFromAsync("eu-1", "hub");
     }

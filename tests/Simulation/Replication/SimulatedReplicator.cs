@@ -60,7 +60,9 @@ internal sealed class SimulatedReplicator : IPullDriver
         if (_measuring == connection)
         {
             _measuring = null;
-            Happen(new PullEvent.LinkUp(connection.Target.Id, _upstream.Others, roundTrip), _upstream.LinkOf(connection));
+            var standing = _upstream.StandingOf(connection);
+            var up = new PullEvent.LinkUp(connection.Target.Id, _upstream.Others, roundTrip) { Standing = standing };
+            Happen(up, _upstream.LinkOf(connection));
         }
     }
 

@@ -29,6 +29,9 @@ internal sealed class SimulatedUpstream(World world, SimulatedNode node)
 
     public int Others => _chooser.Others;
 
+    public SourceStanding StandingOf(Connection connection) =>
+        _chooser.StandingOf(connection.Target.Id.Value, node.Source.Server.IsPulledBy, world.Now);
+
     public IReadOnlyList<string> Candidates =>
         RelayTopology.Of(node.Id, world.NeighboursOf(node), node.Upstreams, world.Relays, node.Store.Progress.Cluster.IsNone);
 
