@@ -1,9 +1,10 @@
 # docs/kubernetes.md explains the tasks. values.schema.json refuses unknown and wrong values.
+# To Helm, a key with nothing after it deletes the default. If it then reports a missing property, remove that line.
 
 image:
   # Required.
   repository: ""
-  # The chart's appVersion by default.
+  # A tag, or a digest as sha256:HASH. The chart's appVersion by default.
   tag: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.
@@ -48,7 +49,7 @@ nodes:
   storageClass: ""
   # A larger size than storage, to which the operator enlarges all volumes.
   growTo: ""
-  # Keys of docs/configuration.md, such as "Retention:MaxAge": 3d.
+  # Keys of docs/configuration.md, such as "Retention:MaxAge": 3d, and log levels, such as "Logging:LogLevel:Quicksilver": Debug.
   settings: {}
   # More environment variables, as in a container.
   env: []
@@ -64,7 +65,7 @@ nodes:
   minReadySeconds: 30
 
 tls:
-  # The name in all certificates. By default that of the authority, or of the release.
+  # The name in all certificates. By default that of the authority, or of the release. It cannot change later.
   cluster: ""
   # Your own authority: a Secret with tls.crt and tls.key, and the root as ca.crt if it is an intermediate one.
   # Without it and without certManager, an authority is generated.

@@ -55,7 +55,22 @@ public sealed class ChartRenderingTests
         Assert.Equal(await PodsAsync(Everything), await PodsAsync($"{Everything},regions.local.replicas=7,regions.ap.edges=0"));
     }
 
+    [Fact]
+    public async Task Empty_keys_keep_their_defaults_and_a_digest_and_a_log_level_arrive()
+    {
+        var empty = "regions.local nodes.podLabels nodes.affinity nodes.tolerations operator.tolerations tls.applications tls.hosts".Split(' ');
+        var objects = await RenderAsync(
+            $"{string.Join(',', empty.Select(key => $"{key}=null"))},image.tag=sha256:ab,hub.settings.Logging:LogLevel:Default=Debug");
+        var sets = objects.OfType<V1StatefulSet>().ToDictionary(set => set.Name(), set => set.Spec.Template.Spec.Containers[0]);
+        Assert.Equal("r@sha256:ab", sets["a-local"].Image);
+        Assert.Contains(sets["a-hub"].Env, variable => variable is { Name: "Logging__LogLevel__Default", Value: "Debug" });
+    }
+
     [Theory]
+    [InlineData("image.repository=r:1", "Put that into image.tag")]
+    [InlineData("nodes.resources.requests.memory=4Gi", "request 4Gi of memory, but have a limit of 1Gi")]
+    [InlineData("hub.growTo=1Gi", "Volumes cannot shrink")]
+    [InlineData("tls.alsoTrust=ca.pem", "use --set-file")]
     [InlineData("image.repository=", "Set image.repository")]
     [InlineData("hub.members=2", "must be one of 1, 3, 5")]
     [InlineData("hub.members=null", "missing property 'members'")]

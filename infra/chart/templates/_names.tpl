@@ -3,12 +3,20 @@
 {{- end }}
 
 {{- define "quicksilver.image" -}}
-{{ .Values.image.repository }}:{{ include "quicksilver.text" (.Values.image.tag | default .Chart.AppVersion) }}
+{{- $tag := include "quicksilver.text" (.Values.image.tag | default .Chart.AppVersion) -}}
+{{ .Values.image.repository }}{{ hasPrefix "sha256:" $tag | ternary "@" ":" }}{{ $tag }}
 {{- end }}
 
 {{/* Helm reads the numbers of a file as floats, and would print a large one with an exponent. */}}
 {{- define "quicksilver.text" -}}
 {{- if and (kindIs "float64" .) (eq (floor .) .) }}{{ int64 . }}{{ else }}{{ . }}{{ end -}}
+{{- end }}
+
+{{/* The bytes of a quantity such as 4Gi, as a float. */}}
+{{- define "quicksilver.bytes" -}}
+{{- $text := include "quicksilver.text" . }}
+{{- $units := dict "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- mulf (regexFind "^[0-9.]+" $text) (dig (regexFind "[A-Za-z]*$" $text) 1 $units) }}
 {{- end }}
 
 {{- define "quicksilver.labels" -}}
@@ -54,11 +62,15 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 {{- end }}
 
-{{/* Helm removes a null only where the chart has a default. */}}
-{{- define "quicksilver.withoutNulls" -}}
-{{- $kept := dict }}
-{{- range $key, $value := . }}{{ if not (kindIs "invalid" $value) }}{{ $_ := set $kept $key $value }}{{ end }}{{ end }}
-{{- toYaml $kept }}
+{{/* The regions by name, without empty keys. Helm drops "local" if nothing is below it, but only `enabled: false` may remove it. */}}
+{{- define "quicksilver.regions" -}}
+{{- $regions := dict "local" dict }}
+{{- range $name, $region := .Values.regions }}
+  {{- $kept := dict }}
+  {{- range $key, $value := $region }}{{ if not (kindIs "invalid" $value) }}{{ $_ := set $kept $key $value }}{{ end }}{{ end }}
+  {{- $_ := set $regions $name $kept }}
+{{- end }}
+{{- toYaml $regions }}
 {{- end }}
 
 {{/* The StatefulSets, as a list. Each has its values of `nodes` as "node". */}}
@@ -69,8 +81,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
   {{- $node := mergeOverwrite (deepCopy .Values.nodes) (omit .Values.hub "enabled" "members" "external") }}
   {{- $sets = append $sets (dict "name" (print $prefix "hub") "region" "hub" "role" "hub" "size" .Values.hub.members "node" $node) }}
 {{- end }}
-{{- range $name, $region := .Values.regions }}
-  {{- $region = include "quicksilver.withoutNulls" $region | fromYaml }}
+{{- range $name, $region := include "quicksilver.regions" . | fromYaml }}
   {{- if dig "enabled" true $region }}
     {{- $own := omit $region "enabled" "replicas" "owners" "edges" "edge" "shards" "upstreams" }}
     {{- $node := mergeOverwrite (deepCopy $.Values.nodes) $own }}

@@ -37,7 +37,7 @@ tls:
   days: {{ $tls.days | int }}
   alsoTrust: {{ $tls.alsoTrust | toJson }}
   applications:
-    {{- $applications := prepend $tls.applications "admin" }}
+    {{- $applications := prepend ($tls.applications | default list) "admin" }}
     {{- if .Values.backup.enabled }}{{ $applications = append $applications "backup" }}{{ end }}
     {{- if and .Values.podMonitor.enabled (not .Values.podMonitor.tokenSecret) }}{{ $applications = append $applications "prometheus" }}{{ end }}
     {{- range uniq $applications }}
@@ -65,7 +65,7 @@ restorePod: {{- include "quicksilver.backupPod" (list . list false) | nindent 2 
 {{- if .name }}
 {{- $options := .copy | ternary (list "--copy") list }}
 {{- if .at }}{{ $options = concat $options (list "--at" (include "quicksilver.text" .at)) }}{{ end }}
-restore: { name: {{ .name | quote }}, options: {{ toJson $options }} }
+restore: { name: {{ include "quicksilver.text" .name | quote }}, options: {{ toJson $options }} }
 {{- end }}
 {{- end }}
 {{- end }}

@@ -49,7 +49,7 @@ spec:
   restartPolicy: Never
   {{- $hub := (include "quicksilver.sets" . | fromYamlArray | first).node }}
   {{- include "quicksilver.pod" (list . $hub) | nindent 2 }}
-  {{- with $hub.affinity.nodeAffinity }}
+  {{- with ($hub.affinity).nodeAffinity }}
   # A restore may be the first user of a member's volume, and so decides where that is.
   affinity: { nodeAffinity: {{ toJson . }} }
   {{- end }}

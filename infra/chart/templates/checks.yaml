@@ -6,8 +6,11 @@
 {{- if not .Values.image.repository }}
   {{- fail "Set image.repository, and image.tag, to an image that infra/image/build.sh has made." }}
 {{- end }}
+{{- if regexMatch ":[^/]*$" .Values.image.repository }}
+  {{- fail "image.repository ends with a tag or a digest. Put that into image.tag." }}
+{{- end }}
 {{- if not (regexMatch "^([a-z][-a-z0-9]{0,32})?$" $prefix) }}
-  {{- fail (printf "Names would begin with '%s'. Set namePrefix to a letter and up to 32 letters, digits and hyphens." $prefix) }}
+  {{- fail (printf "Names would begin with '%s'. Set namePrefix to up to 33 letters, digits and hyphens, such as 'store-'." $prefix) }}
 {{- end }}
 {{- if not $sets }}
   {{- fail "There is neither a hub nor a region. Set hub.enabled, or add a region." }}
@@ -17,6 +20,12 @@
 {{- end }}
 {{- if and $tls.certManager (not $tls.certManager.issuerRef) }}
   {{- fail "tls.certManager needs an issuerRef, such as { kind: ClusterIssuer, name: company }." }}
+{{- end }}
+{{- if contains "PRIVATE KEY" $tls.alsoTrust }}
+  {{- fail "tls.alsoTrust has a private key, which Helm would store. Give it only certificates, such as ca.pem." }}
+{{- end }}
+{{- if and $tls.alsoTrust (not (contains "BEGIN CERTIFICATE" $tls.alsoTrust)) }}
+  {{- fail "tls.alsoTrust has no certificate. It takes the text of a PEM file in UTF-8: use --set-file." }}
 {{- end }}
 {{- $reserved := list "admin" "operator" "backup" "dashboard" "prometheus" "ca" }}
 {{- $cluster := $tls.cluster | default .Release.Name }}
@@ -50,8 +59,7 @@
   {{- end }}
 {{- end }}
 
-{{- range $name, $region := .Values.regions }}
-{{- $region = include "quicksilver.withoutNulls" $region | fromYaml }}
+{{- range $name, $region := include "quicksilver.regions" . | fromYaml }}
 {{- if dig "enabled" true $region }}
   {{- $at := print "regions." $name }}
   {{- if or (not (regexMatch "^[a-z]([-a-z0-9]*[a-z0-9])?$" $name)) (gt (len (print $prefix $name)) 46) }}
@@ -95,7 +103,31 @@
 {{- end }}
 {{- end }}
 
+{{- $resources := dict "backup" .Values.backup.resources "dashboard" .Values.dashboard.resources "operator" .Values.operator.resources }}
+{{- range $sets }}{{ $_ := set $resources .name .node.resources }}{{ end }}
+{{- range $name, $one := $resources }}
+  {{- $request := dig "requests" "memory" 0 $one }}
+  {{- $limit := dig "limits" "memory" $request $one }}
+  {{- if gt (include "quicksilver.bytes" $request | float64) (include "quicksilver.bytes" $limit | float64) }}
+    {{- fail (printf "The resources of %s request %v of memory, but have a limit of %v. Set both." $name $request $limit) }}
+  {{- end }}
+{{- end }}
+
 {{- /* A rollback, and a tool that only renders the chart, get none of the checks that look at the cluster. */}}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+  {{- $labels := .spec.selector.matchLabels | default dict }}
+  {{- $isOurs := and (hasKey $labels "quicksilver-orleans/role") (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) }}
+  {{- $name := print $prefix (get $labels "app.kubernetes.io/component") }}
+  {{- if and $isOurs (not (has .metadata.name (list $name (print $name "-owner")))) }}
+    {{- fail (printf "namePrefix cannot change: %s would be replaced by empty nodes. Set it as it was." .metadata.name) }}
+  {{- end }}
+{{- end }}
+{{- if and .Values.restore.copy .Values.restore.name (lookup "v1" "Secret" .Release.Namespace (print $prefix "hub-certificates")) }}
+  {{- $state := (lookup "v1" "ConfigMap" .Release.Namespace (print $prefix "operator")).data | default dict }}
+  {{- if not (hasKey $state (print "restore." (include "quicksilver.text" .Values.restore.name))) }}
+    {{- fail "restore.copy makes another cluster, which the regions of this release would not follow. Use it with a new release." }}
+  {{- end }}
+{{- end }}
 {{- range $sets }}
   {{- $existing := lookup "apps/v1" "StatefulSet" $.Release.Namespace .name }}
   {{- if and (eq .role "hub") (eq (int .size) 1) (gt (dig "spec" "replicas" 0 $existing | int) 1) }}
@@ -104,7 +136,16 @@
   {{- $volume := printf "%s %s" .node.storage .node.storageClass | trim }}
   {{- $before := dig "metadata" "annotations" "quicksilver-orleans/volume" $volume $existing }}
   {{- if ne $before $volume }}
-    {{- fail (printf "Kubernetes cannot change the volumes of %s from '%s' to '%s'. To enlarge them, set growTo." .name $before $volume) }}
+    {{- $advice := "To enlarge them, set growTo. If they have no data yet, uninstall, delete their claims, and install again." }}
+    {{- fail (printf "Kubernetes cannot change the volumes of %s from '%s' to '%s'. %s" .name $before $volume $advice) }}
+  {{- end }}
+  {{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-0" .name) }}
+  {{- $class := dig "spec" "storageClassName" "" $claim }}
+  {{- if and (not $existing) (eq (dig "status" "phase" "" $claim) "Pending") (ne $class .node.storageClass) }}
+    {{- fail (printf "data-%s-0 is left from an earlier installation, and waits for the storage class '%s'. Delete such claims." .name $class) }}
+  {{- end }}
+  {{- if and .node.growTo (lt (include "quicksilver.bytes" .node.growTo | float64) (include "quicksilver.bytes" .node.storage | float64)) }}
+    {{- fail (printf "growTo of %s is %s, less than its storage of %s. Volumes cannot shrink." .name .node.growTo .node.storage) }}
   {{- end }}
   {{- range $key, $_ := .node.settings }}
     {{- if regexMatch "^(?i)(role|nodeid|region|datadirectory|address|upstreams|hub:members|security:certificate|ports:.*)$" $key }}

@@ -21,7 +21,7 @@ spec:
       containers:
         - name: dashboard
           {{- include "quicksilver.container" (list . .Values.dashboard.resources) | nindent 10 }}
-          command: {{ concat $command .Values.dashboard.options | toJson }}
+          command: {{ concat $command (.Values.dashboard.options | default list) | toJson }}
           env:
             - { name: QUICKSILVER_GATEWAY, value: {{ include "quicksilver.toolGateways" . | quote }} }
             - { name: QUICKSILVER_CERTIFICATE, value: /etc/quicksilver/dashboard.pem }

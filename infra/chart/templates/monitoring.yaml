@@ -6,7 +6,7 @@ kind: PodMonitor
 metadata:
   name: {{ $prefix }}nodes
   namespace: {{ $.Release.Namespace | quote }}
-  labels: {{- merge (deepCopy .labels) (include "quicksilver.labels" $ | fromYaml) | toYaml | nindent 4 }}
+  labels: {{- merge (deepCopy (.labels | default dict)) (include "quicksilver.labels" $ | fromYaml) | toYaml | nindent 4 }}
 spec:
   # The alerts expect the job "quicksilver".
   jobLabel: app.kubernetes.io/name
@@ -44,7 +44,7 @@ kind: PrometheusRule
 metadata:
   name: {{ $prefix }}alerts
   namespace: {{ $.Release.Namespace | quote }}
-  labels: {{- merge (deepCopy .labels) (include "quicksilver.labels" $ | fromYaml) | toYaml | nindent 4 }}
+  labels: {{- merge (deepCopy (.labels | default dict)) (include "quicksilver.labels" $ | fromYaml) | toYaml | nindent 4 }}
 spec:
   groups: {{- set $group "rules" $rules | list | toYaml | nindent 4 }}
 {{- end }}

@@ -48,7 +48,7 @@ spec:
     matchLabels: {{- toYaml $selector | nindent 6 }}
   template:
     metadata:
-      labels: {{- toYaml (merge (deepCopy $selector) .node.podLabels) | nindent 8 }}
+      labels: {{- toYaml (merge (deepCopy $selector) (.node.podLabels | default dict)) | nindent 8 }}
       {{- with .node.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -99,8 +99,9 @@ spec:
             - { name: Quicksilver__Region, value: {{ .region | quote }} }
             - { name: Quicksilver__Upstreams, value: {{ .upstreams | quote }} }
             {{- end }}
-            {{- range $key, $value := mergeOverwrite $settings .node.settings }}
-            - { name: Quicksilver__{{ replace ":" "__" $key }}, value: {{ include "quicksilver.text" $value | quote }} }
+            {{- range $key, $value := mergeOverwrite $settings (.node.settings | default dict) }}
+            {{- $section := hasPrefix "logging:" (lower $key) | ternary "" "Quicksilver__" }}
+            - { name: {{ $section }}{{ replace ":" "__" $key }}, value: {{ include "quicksilver.text" $value | quote }} }
             {{- end }}
             {{- with .node.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:

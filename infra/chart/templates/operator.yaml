@@ -12,7 +12,7 @@
 {{- $place := deepCopy .Values.operator }}
 {{- range list "not-ready" "unreachable" }}
   {{- $toleration := dict "key" (print "node.kubernetes.io/" .) "operator" "Exists" "effect" "NoExecute" "tolerationSeconds" 30 }}
-  {{- $_ := set $place "tolerations" (append $place.tolerations $toleration) }}
+  {{- $_ := set $place "tolerations" (append ($place.tolerations | default list) $toleration) }}
 {{- end }}
 apiVersion: v1
 kind: ServiceAccount

@@ -47,7 +47,7 @@ spec:
 {{- if and .Values.hub.enabled $external.domain }}
 {{- range $i := until (int .Values.hub.members) }}
 {{- $own := dict }}
-{{- if lt $i (len $external.memberAnnotations) }}{{ $own = index $external.memberAnnotations $i }}{{ end }}
+{{- if lt $i (len ($external.memberAnnotations | default list)) }}{{ $own = index $external.memberAnnotations $i }}{{ end }}
 ---
 # Also for a member that is not ready: nodes and clients ask it whether it is, and qs what it lacks.
 apiVersion: v1
@@ -56,7 +56,7 @@ metadata:
   name: {{ $prefix }}hub-{{ $i }}
   namespace: {{ $.Release.Namespace | quote }}
   labels: {{- include "quicksilver.labels" $ | nindent 4 }}
-  annotations: {{- merge (deepCopy $own) $external.annotations | toYaml | nindent 4 }}
+  annotations: {{- merge (deepCopy $own) ($external.annotations | default dict) | toYaml | nindent 4 }}
 spec:
   type: {{ $external.type }}
   publishNotReadyAddresses: true

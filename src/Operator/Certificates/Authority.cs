@@ -25,6 +25,12 @@ internal sealed class Authority : IDisposable
     /// <summary>The intermediate authorities, in PEM. They follow each certificate in its file.</summary>
     public required string Chain { get; init; }
 
+    /// <summary>The keys of the roots that this authority leads to, without those that are only also trusted.</summary>
+    public required IReadOnlyList<string> RootKeys { get; init; }
+
+    /// <summary>What <see cref="ConflictWith"/> needs to know later: the cluster and the <see cref="RootKeys"/>.</summary>
+    public string Signer => string.Join(' ', RootKeys.Prepend(Cluster));
+
     public DateTimeOffset Expires => new(_issuer.NotAfter);
 
     /// <summary>The content of a new Secret. With the key of an earlier one, what that has signed stays valid.</summary>
@@ -69,6 +75,7 @@ internal sealed class Authority : IDisposable
             // 'qs certificates init' names an authority after its cluster.
             Cluster = tls.Cluster ?? (Names.IsValid(NameOf(issuer)) ? NameOf(issuer) : tls.DefaultCluster),
             Trusted = PemOf(roots.Concat(AlsoTrusted(tls)).DistinctBy(root => root.Thumbprint)),
+            RootKeys = KeysOf(roots),
             Chain = PemOf(certificates.Where(certificate => !IsRoot(certificate))),
         };
     }
@@ -78,6 +85,25 @@ internal sealed class Authority : IDisposable
     {
         using var certificate = CertificateSigning.Sign(_issuer, _key, name, key, hosts, now, life);
         return PemOf([certificate]) + Chain;
+    }
+
+    /// <summary>Says why running nodes and applications would lose each other if this authority began to sign; null if they would not.</summary>
+    /// <param name="signer">The <see cref="Signer"/> of the authority that has signed so far.</param>
+    /// <param name="trusted">Its <see cref="Trusted"/>.</param>
+    public string? ConflictWith(string signer, string trusted)
+    {
+        var earlier = signer.Split(' ');
+        if (!RootKeys.Intersect(KeysOf(Pem.ReadCertificates(trusted))).Any())
+        {
+            return "The nodes do not trust the new authority yet. Go back to the old one, and first add the new one to tls.alsoTrust";
+        }
+
+        if (!earlier[1..].Intersect(KeysOf(Pem.ReadCertificates(Trusted))).Any())
+        {
+            return "The certificates of the old authority are still in use. Put its ca.pem into tls.alsoTrust";
+        }
+
+        return earlier[0] == Cluster ? null : $"The name of the cluster would change to '{Cluster}'. Set tls.cluster to '{earlier[0]}'";
     }
 
     /// <summary>Differs for two authorities, and after a renewal of one.</summary>
@@ -124,6 +150,8 @@ internal sealed class Authority : IDisposable
         using var reader = new StreamReader(new MemoryStream(bytes));
         return reader.ReadToEnd();
     }
+
+    private static List<string> KeysOf(IEnumerable<X509Certificate2> certificates) => [.. certificates.Select(one => $"{KeyId.Of(one)}")];
 
     private static bool IsRoot(X509Certificate2 certificate) => certificate.Subject == certificate.Issuer;
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using k8s;
 using k8s.Models;
 using Quicksilver.Model;
 
@@ -16,6 +17,8 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
 
     private const int MaxHubMembers = 5;
 
+    private const string SignerAnnotation = "quicksilver-orleans/signer";
+
     /// <summary>How long before its end a generated authority is renewed. Applications need that time to get its new certificate.</summary>
     private static readonly TimeSpan AuthorityMargin = TimeSpan.FromDays(2 * 365);
 
@@ -31,13 +34,7 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
     {
         var published = await api.FindConfigMapAsync(tls.AuthoritiesConfigMap, cancellation);
         using var authority = await OpenAuthorityAsync(hasExisted: published is not null, cancellation);
-        if (published?.Data?.TryGetValue(CertificateAuthority.CertificateFile, out var trusted) != true || trusted != authority.Trusted)
-        {
-            published ??= new() { Metadata = new() { Name = tls.AuthoritiesConfigMap } };
-            published.Data = new Dictionary<string, string> { [CertificateAuthority.CertificateFile] = authority.Trusted };
-            await api.SaveAsync(published, cancellation);
-        }
-
+        await PublishAsync(published ?? new() { Metadata = new() { Name = tls.AuthoritiesConfigMap } }, authority, cancellation);
         KeepOwn(authority);
         foreach (var set in sets)
         {
@@ -71,6 +68,27 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
                 log($"wrote the certificates in the Secret {name}");
             }
         }
+    }
+
+    /// <summary>Throws <see cref="OperatorException"/> if the authority does not fit the certificates that are in use.</summary>
+    private async Task PublishAsync(V1ConfigMap map, Authority authority, CancellationToken cancellation)
+    {
+        var signer = map.GetAnnotation(SignerAnnotation);
+        var trusted = map.Data?.TryGetValue(CertificateAuthority.CertificateFile, out var text) == true ? text : null;
+        if (signer == authority.Signer && trusted == authority.Trusted)
+        {
+            return;
+        }
+
+        if (signer is not null && trusted is not null && authority.ConflictWith(signer, trusted) is { } conflict)
+        {
+            throw new OperatorException($"{conflict}. No certificate was changed. "
+                + $"To replace them all at once, which locks out every application, delete the ConfigMap {map.Name()}.");
+        }
+
+        map.SetAnnotation(SignerAnnotation, authority.Signer);
+        map.Data = new Dictionary<string, string> { [CertificateAuthority.CertificateFile] = authority.Trusted };
+        await api.SaveAsync(map, cancellation);
     }
 
     private async Task<Authority> OpenAuthorityAsync(bool hasExisted, CancellationToken cancellation)

@@ -45,9 +45,11 @@ public sealed class CertificateBundleTests : IDisposable
         using var switched = Authority.Read(newSecret, Tls with { AlsoTrust = Text(oldSecret["tls.crt"]) }, Now);
         using var last = Authority.Read(newSecret, Tls, Now);
 
-        var files = first;
+        var (files, earlier) = (first, old);
         foreach (var step in new[] { renewed, trustingBoth, switched, last })
         {
+            Assert.Null(step.ConflictWith(earlier.Signer, earlier.Trusted));
+            earlier = step;
             var before = Load(files, "eu-0", Now);
             files = Two.Update(files, step, Now)!;
             var after = Load(files, "eu-1", Now);
@@ -55,6 +57,12 @@ public sealed class CertificateBundleTests : IDisposable
         }
 
         Assert.NotNull(Load(files, "eu-0", Now).ProblemOf(Load(first, "eu-0", Now).Own, [], Now));
+
+        // A step that is left out, and another name, are refused.
+        using var renamed = Authority.Read(oldSecret, Tls with { Cluster = "other" }, Now);
+        Assert.Contains("do not trust the new authority yet", switched.ConflictWith(old.Signer, old.Trusted), StringComparison.Ordinal);
+        Assert.Contains("still in use", last.ConflictWith(trustingBoth.Signer, trustingBoth.Trusted), StringComparison.Ordinal);
+        Assert.Contains("Set tls.cluster to 'prod'", renamed.ConflictWith(old.Signer, old.Trusted), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -61,6 +61,12 @@ public sealed class ChartTests
         var machines = await release.PodsAsync(".spec.nodeName");
         Assert.Equal(3, machines.Where(pod => pod.Key.StartsWith("store-hub", StringComparison.Ordinal)).DistinctBy(pod => pod.Value).Count());
 
+        // Changes that would cut off the data or the applications.
+        Assert.Contains("namePrefix cannot change", (await release.TryUpgradeAsync("namePrefix=other-")).Errors, StringComparison.Ordinal);
+        await release.BeginUpgradeAsync("tls.cluster=other");
+        await release.StatusAsync("Set tls.cluster to 'store'");
+        await release.UpgradeAsync("tls.cluster=");
+
         // The volumes are local, so the pods of a drained machine wait for it. A second drain must then stop no other member.
         var (first, second) = (machines["store-hub-1"], machines["store-hub-2"]);
         await cluster.KubectlAsync("drain", first, "--delete-emptydir-data", "--timeout=3m");
@@ -80,7 +86,7 @@ public sealed class ChartTests
         await release.HealthyAsync();
         Note($"after the loss of {lost}: {load}");
 
-        await release.KubectlAsync("delete", "pvc/data-store-hub-1", "pod/store-hub-1", "pvc/data-store-local-1", "pod/store-local-1");
+        await release.KubectlAsync("delete", "--wait=false", "pvc/data-store-hub-1", "pod/store-hub-1", "pvc/data-store-local-1", "pod/store-local-1");
         await release.StatusAsync("running qs hub repair store-hub-1");
         await FinishAsync(release, load);
     });
@@ -117,6 +123,15 @@ public sealed class ChartTests
         await load.VerifyAsync();
         Assert.Equal(3, (await load.QsAsync("get", KubeLoad.Keyspace, "mistake")).ExitCode);
         Assert.Contains("set-aside-restore-", await release.QsAsync("archive", "list", "/data/node"), StringComparison.Ordinal);
+
+        // A copy needs a release of its own. Its hub never runs empty, or its region would follow that.
+        string[] copy = ["restore.name=drill", "restore.copy=true"];
+        Assert.Contains("with a new release", (await release.TryUpgradeAsync(copy)).Errors, StringComparison.Ordinal);
+        var drill = new HelmRelease(cluster, "drill");
+        await drill.InstallAsync([.. copy, "restore.url=/backup/store", "backup.volumeClaim=backups", "hub.members=1", "regions.local.replicas=1"]);
+        Assert.Contains(KubeLoad.Keyspace, await drill.KubectlAsync("exec", "drill-local-0", "--", "qs", "keyspace", "list"), StringComparison.Ordinal);
+        Assert.DoesNotContain("restore", await drill.KubectlAsync("logs", "drill-local-0"), StringComparison.OrdinalIgnoreCase);
+        await drill.UninstallAsync();
 
         // The values still name the restore, which must not run again. The load keeps the certificate of the first installation.
         await release.UninstallAsync();

@@ -122,7 +122,7 @@ public sealed class KubeCluster : IAsyncDisposable
     /// <param name="asName">Its full name in the cluster; by default the same.</param>
     public async Task LoadImageAsync(string name, string? asName = null)
     {
-        var archive = PathOf($"{Guid.NewGuid():N}.tar");
+        var archive = PathOf($"{Path.GetRandomFileName()}.tar");
         (await WaitAsync("buildah", ["push", "--quiet", name, $"docker-archive:{archive}:{asName ?? name}"], _stop)).OrThrow();
         await ScriptAsync("load", archive);
         File.Delete(archive);
@@ -154,7 +154,7 @@ public sealed class KubeCluster : IAsyncDisposable
     /// <summary>Writes each key of a secret to a file in a new directory, and returns that.</summary>
     public async Task<string> SaveSecretAsync(string space, string secret)
     {
-        var directory = Directory.CreateDirectory(PathOf($"{secret}-{Guid.NewGuid():N}")).FullName;
+        var directory = Directory.CreateDirectory(PathOf($"{secret}-{Path.GetRandomFileName()}")).FullName;
         using var data = JsonDocument.Parse(await KubectlAsync("-n", space, "get", "secret", secret, "-o", "jsonpath={.data}"));
         foreach (var item in data.RootElement.EnumerateObject())
         {

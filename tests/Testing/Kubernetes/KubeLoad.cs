@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography;
 using Quicksilver.Testing.Hosts;
 
 namespace Quicksilver.Testing.Kubernetes;
@@ -94,7 +95,7 @@ public sealed class KubeLoad : IAsyncDisposable
     /// <summary>Starts a new session with new keys, and returns after its first acknowledged write.</summary>
     public Task ResumeAsync()
     {
-        _writer ??= _cluster.Start([Writer, Keyspace, Guid.NewGuid().ToString("N")[..8], _certificate, .. _gateways]);
+        _writer ??= _cluster.Start([Writer, Keyspace, RandomNumberGenerator.GetHexString(8, lowercase: true), _certificate, .. _gateways]);
         return ProgressAsync(1);
     }
 
