@@ -65,7 +65,11 @@ public sealed class ChartTests
         Assert.Contains("namePrefix cannot change", (await release.TryUpgradeAsync("namePrefix=other-")).Errors, StringComparison.Ordinal);
         await release.BeginUpgradeAsync("tls.cluster=other");
         await release.StatusAsync("Set tls.cluster to 'store'");
-        await release.UpgradeAsync("tls.cluster=");
+        await release.UpgradeAsync("tls.cluster=", "tls.applications={shop}");
+
+        var leaked = Path.Combine(await cluster.SaveSecretAsync(Space, "store-shop-certificate"), "shop.pem");
+        var revoke = $"kubectl -n {Space} exec -i store-hub-0 -- qs certificates revoke /dev/stdin --timeout 30 < {leaked}";
+        Assert.Contains("revoked key", await cluster.RunAsync("sh", "-c", revoke), StringComparison.Ordinal);
 
         // The volumes are local, so the pods of a drained machine wait for it. A second drain must then stop no other member.
         var (first, second) = (machines["store-hub-1"], machines["store-hub-2"]);
