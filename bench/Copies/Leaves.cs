@@ -2,6 +2,7 @@ using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Replication;
 using Quicksilver.Storage;
 
@@ -51,7 +52,8 @@ internal sealed class Leaves(string gateway, int count, string directory, TimePr
             var (node, region) = (NodeId.Parse(string.Create(CultureInfo.InvariantCulture, $"l{number}-0")), RegionName.Parse(string.Create(CultureInfo.InvariantCulture, $"l{number}")));
             _directory = DataDirectory.Take(path);
             _store = NodeStore.Open(_directory, new() { Node = node, BlockCacheBytes = 8 << 20 });
-            _link = new(node, new() { Gateways = [gateway] }, () => [gateway], static _ => false, _store, new(), new(number), time, NullLoggerFactory.Instance);
+            var neighbours = new Neighbours(() => [gateway], static _ => false, Region: null);
+            _link = new(node, new() { Gateways = [gateway] }, neighbours, _store, new(), new(number), time, NullLoggerFactory.Instance);
             _replicator = new(
                 new(node, region, gateway), _store, _link, new ReplicaLogClock(_store, time), new(), new(number), time, NullLogger<Replicator>.Instance);
         }

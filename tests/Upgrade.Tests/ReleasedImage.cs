@@ -60,7 +60,7 @@ internal static class ReleasedImage
             COPY --chmod=755 released /released
             ENTRYPOINT ["/released/dotnet/dotnet", "/released/{Node}.dll"]
             """);
-        var own = $"localhost/quicksilver-released:{Guid.NewGuid():N}";
+        var own = $"localhost/quicksilver-released:{Environment.ProcessId}";
         await BuildahAsync(["build", "--quiet", "--pull=never", "--tag", own, context.Path], stop);
         try
         {
