@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Quicksilver.Cli;
+using Quicksilver.Model;
 using Quicksilver.Operator;
 
 using var stop = new CancellationTokenSource();
@@ -18,7 +19,7 @@ try
         case ["test", var certificate, var writer, .. var readers]:
             return await InstallationCheck.RunAsync(certificate, writer, readers, stop.Token);
         case ["fetch-backup", var volume, var id, var backup, .. var options]:
-            return await new RestoreVolume(volume, id).FetchAsync(backup, options, Console.OpenStandardOutput(), Console.Error);
+            return await new RestoreVolume(volume, id).FetchAsync(backup, options, StandardStreams.OpenOutput(), Console.Error);
         case ["switch-volume", var volume, var id]:
             new RestoreVolume(volume, id).Switch();
             return ExitCodes.Ok;

@@ -25,7 +25,7 @@ internal static class ArchiveCommands
         ? Path.GetFullPath(data)
         : throw new ArgumentException(
             $"'{data}' is not the data directory of a node: it has no readable {DataArchives.LockName}. "
-            + "Name the Quicksilver:DataDirectory of the node, and run qs as its user.");
+            + "Name the Quicksilver:DataDirectory of the node, and run this command as its user.");
 
     private static int List(Invocation run, string data)
     {
