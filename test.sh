@@ -125,6 +125,8 @@ run_project() {
     [[ "$explicit $name" =~ ^off\ (Cluster|Upgrade)\.Tests$ ]] && export DOTNET_TC_CallCounting=0
     # These wait for networks and timers most of the time.
     [ "$name" = Grains.Tests ] && threads="-maxThreads 4"
+    # Their many nodes share one large heap. With the default sizes, a sixth of the time would go to collecting it.
+    [ "$explicit $name" = "off Grains.Tests" ] && export DOTNET_GCgen0size=0x10000000 DOTNET_GCLOHThreshold=0x200000
     # Far above what any takes: one that hangs must not hang everything in silence. At an interrupt it ends its nodes, which would go on without it.
     limit="timeout --foreground -s INT -k 60 2400 env --default-signal=INT"
     if [ "$explicit" = only ]; then

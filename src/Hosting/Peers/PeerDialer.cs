@@ -71,8 +71,20 @@ internal sealed class PeerDialer(
     {
         var known = NeedsLink ? directory.GatewayOf(node) : null;
         var probe = known is null ? new(ProbeResult.Refused, null, "its gateway is not known") : await ProbeAsync(known, stop);
-        return probe.Result != ProbeResult.Quicksilver && await directory.LocateAsync(node, stop) is { } named && named != known
-            ? await ProbeAsync(named, stop)
+        if (probe.Result == ProbeResult.Quicksilver)
+        {
+            return probe;
+        }
+
+        if (await directory.LocateAsync(node, stop) is { } named)
+        {
+            return named == known ? probe : await ProbeAsync(named, stop);
+        }
+
+        // A member that waits for its repair names no gateway, and its new pod has another address.
+        return probe.Starting is null && known is not null && directory.AtHostOf(node, known) is { } moved
+            && await ProbeAsync(moved, stop) is { Starting: not null } starting
+            ? starting
             : probe;
     }
 

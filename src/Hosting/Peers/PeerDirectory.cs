@@ -54,6 +54,12 @@ internal sealed class PeerDirectory(NodeSettings settings, NodeStore store, Node
         return table?.AwayFor is null ? listed?.Gateway ?? known : known ?? listed?.Gateway;
     }
 
+    /// <summary>The port of a gateway at the DNS name of a hub member; null for a peer without such a name.</summary>
+    public string? AtHostOf(NodeId node, string gateway) =>
+        hub?.Members.Agreed.Members.FirstOrDefault(member => member.Node == node)?.Host is { } host
+            ? host + gateway[gateway.LastIndexOf(':')..]
+            : null;
+
     /// <summary>
     /// Where a peer may be that is not at its last known gateway, or null. A hub member is asked. A node of a region may have an advertised
     /// name that has followed it: so pods find each other that have all moved while the hub is unreachable.
