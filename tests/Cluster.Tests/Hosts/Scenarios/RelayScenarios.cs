@@ -91,7 +91,12 @@ public sealed class RelayScenarios() : HostTest(withStore: false)
         }
 
         await Convergence.WaitAsync(run, run.Cluster.Nodes);
-        var after = await CountAsync();
+
+        // The exporter repeats its last answer for 300 ms, and the puts can take less.
+        var after = before;
+        await Poll.UntilAsync(
+            async () => (after = await CountAsync()).Sent > before.Sent && after.Applied > before.Applied,
+            "new values of the counters", Limits.GiveUp, () => $"{after}", Stop);
         var (sent, applied) = (after.Sent - before.Sent, after.Applied - before.Applied);
         run.Journal.Say($"the hub sent {sent} bytes of records, and {relay} applied {applied}");
         run.Expect(sent is > 1_000_000 and < 1_500_000, "1 MB of values crosses the WAN once", sent);
