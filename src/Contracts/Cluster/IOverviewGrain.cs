@@ -51,7 +51,12 @@ public sealed record HubOverview(
     [property: Id(7)] string[] Missing,
     [property: Id(8)] string[] Gateways,
     [property: Id(9)] RegionName Region,
-    [property: Id(10)] Problem[] Problems);
+    [property: Id(10)] Problem[] Problems)
+{
+    /// <summary>Null from older builds, and while no keyspace is staged.</summary>
+    [Id(11)]
+    internal ReaderSummary? Readers { get; init; }
+}
 
 /// <summary>The summary of a region.</summary>
 /// <param name="State">What it does, in a few words: <c>in sync</c>, <c>14 s behind</c>, <c>disconnected</c>.</param>
@@ -84,6 +89,10 @@ public sealed record RegionOverview(
     /// <summary>Names of its nodes that do not answer, where there are <see cref="Details"/>.</summary>
     [Id(14)]
     public string[]? Silent { get; init; }
+
+    /// <summary>Null from older builds, and while no keyspace is staged.</summary>
+    [Id(15)]
+    internal ReaderSummary? Readers { get; init; }
 }
 
 /// <summary>What a hub or region knows of itself and of all regions below it; at the hub that is everything.</summary>

@@ -1,0 +1,51 @@
+using System.Text.Json;
+
+namespace Quicksilver.Model;
+
+/// <summary>Stored by name: names are only added.</summary>
+internal enum OrderKind
+{
+    /// <summary>Stages the keyspace, or changes its plan.</summary>
+    Set,
+    Off,
+    Abort,
+
+    /// <summary>Skips the gate of the present ring.</summary>
+    Next,
+    Resume,
+    Discard,
+    Push,
+}
+
+/// <summary>The row <c>NAME/order</c>: what an operator wants. The hub deletes it, and answers in the <see cref="RolloutState"/>.</summary>
+internal sealed record RolloutOrder(OrderKind Kind)
+{
+    public const int MaxPushedKeys = 100;
+
+    /// <summary>Of <see cref="OrderKind.Set"/>.</summary>
+    public RolloutPlan? Plan { get; init; }
+
+    /// <summary>Of <see cref="OrderKind.Push"/>.</summary>
+    public IReadOnlyList<PushedKey>? Keys { get; init; }
+
+    /// <summary>Of <see cref="OrderKind.Next"/>: the step whose gate is meant, so that a late order does not skip another one.</summary>
+    public RingStep? Step { get; init; }
+
+    /// <summary>Of <see cref="OrderKind.Next"/>: starts a change that is held because of its size.</summary>
+    public bool InParts { get; init; }
+
+    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, RolloutJson.Default.RolloutOrder);
+
+    /// <summary>Null for a row that is not an order.</summary>
+    public static RolloutOrder? Read(ReadOnlySpan<byte> row)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(row, RolloutJson.Default.RolloutOrder);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}

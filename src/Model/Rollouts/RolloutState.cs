@@ -1,0 +1,199 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Quicksilver.Model;
+
+/// <summary>Stored by name: names are only added.</summary>
+internal enum RolloutPhase
+{
+    /// <summary>The keyspace is not staged. The row only keeps the answer to the last order.</summary>
+    Off,
+
+    /// <summary>The rings are created and filled.</summary>
+    Preparing,
+
+    /// <summary>All rings are equal to the stable copy.</summary>
+    Idle,
+
+    /// <summary>The change is copied to <see cref="RolloutState.Ring"/>.</summary>
+    Copying,
+
+    /// <summary><see cref="RolloutState.Ring"/> has the change, and its readers are observed.</summary>
+    Baking,
+
+    /// <summary>The last ring is copied to the stable copy.</summary>
+    Finishing,
+
+    /// <summary>The stable copy is copied to all rings.</summary>
+    Aborting,
+
+    /// <summary>As <see cref="Idle"/>, but no rollout starts.</summary>
+    Held,
+
+    /// <summary>The stable copy is copied to all rings, and over what writers have written.</summary>
+    Discarding,
+
+    /// <summary>Writers are stopped, to see whether staging can end without a loss.</summary>
+    Closing,
+
+    /// <summary>Readers get the stable copy again, and the other keyspaces are deleted.</summary>
+    Removing,
+}
+
+/// <summary>How a keyspace is staged.</summary>
+/// <param name="Rings">The regions of each ring: patterns, separated by commas, or <c>-</c> for none.</param>
+/// <param name="Bake">How long the readers of a ring must be healthy with a change.</param>
+/// <param name="ToleratePercent">The share of a region's readers that may fail.</param>
+/// <param name="IsTimed">True if a ring without readers advances too.</param>
+internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, int ToleratePercent = 5, bool IsTimed = false)
+{
+    public const string NoRegions = "-";
+
+    private const int MaxRingLength = 1_000;
+
+    /// <summary>How long writers must be quiet before a rollout starts, so that related writes go together.</summary>
+    public TimeSpan Quiet { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>The first ring that has a region, from 1; null if none has. Only its exact name includes the hub.</summary>
+    public int? RingOf(RegionName region)
+    {
+        for (var i = 0; i < Rings.Count; i++)
+        {
+            var all = Rings[i].AsSpan();
+            foreach (var range in all.Split(','))
+            {
+                if (Includes(all[range].ToString(), region))
+                {
+                    return i + 1;
+                }
+            }
+        }
+
+        return null;
+    }
+
+    public static bool Includes(string pattern, RegionName region) =>
+        region == RegionName.Hub ? pattern == region.Value : Subscription.Matches(pattern, region.Value);
+
+    /// <summary>Why it cannot be used, or null.</summary>
+    public string? Problem()
+    {
+        if (Rings.Count is 0 or > RolloutNames.MaxRings)
+        {
+            return $"There are {Rings.Count} rings; name 1 to {RolloutNames.MaxRings}.";
+        }
+
+        static bool IsValid(string? ring) => ring == NoRegions
+            || (ring?.Length <= MaxRingLength && ring.Split(',').All(pattern => Names.IsValid(pattern.Replace('*', 'a'))));
+        if (Rings.Any(ring => !IsValid(ring)))
+        {
+            return $"'{Names.Shown(Rings.First(ring => !IsValid(ring)))}' is not a ring. Name regions, such as canary or 'eu-*,us-1'.";
+        }
+
+        if (Bake < TimeSpan.Zero || Bake > TimeSpan.FromDays(7) || Quiet < TimeSpan.Zero || Quiet > TimeSpan.FromMinutes(1))
+        {
+            return "The bake time must be at most 7 days, and the quiet time at most a minute.";
+        }
+
+        return ToleratePercent is < 0 or > 99 ? $"{ToleratePercent} % cannot be tolerated; name 0 to 99." : null;
+    }
+}
+
+/// <summary>A ring has the change.</summary>
+/// <param name="Began">The log time, in milliseconds, before it got any part of it.</param>
+/// <param name="Revision">From which on it has all of it; 0 while it is copied.</param>
+internal sealed record RingStep(long Began, long Revision);
+
+/// <summary>Keys that go to all rings at once.</summary>
+/// <param name="StableSequence">The length of the stable copy's log before: if that differs, it has the keys already.</param>
+internal sealed record RolloutPush(IReadOnlyList<PushedKey> Keys, long StableSequence);
+
+/// <param name="Revision">That its sender saw in the keyspace of the writers; 0 for a key that is deleted there.</param>
+internal sealed record PushedKey(byte[] Key, long Revision);
+
+/// <summary>The row <c>NAME/state</c>. Only the hub writes it, and its revision fences the hub's other writes.</summary>
+internal sealed record RolloutState
+{
+    public static RolloutState None { get; } = new();
+
+    public RolloutPhase Phase { get; init; }
+
+    /// <summary>Null in <see cref="RolloutPhase.Off"/>.</summary>
+    public RolloutPlan? Plan { get; init; }
+
+    /// <summary>While preparing: how many rings there were before. 0 if the keyspace was not staged.</summary>
+    public int FormerRings { get; init; }
+
+    /// <summary>The rings that the running rollout has reached.</summary>
+    public IReadOnlyList<RingStep> Steps { get; init => field = value ?? []; } = [];
+
+    /// <summary>The history in which it started. After a restore it is another one.</summary>
+    public string? History { get; init; }
+
+    /// <summary>True if a change may take several transactions, until the next rollout has ended.</summary>
+    public bool InParts { get; init; }
+
+    /// <summary>The length of the writers' log when it was last copied to the first ring.</summary>
+    public long NextSequence { get; init; }
+
+    /// <summary>The revision at which that was.</summary>
+    public long Source { get; init; }
+
+    /// <summary>The <see cref="Source"/> of the last rollout that has reached all rings.</summary>
+    public long Finished { get; init; }
+
+    /// <summary>Why the keyspace is held.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>What keeps the bake from running; null while it runs.</summary>
+    public string? Waiting { get; init; }
+
+    /// <summary>Goes before the work of the phase.</summary>
+    public RolloutPush? Push { get; init; }
+
+    /// <summary>The revision of the last order that was taken.</summary>
+    public long Order { get; init; }
+
+    /// <summary>Why that order was not carried out, or null.</summary>
+    public string? Refusal { get; init; }
+
+    /// <summary>The last ring that the running rollout has reached, from 1.</summary>
+    [JsonIgnore]
+    public int Ring => Steps.Count;
+
+    /// <summary>False while the hub has work to do before it takes another order.</summary>
+    [JsonIgnore]
+    public bool IsSettled => Push is null && Phase is RolloutPhase.Off or RolloutPhase.Idle or RolloutPhase.Baking or RolloutPhase.Held;
+
+    /// <summary>How many rings readers are given.</summary>
+    [JsonIgnore]
+    public int ServedRings => Phase switch
+    {
+        RolloutPhase.Off or RolloutPhase.Removing => 0,
+        RolloutPhase.Preparing => Math.Min(FormerRings, Plan!.Rings.Count),
+        _ => Plan!.Rings.Count,
+    };
+
+    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, RolloutJson.Default.RolloutState);
+
+    /// <summary>Null for a row that is not a state.</summary>
+    public static RolloutState? Read(ReadOnlySpan<byte> row)
+    {
+        try
+        {
+            var state = JsonSerializer.Deserialize(row, RolloutJson.Default.RolloutState);
+            return state is { Phase: RolloutPhase.Off } || state?.Plan is { } plan && plan.Problem() is null ? state : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(RolloutState))]
+[JsonSerializable(typeof(RolloutOrder))]
+internal sealed partial class RolloutJson : JsonSerializerContext;
