@@ -124,6 +124,7 @@ public static class QsCommand
         root.Subcommands.Add(AccessCommands.Build(Add));
         root.Subcommands.Add(AuditCommand.Build(Add));
         root.Subcommands.Add(GuardCommands.Build(Add));
+        root.Subcommands.Add(RolloutCommands.Build(Add));
         root.Subcommands.Add(FlagCommands.Build(Add));
         root.Subcommands.Add(BackupCommands.Backup(Add));
         root.Subcommands.Add(BackupCommands.Restore(Add));

@@ -157,8 +157,10 @@ internal sealed class NodeEngines : IAsyncDisposable
     }
 
     /// <summary>Begins to cut the log, and to look after the peers; a replica begins to pull.</summary>
-    public void StartWork()
+    /// <param name="grains">Of this node's silo, which may be started again.</param>
+    public void StartWork(Func<IGrainFactory> grains)
     {
+        (_runtime.Role as HubRole)?.Observe(grains);
         if (_registration is { } table)
         {
             _runtime.Meter.CreateObservableGauge(

@@ -134,7 +134,7 @@ public sealed partial class NodeHost : IAsyncDisposable
                 await app.StartAsync(cancellation);
                 await starting.DisposeAsync();
                 starting = null;
-                engines.StartWork();
+                engines.StartWork(() => silo.Services.GetRequiredService<IGrainFactory>());
                 return new(settings, engines, silo, app, registration, time, loggers);
             }
             catch

@@ -44,6 +44,9 @@ internal sealed record RuntimeSettings(NodeId NodeId, RegionName Region, string 
 
     public bool ServeWhenDiverged { get; init; }
 
+    /// <summary>As <c>Rollouts:Ignore</c>.</summary>
+    public bool IgnoresRings { get; init; }
+
     public required SourceOptions Sources { get; init; }
 
     public required ScrubOptions Scrub { get; init; }

@@ -39,6 +39,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         };
         Expiry = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<ExpirySweeper>()) { OnStuck = Raft.RequestTransfer };
         LargeValues = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<ValueSweeper>()) { OnStuck = Raft.RequestTransfer };
+        Rollouts = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<RolloutDriver>());
         _changer = new(raft, Raft, members, store, Sequencer, time, _logger);
     }
 
@@ -54,6 +55,8 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     public ExpirySweeper Expiry { get; }
 
     public ValueSweeper LargeValues { get; }
+
+    internal RolloutDriver Rollouts { get; }
 
     /// <summary>
     /// True once this member has had all that was committed: it led, or followed a leader. Stays true when the hub loses its leader. False again while the member copies
@@ -115,10 +118,12 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         Sequencer.Start();
         Expiry.Start();
         LargeValues.Start();
+        Rollouts.Start();
         _ = ReportAsync(Sequencer.Loop);
         _ = ReportAsync(_clocks.Loop);
         _ = ReportAsync(Expiry.Loop);
         _ = ReportAsync(LargeValues.Loop);
+        _ = ReportAsync(Rollouts.Loop);
         _ = Raft.Fault.ContinueWith(fault => _fault.TrySetResult(fault.Result), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
     }
 
@@ -220,6 +225,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         await _changer.StopAsync().ConfigureAwait(false);
         await Expiry.StopAsync().ConfigureAwait(false);
         await LargeValues.StopAsync().ConfigureAwait(false);
+        await Rollouts.StopAsync().ConfigureAwait(false);
         await Sequencer.StopAsync().WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Raft.RetireAsync(cancellation).ConfigureAwait(false);
     }
@@ -234,6 +240,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         await _changer.DisposeAsync().ConfigureAwait(false);
         await Expiry.DisposeAsync().ConfigureAwait(false);
         await LargeValues.DisposeAsync().ConfigureAwait(false);
+        await Rollouts.DisposeAsync().ConfigureAwait(false);
         await Sequencer.DisposeAsync().ConfigureAwait(false);
         await _clocks.DisposeAsync().ConfigureAwait(false);
         await Raft.DisposeAsync().ConfigureAwait(false);

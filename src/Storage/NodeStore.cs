@@ -73,7 +73,7 @@ public sealed class NodeStore : IDisposable
         Options = options;
         Disk = new(directory.Path, options);
         Fence = new(directory.Path, () => Progress);
-        Access = new(new(directory.Path, Fence));
+        Access = new(new(directory.Path, Fence)) { Rollouts = Rollouts };
         Pace = new(options.Time, options.StallLimit);
         Waiters = new(options.MaxWaiters);
         Polls = new(options.MaxPolls);
@@ -138,6 +138,9 @@ public sealed class NodeStore : IDisposable
 
     /// <summary>The access rights that are in force at this node.</summary>
     internal AccessPolicies Access { get; }
+
+    /// <summary>Which keyspaces are staged.</summary>
+    internal RolloutPolicies Rollouts { get; } = new();
 
     /// <summary>Held by whoever writes the progress row: the applier and the one who cuts the log each add their part to what the other wrote last.</summary>
     internal Lock Writing { get; } = new();

@@ -126,6 +126,13 @@ internal static class Diagnosis
                 "quicksilverhubdegraded", node.Node, "qs hub list");
         }
 
+        foreach (var hold in (leaders.FirstOrDefault()?.Holds ?? []).Select(hold => hold.Split(' ', 2)))
+        {
+            yield return Say(
+                HealthLevel.Attention, $"Keyspace '{hold[0]}' is held, because {hold[^1]}. {RolloutWords.AdviceFor(hold[0])}",
+                "quicksilverrolloutheld", null, $"qs rollout status {hold[0]}");
+        }
+
         if (members.Length == 2)
         {
             yield return Say(

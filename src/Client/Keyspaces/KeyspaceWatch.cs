@@ -175,7 +175,10 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
             if (!isNamed && (await ResolveAsync(cancellation).ConfigureAwait(false)).Id != cursor.Keyspace)
             {
-                throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, $"The cursor belongs to another keyspace than '{name}'.");
+                yield return await IsOtherRingAsync(cursor.Keyspace, cancellation).ConfigureAwait(false)
+                    ? new WatchEvent.TooOld(cursor, answer.Context.Position.Revision.Next)
+                    : throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, $"The cursor belongs to another keyspace than '{name}'.");
+                yield break;
             }
 
             isNamed = true;
@@ -205,6 +208,22 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
             isResumed = false;
         }
+    }
+
+    /// <summary>True for what the name of a staged keyspace means in another region. Its watcher has to load again.</summary>
+    private async Task<bool> IsOtherRingAsync(KeyspaceId id, CancellationToken cancellation)
+    {
+        var rings = Enumerable.Range(1, RolloutNames.MaxRings).Select(ring => RolloutNames.Ring(name.Value, ring));
+        foreach (var copy in name.Value.Length > RolloutNames.MaxLength ? [] : rings.Prepend(RolloutNames.Stable(name.Value)))
+        {
+            var found = await TryAgainAsync(() => client.Catalog.FindAsync(copy, null, cancellation), cancellation).ConfigureAwait(false);
+            if (found is null || found.Id == id)
+            {
+                return found is not null;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>One revision with its large values; the last event where they are no longer there.</summary>

@@ -195,6 +195,10 @@ public sealed record NodeStatus(
     /// </summary>
     [Id(80)]
     public LogPosition? AccessPosition { get; init; }
+
+    /// <summary>Of a hub node: the first staged keyspaces that are held, each as its name, a space and the reason.</summary>
+    [Id(90)]
+    internal string[]? Holds { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

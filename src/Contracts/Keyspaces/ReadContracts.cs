@@ -46,6 +46,9 @@ public readonly record struct ReadRequirement(
     /// exists. Null from older builds: then only the name is checked.
     /// </summary>
     [Id(6)] internal string? Credential { get; init; }
+
+    /// <summary>Of a name that another node resolves: the region of the node that was asked first, whose ring is meant.</summary>
+    [Id(7)] internal string? Region { get; init; }
 }
 
 /// <summary>How a read ended. On the wire: explicit numbers, append-only.</summary>

@@ -78,6 +78,9 @@ public sealed record NodeSettings
     /// <summary>Replica: go on serving reads where the node stopped because it and its sources have different histories. Default no.</summary>
     public bool ServeWhenDiverged { get; init; }
 
+    /// <summary>Serve the stable copies of staged keyspaces, and not the rings of this region.</summary>
+    internal bool IgnoresRings { get; init; }
+
     /// <summary>Origins whose pages may evaluate flags, such as <c>https://shop.example</c>. Default none.</summary>
     public IReadOnlyList<string> FlagOrigins { get; init; } = [];
 
@@ -166,6 +169,7 @@ public sealed record NodeSettings
         MaxValueBytes = MaxValueBytes,
         MaxLag = MaxLag,
         ServeWhenDiverged = ServeWhenDiverged,
+        IgnoresRings = IgnoresRings,
         Sources = Sources,
         Scrub = Scrub,
         Retention = Role == NodeRole.Hub

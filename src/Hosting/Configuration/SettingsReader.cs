@@ -34,6 +34,7 @@ public static class SettingsReader
         "Consul:Port", "Consul:Keyspace", "Consul:Reads",
         "Hub:Members", "Hub:RaftLog", "Upstreams", "Membership:Directory", "Membership:Redis", "Membership:RedisFile", "Membership:PostgreSql", "Membership:PostgreSqlFile", "Membership:AzureTable", "Membership:AzureTableFile", "Limits:BlockCacheBytes", "Limits:HotRows", "Limits:MaxQueuedCommands", "Limits:MaxWaiters", "Limits:MaxValueBytes", "Limits:MinFreeDiskBytes",
         "Keyspaces", "Replication:Relays", "Replication:StaleSourceAfter", "Replication:ReturnAfter", "Replication:MaxLag", "Replication:ServeWhenDiverged",
+        "Rollouts:Ignore",
         "Scrub:BytesPerSecond", "Scrub:Every", "Retention:MaxAge", "Retention:MaxBytes", "Retention:MaxHoldBytes", "Retention:Period",
         "Flags:AllowedOrigins", "Flags:Keyspace", "Cache:MaxBytes",
     };
@@ -176,6 +177,7 @@ public static class SettingsReader
             },
             MaxLag = Duration(section, "Replication:MaxLag", TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
             ServeWhenDiverged = Flag(section, "Replication:ServeWhenDiverged"),
+            IgnoresRings = Flag(section, "Rollouts:Ignore"),
             Scrub = new()
             {
                 BytesPerSecond = Number(section, "Scrub:BytesPerSecond", 4L << 20, 0, 1L << 40),

@@ -196,6 +196,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
             throw new QuicksilverException(QuicksilverErrorCode.NotYet, $"{refusal.Problem}.");
         }
 
+        keyspace = _access.RightsOf(view, keyspace);
         return who.ForFlags(keyspace) is { IsEmpty: false } flags ? new(flags, who.For(AccessRight.Read, keyspace))
             : who.Sees(keyspace) ? throw new QuicksilverException(
                 QuicksilverErrorCode.AccessDenied, $"'{principal}' may not evaluate flags of keyspace '{Names.Shown(keyspace)}'. "

@@ -69,7 +69,7 @@ internal sealed record ConsulPort(int Port, KeyspaceName Keyspace, bool IsLinear
         {
             using var view = engines.Node.Store.AcquireView();
             return _access.Admit(view, principal, out var who) is null
-                ? new(principal, who.For(AccessRight.Read, keyspace), _access.UnchangedSince(view, principal))
+                ? new(principal, who.For(AccessRight.Read, _access.RightsOf(view, keyspace)), _access.UnchangedSince(view, principal))
                 : null;
         }
     }

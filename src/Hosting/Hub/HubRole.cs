@@ -4,6 +4,7 @@ using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Replica;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
@@ -14,6 +15,9 @@ namespace Quicksilver.Hosting;
 internal sealed class HubRole : INodeRole
 {
     private const string Copying = "copying the data of another hub member";
+
+    /// <summary>Held keyspaces that a status names.</summary>
+    private const int MaxHolds = 20;
 
     /// <summary>Longer than an election takes.</summary>
     private static readonly TimeSpan MaxLeaderless = TimeSpan.FromSeconds(3);
@@ -32,7 +36,7 @@ internal sealed class HubRole : INodeRole
         var runtime = settings.ToRuntime();
         Node = new(runtime.NodeId, runtime.Role, runtime.Region, runtime.Gateway, runtime.Upstreams, store, hub.Clock)
         {
-            Time = time, MaxValueBytes = runtime.MaxValueBytes,
+            Time = time, MaxValueBytes = runtime.MaxValueBytes, IgnoresRings = runtime.IgnoresRings,
         };
         _handOver = new(() => hub.Raft.Leaderless, time);
         _router = new(Node, hub.Sequencer, findPeer, _handOver, time);
@@ -104,7 +108,26 @@ internal sealed class HubRole : INodeRole
             RaftRole = RoleOf(leadership), Term = leadership.Term, QueuedCommands = _hub.Sequencer.QueuedCommands,
             Members = [.. _hub.Agreed.Members.Select(member => member.Node.Value)],
             SupportedFeatureLevel = EntryApplier.SupportedFeatureLevel,
+            Holds = [.. Held().Take(MaxHolds).Select(staged => $"{staged.Name} {staged.State.Reason}")],
         };
+    }
+
+    /// <summary>Lets rollouts see what readers report.</summary>
+    public void Observe(Func<IGrainFactory> grains) =>
+        _hub.Rollouts.Observe = cancellation => RolloutEvidence.LookAsync(grains(), _hub.Clock, cancellation);
+
+    private List<StagedKeyspace> Held()
+    {
+        try
+        {
+            using var view = Node.Store.AcquireView();
+            return [.. Node.Store.Rollouts.Of(view).Staged.Where(staged => staged.State.Phase == RolloutPhase.Held).OrderBy(staged => staged.Name)];
+        }
+        catch (Exception e) when (e is StorageException or ObjectDisposedException)
+        {
+            // The status of a node that is damaged or stopped is still wanted.
+            return [];
+        }
     }
 
     public Term? TermOf(LogIndex index) => _hub.Raft.TermOf(index);
@@ -130,6 +153,7 @@ internal sealed class HubRole : INodeRole
         meter.CreateObservableGauge(
             "quicksilver.raft.leader", () => _hub.Sequencer.Leadership.IsLeader ? 1 : 0, description: "1 if this node is the hub leader.");
         meter.CreateObservableGauge("quicksilver.raft.term", () => _hub.Sequencer.Leadership.Term.Value, description: "Raft term.");
+        meter.CreateObservableGauge("quicksilver.rollouts.held", () => Held().Count, description: "Staged keyspaces that are held.");
     }
 
     public void AddTo(IServiceCollection services)

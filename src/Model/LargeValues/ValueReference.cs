@@ -8,6 +8,9 @@ namespace Quicksilver.Model;
 /// <param name="Hash">XxHash128 of the value. It finds damage; it is not a signature.</param>
 public readonly record struct ValueReference(ValueId Id, long LengthBytes, int PartBytes, ChainHash Hash)
 {
+    /// <summary>True if both are the same bytes, also if they were uploaded twice.</summary>
+    internal bool HasContentOf(ValueReference other) => LengthBytes == other.LengthBytes && Hash == other.Hash;
+
     /// <summary>Bytes of the binary form: id, hash, length, bytes of a part.</summary>
     public const int SizeBytes = ValueId.SizeBytes + ChainHash.SizeBytes + sizeof(long) + sizeof(int);
 

@@ -49,31 +49,32 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
 {
     public const string NoRegions = "-";
 
+    /// <summary>Stands for the hub among the regions.</summary>
+    public const string Hub = "hub";
+
     private const int MaxRingLength = 1_000;
 
     /// <summary>How long writers must be quiet before a rollout starts, so that related writes go together.</summary>
     public TimeSpan Quiet { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The first ring that has a region, from 1; null if none has. Only its exact name includes the hub.</summary>
-    public int? RingOf(RegionName region)
+    /// <summary>The first ring that has a region, from 1; null if none has.</summary>
+    /// <param name="region">The name of a region, <see cref="Hub"/> or <see cref="NoRegions"/>.</param>
+    public int? RingOf(string region)
     {
         for (var i = 0; i < Rings.Count; i++)
         {
-            var all = Rings[i].AsSpan();
-            foreach (var range in all.Split(','))
+            if (Rings[i].Split(',').Any(pattern => Includes(pattern, region)))
             {
-                if (Includes(all[range].ToString(), region))
-                {
-                    return i + 1;
-                }
+                return i + 1;
             }
         }
 
         return null;
     }
 
-    public static bool Includes(string pattern, RegionName region) =>
-        region == RegionName.Hub ? pattern == region.Value : Subscription.Matches(pattern, region.Value);
+    /// <summary>Only its exact name includes the hub.</summary>
+    public static bool Includes(string pattern, string region) =>
+        region != NoRegions && (region == Hub ? pattern == Hub : Subscription.Matches(pattern, region));
 
     /// <summary>Why it cannot be used, or null.</summary>
     public string? Problem()
@@ -105,8 +106,8 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
 internal sealed record RingStep(long Began, long Revision);
 
 /// <summary>Keys that go to all rings at once.</summary>
-/// <param name="StableSequence">The length of the stable copy's log before: if that differs, it has the keys already.</param>
-internal sealed record RolloutPush(IReadOnlyList<PushedKey> Keys, long StableSequence);
+/// <param name="Began">The last revision before any of them was copied.</param>
+internal sealed record RolloutPush(IReadOnlyList<PushedKey> Keys, long Began);
 
 /// <param name="Revision">That its sender saw in the keyspace of the writers; 0 for a key that is deleted there.</param>
 internal sealed record PushedKey(byte[] Key, long Revision);

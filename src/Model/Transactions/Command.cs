@@ -44,6 +44,12 @@ public enum CommandOptions : byte
     /// feature level 3 on.
     /// </summary>
     LargeValues = 4,
+
+    /// <summary>
+    /// A step of a staged rollout. Its conditions are on rows of <c>quicksilver.rollouts</c>, and no guard refuses it. Never from a client.
+    /// From feature level 5 on.
+    /// </summary>
+    RolloutStep = 8,
 }
 
 /// <summary>

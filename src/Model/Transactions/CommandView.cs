@@ -113,7 +113,9 @@ public readonly ref struct CommandView
     }
 
     /// <summary>True for what the hub makes itself: it is few bytes, and nothing goes on without it, or it gives room back.</summary>
-    public bool IsOfHub => (!IsOfClient && Kind != CommandKind.OnBehalf) || DeletesLargeValue;
+    public bool IsOfHub => (!IsOfClient && Kind != CommandKind.OnBehalf) || DeletesLargeValue || IsRolloutStep;
+
+    internal bool IsRolloutStep => (Options & CommandOptions.RolloutStep) != 0;
 
     /// <summary>True for a transaction that deletes a large value with its parts. It begins with the head, which no client can delete.</summary>
     private bool DeletesLargeValue
@@ -158,7 +160,7 @@ public readonly ref struct CommandView
 
         var keyspace = new KeyspaceId(reader.ReadUInt32());
         var options = (CommandOptions)reader.ReadByte();
-        if ((options & ~(CommandOptions.SkipUnchanged | CommandOptions.OverrideGuard | CommandOptions.LargeValues)) != 0)
+        if ((options & ~(CommandOptions.SkipUnchanged | CommandOptions.OverrideGuard | CommandOptions.LargeValues | CommandOptions.RolloutStep)) != 0)
         {
             throw reader.Malformed($"transaction options {(byte)options} are unknown to this version");
         }
@@ -201,7 +203,7 @@ public readonly ref struct CommandView
                         return "Keyspace 0 is the catalog; change it with the keyspace commands.";
                     }
 
-                    return view.MutationProblem();
+                    return view.IsRolloutStep ? "The steps of a rollout are made by the hub itself." : view.MutationProblem();
                 case CommandKind.CreateKeyspace or CommandKind.UpdateKeyspace:
                     view.ReadKeyspaceChange(out _, out _);
                     return null;

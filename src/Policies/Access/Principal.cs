@@ -1,21 +1,24 @@
 namespace Quicksilver.Policies;
 
 /// <summary>What one principal may do.</summary>
-/// <param name="isGuardsByName">Whether only a right that names the keyspace of the guards, or that of the shard tables, changes it, and none with <c>*</c>.</param>
-internal sealed class Principal(IReadOnlyList<AccessGrant> grants, bool isGuardsByName = false)
+/// <param name="featureLevel">Decides which keyspaces of Quicksilver are changed only by a right that names them, and by none with <c>*</c>.</param>
+internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLevel = 0)
 {
     /// <summary>From this feature level on, <c>*</c> gives no right to change the guards or the shard tables.</summary>
     public const int GuardsByNameFeatureLevel = 4;
 
     public static readonly Principal Nobody = new([]);
 
+    private readonly int _level = featureLevel;
     private Principal? _byName;
 
     /// <summary>As a hub with a feature level judges its writes.</summary>
-    public Principal At(int featureLevel) => featureLevel < GuardsByNameFeatureLevel ? this : _byName ??= new(grants, isGuardsByName: true);
+    public Principal At(int level) => _byName is { } known && known._level == level ? known : _byName = new(grants, level);
 
     /// <summary>True for a keyspace that <c>*</c> gives no right to change.</summary>
-    public bool MustName(string keyspace) => isGuardsByName && (keyspace == GuardPolicy.Keyspace.Value || keyspace == ShardTable.Keyspace.Value);
+    public bool MustName(string keyspace) =>
+        (_level >= GuardsByNameFeatureLevel && (keyspace == GuardPolicy.Keyspace.Value || keyspace == ShardTable.Keyspace.Value))
+        || (_level >= RolloutNames.FeatureLevel && keyspace == RolloutNames.Keyspace.Value);
 
     private bool Covers(AccessGrant grant, AccessRight right, string keyspace) =>
         grant.Right == right && (right != AccessRight.Read && MustName(keyspace) ? grant.Pattern == keyspace : grant.IsFor(keyspace));

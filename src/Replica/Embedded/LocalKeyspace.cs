@@ -219,7 +219,9 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
         }
 
         // Not known yet, or gone: another may have the name by now.
-        if (view.FindKeyspace(name) is { } found && Holds(view.Progress.Subscription) && view.HasKeyspace(found.Id))
+        var node = replica.Engines?.Node;
+        var found = node is null ? view.FindKeyspace(name) : node.Store.Rollouts.Resolve(view, name, node.RingRegion);
+        if (found is not null && Holds(view.Progress.Subscription) && view.HasKeyspace(found.Id))
         {
             Volatile.Write(ref _known, found.Id.Value);
             keyspace = found.Id;

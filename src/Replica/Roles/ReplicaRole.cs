@@ -44,7 +44,7 @@ internal sealed class ReplicaRole : INodeRole
         _steering.PinChanged += _link.Pin;
         var node = new NodeContext(settings.NodeId, settings.Role, settings.Region, settings.Gateway, settings.Upstreams, store, _clock)
         {
-            Time = time, Steering = _steering,
+            Time = time, Steering = _steering, IgnoresRings = settings.IgnoresRings,
         };
         _router = new(node, _link);
         _access = new(store, () => _link.Session, _clock, time, loggers.CreateLogger<AccessFollower>());

@@ -29,6 +29,9 @@ internal sealed class AccessGate(NodeContext node)
     /// <summary>What a principal may do in a View; null where this node does not hold the policies.</summary>
     public Principal? Find(View view, string principal) => _policies.Of(view)?.Of(principal, Now);
 
+    /// <inheritdoc cref="RolloutPolicy.RightsOf"/>
+    public string RightsOf(View view, string keyspace) => _policies.RightsOf(view, keyspace);
+
     /// <summary>The policies of the newest View; null where this node does not hold them.</summary>
     public AccessPolicy? Current()
     {
@@ -76,7 +79,8 @@ internal sealed class AccessGate(NodeContext node)
         }
 
         // One that is not there is said to be missing by whoever looks for it.
-        return view.FindKeyspace(keyspace)?.Name.Value is not { } name || may(who, name, asked) ? null
+        var name = view.FindKeyspace(keyspace) is { } found ? RightsOf(view, found.Name.Value) : null;
+        return name is null || may(who, name, asked) ? null
             : who.Sees(name) ? new(ReadStatus.Denied, $"'{principal}' may not read all these keys of keyspace '{name}'")
             : new(ReadStatus.KeyspaceNotFound, null);
     }
@@ -92,7 +96,7 @@ internal sealed class AccessGate(NodeContext node)
 
     /// <summary>Null where a principal may know of a keyspace; one of null may. Others hear the same as of one that does not exist.</summary>
     public ReadRefusal? Judge(View view, string? principal, KeyspaceName keyspace) =>
-        principal is null ? null : Admit(view, principal, out var who) ?? (who.Sees(keyspace.Value) ? null : new(ReadStatus.KeyspaceNotFound, null));
+        principal is null ? null : Admit(view, principal, out var who) ?? (who.Sees(RightsOf(view, keyspace.Value)) ? null : new(ReadStatus.KeyspaceNotFound, null));
 
     /// <summary>The revision at which the rights of a principal became what they are in a View: before it he may have had others.</summary>
     public Revision UnchangedSince(View view, string principal)
@@ -120,7 +124,7 @@ internal sealed class AccessGate(NodeContext node)
     {
         var unchanged = UnchangedSince(view, principal);
         return unchanged > from && view.FindKeyspace(keyspace) is { } state
-            && _history.ReadableSince(view, principal, state.Name.Value, prefix, from) is var readable && readable < unchanged ? readable : unchanged;
+            && _history.ReadableSince(view, principal, RightsOf(view, state.Name.Value), prefix, from) is var readable && readable < unchanged ? readable : unchanged;
     }
 
     /// <summary>Whether a principal may read each of some keys.</summary>

@@ -32,14 +32,24 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
                 requirement,
                 view => _access.Judge(view, requirement.OnBehalf, name) is { } refusal
                     ? new ResolveAnswer(refusal.Status, node.Answer(view.Progress), null, refusal.Problem)
-                    : view.FindKeyspace(name) is { } keyspace
+                    : node.Store.Rollouts.Resolve(view, name, requirement.Region ?? node.RingRegion) is { } keyspace
                     ? new(ReadStatus.Ok, node.Answer(view.Progress), keyspace, null)
                     : new(ReadStatus.KeyspaceNotFound, node.Answer(view.Progress), null, null),
-                (hub, stop) => hub.GetGrain<ICatalogGrain>(0).Resolve(name, requirement, stop),
+                (hub, stop) => hub.GetGrain<ICatalogGrain>(0).Resolve(name, requirement with { Region = requirement.Region ?? RegionFor(name) }, stop),
                 (status, context, problem) => status == ReadStatus.Unavailable && IsHidden(requirement.OnBehalf, name)
                     ? new(ReadStatus.KeyspaceNotFound, context, null, null)
                     : new(status, context, null, problem),
                 cancellation).ConfigureAwait(false);
+
+    /// <summary>Whose ring another node is to name in place of this one. The reads come here afterwards, so it must be one that is held.</summary>
+    private string RegionFor(KeyspaceName name)
+    {
+        var held = node.Store.Progress.Subscription;
+        bool Holds(int ring) => KeyspaceName.TryParse(RolloutNames.Ring(name.Value, ring), out var keyspace) && held.Includes(keyspace);
+        return held.IsAll || (held.Includes(RolloutNames.Keyspace) && Enumerable.Range(1, RolloutNames.MaxRings).All(Holds))
+            ? node.RingRegion
+            : RolloutPlan.NoRegions;
+    }
 
     /// <summary>In a region that cannot ask the hub: whether a principal has no right to a keyspace, as far as is known here. He need not wait for the hub.</summary>
     private bool IsHidden(string? principal, KeyspaceName keyspace)
@@ -50,7 +60,7 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
         }
 
         using var view = node.Store.AcquireView();
-        return _access.Find(view, principal)?.Sees(keyspace.Value) == false;
+        return _access.Find(view, principal)?.Sees(_access.RightsOf(view, keyspace.Value)) == false;
     }
 
     /// <inheritdoc/>

@@ -19,6 +19,12 @@ public sealed record NodeContext(
     /// <summary>Longest value that is let in here, bytes. A region lets the hub decide.</summary>
     public long MaxValueBytes { get; init; } = Limits.MaxLargeValueBytes;
 
+    /// <summary>True if the node serves the stable copies of staged keyspaces.</summary>
+    internal bool IgnoresRings { get; init; }
+
+    /// <summary>The region whose rings the node serves, as in <see cref="RolloutPlan.RingOf"/>.</summary>
+    internal string RingRegion => IgnoresRings ? RolloutPlan.NoRegions : Role == NodeRole.Hub ? RolloutPlan.Hub : Region.Value;
+
     /// <summary>Keys that were looked up here, and rows that were listed.</summary>
     internal ReadCounter Reads { get; } = new();
 

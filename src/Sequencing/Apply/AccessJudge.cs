@@ -6,7 +6,7 @@ using Quicksilver.Storage;
 namespace Quicksilver.Sequencing;
 
 /// <summary>Judges what principals may write, by the policies as the batch sees them.</summary>
-internal sealed class AccessJudge(ApplyBatch batch)
+internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
 {
     /// <summary>From this level on, the policies may have revoked certificates.</summary>
     private const int RevocationsFeatureLevel = 4;
@@ -21,7 +21,7 @@ internal sealed class AccessJudge(ApplyBatch batch)
     {
         var name = Encoding.ASCII.GetString(principal);
         return (WriteRights.NamedBy(command) ?? batch.FindKeyspace(command.Keyspace)?.Name) is { Value: var keyspace }
-            ? WriteRights.Judge(Policies.Current.Of(name, now).At(batch.FeatureLevel), name, keyspace, command)
+            ? WriteRights.Judge(Policies.Current.Of(name, now).At(batch.FeatureLevel), name, rollouts.Current.RightsOf(keyspace), command)
             : CommitOutcome.KeyspaceNotFound;
     }
 

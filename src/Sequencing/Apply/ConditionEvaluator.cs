@@ -23,7 +23,8 @@ internal sealed class ConditionEvaluator(ApplyBatch batch)
     private bool IsStrict => batch.FeatureLevel >= EntryApplier.StrictFeatureLevel;
 
     /// <summary>Null where all hold; else the outcome that names the first that does not.</summary>
-    public CommitOutcome? Judge(in CommandView command)
+    /// <param name="keyspace">Whose rows they are about.</param>
+    public CommitOutcome? Judge(in CommandView command, KeyspaceId keyspace)
     {
         var before = _work;
         _isSpent = false;
@@ -31,7 +32,7 @@ internal sealed class ConditionEvaluator(ApplyBatch batch)
         for (var i = 0; i < command.ConditionCount; i++)
         {
             var condition = ConditionView.Read(ref reader);
-            if (Holds(command.Keyspace, condition, out var actual))
+            if (Holds(keyspace, condition, out var actual))
             {
                 continue;
             }

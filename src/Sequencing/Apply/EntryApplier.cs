@@ -53,6 +53,7 @@ public sealed class EntryApplier
     private readonly PrefixDeleteQuota _prefixes;
     private readonly AccessJudge _access;
     private readonly GuardJudge _guards;
+    private readonly RolloutJudge _rollouts;
     private readonly LargeValueJudge _largeValues;
 
     /// <param name="supportedLevel">Highest feature level that may be applied; above it a member stops.</param>
@@ -73,8 +74,9 @@ public sealed class EntryApplier
         _batch = new(store) { IndexesExpiry = true, KeepsRows = true };
         _conditions = new(_batch);
         _prefixes = new(_batch);
-        _access = new(_batch);
-        _guards = new(_batch, _access);
+        _rollouts = new(_batch);
+        _access = new(_batch, _rollouts);
+        _guards = new(_batch, _access, _rollouts);
         _largeValues = new(_batch);
         _recent = new(window);
         using var view = store.AcquireView();
@@ -307,7 +309,12 @@ public sealed class EntryApplier
             return CommitOutcome.Denied(NeedsLargeValuesLevel);
         }
 
-        if (_conditions.Judge(command) is { } failed)
+        if (command.IsRolloutStep)
+        {
+            return ApplyRolloutStep(command, requestHash, now);
+        }
+
+        if ((_rollouts.Judge(command, keyspace) ?? _conditions.Judge(command, command.Keyspace)) is { } failed)
         {
             return failed;
         }
@@ -338,6 +345,23 @@ public sealed class EntryApplier
         _batch.TakesReferences = (command.Options & CommandOptions.LargeValues) != 0;
         return _guards.Judge(command, keyspace, principal, now, out var overridden)
             ?? Append(command.Keyspace, command.OperationId, requestHash, principal, command.MutationBytes, now, overridden);
+    }
+
+    /// <summary>It copies what rights and guards have been asked about when it was written.</summary>
+    private CommitOutcome ApplyRolloutStep(in CommandView command, ChainHash requestHash, LogTime now)
+    {
+        if (_rollouts.Rows is not { } rows)
+        {
+            return CommitOutcome.KeyspaceNotFound;
+        }
+
+        if ((_conditions.Judge(command, rows) ?? _largeValues.Judge(command)) is { } refused)
+        {
+            return refused;
+        }
+
+        _batch.TakesReferences = (command.Options & CommandOptions.LargeValues) != 0;
+        return Append(command.Keyspace, command.OperationId, requestHash, default, command.MutationBytes, now);
     }
 
     /// <summary>The prefix deletes of the command, where it has any, find no row: that was counted.</summary>
@@ -375,6 +399,11 @@ public sealed class EntryApplier
             return CommitOutcome.KeyspaceNotFound;
         }
 
+        if (known is null && _rollouts.JudgeCreation(name) is { } reserved)
+        {
+            return reserved;
+        }
+
         if (known is null && _batch.NextKeyspace.Value == uint.MaxValue)
         {
             return CommitOutcome.Invalid("All keyspace ids have been used.");
@@ -395,7 +424,7 @@ public sealed class EntryApplier
             return CommitOutcome.KeyspaceNotFound;
         }
 
-        if (_guards.JudgeDrop(known) is { } refused)
+        if (!_rollouts.IsBeingRemoved(name) && (_rollouts.JudgeDrop(name) ?? _guards.JudgeDrop(known)) is { } refused)
         {
             return refused;
         }
@@ -446,10 +475,12 @@ public sealed class EntryApplier
         GuardKind overridden = GuardKind.None)
     {
         var (access, guards) = (_access.Policies.After(keyspace, mutations), _guards.Policies.After(keyspace, mutations));
+        var rollouts = _rollouts.Policies.After(keyspace, mutations);
         var revision = _batch.Append(
             keyspace, now, operationId, requestHash, principal, mutations, overridden == GuardKind.None ? default : Encoding.ASCII.GetBytes(GuardRule.WordsOf(overridden)));
         _access.Policies.Become(access);
         _guards.Policies.Become(guards);
+        _rollouts.Policies.Become(rollouts);
         _recent.Remember(operationId, revision, requestHash, now);
         return CommitOutcome.Committed(revision);
     }

@@ -9,7 +9,7 @@ namespace Quicksilver.Sequencing;
 /// Judges transactions by the guards of their keyspace, both as the batch sees them. Its work is bounded for the whole entry, by counts that are the same
 /// on every member. A keyspace without guards costs neither a read nor an allocation.
 /// </summary>
-internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access)
+internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJudge rollouts)
 {
     private int _left;
 
@@ -24,7 +24,11 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access)
     /// <summary>Whether a transaction of the keyspace is compared with rows, or may change that for those behind it.</summary>
     public bool LooksAtRows(KeyspaceState keyspace) => Find(keyspace)?.LooksAtRows == true || Policies.IsOf(keyspace.Id);
 
-    private GuardRule? Find(KeyspaceState keyspace) => batch.FeatureLevel < EntryApplier.GuardsFeatureLevel ? null : Policies.Current.Of(keyspace.Name.Value, batch.FeatureLevel);
+    /// <summary>The writers of a staged keyspace have its guards, unless their keyspace has its own.</summary>
+    private GuardRule? Find(KeyspaceState keyspace) => Find(keyspace.Name.Value)
+        ?? (rollouts.Current.Find(keyspace.Name.Value) is { } staged && staged.Next == keyspace.Name.Value ? Find(staged.Name) : null);
+
+    private GuardRule? Find(string keyspace) => batch.FeatureLevel < EntryApplier.GuardsFeatureLevel ? null : Policies.Current.Of(keyspace, batch.FeatureLevel);
 
     /// <summary>Why the guards must not be changed so, or null.</summary>
     public string? ProblemOf(in CommandView command, KeyspaceState keyspace, ReadOnlySpan<byte> principal, LogTime now) =>

@@ -11,6 +11,8 @@ internal static class FeatureGate
     /// <summary>Below that level, a right to write <c>*</c> would include the shard tables.</summary>
     private const string NeedsShardsLevel = "The hub does not know shards yet. Run qs hub upgrade.";
 
+    private const string NeedsRolloutsLevel = "The hub does not know rollouts yet. Run qs hub upgrade.";
+
     /// <summary>For each command the outcome that refuses it, or null; null where none is refused.</summary>
     /// <param name="level">Feature level of the hub.</param>
     public static CommitOutcome?[]? Judge(IReadOnlyList<ReadOnlyMemory<byte>> commands, int level)
@@ -58,6 +60,7 @@ internal static class FeatureGate
             return level < EntryApplier.AccessFeatureLevel && name == AccessPolicy.Keyspace ? EntryApplier.NeedsAccessLevel
                 : level < EntryApplier.GuardsFeatureLevel && name == GuardPolicy.Keyspace ? EntryApplier.NeedsGuardsLevel
                 : level < Principal.GuardsByNameFeatureLevel && name == ShardTable.Keyspace ? NeedsShardsLevel
+                : level < RolloutNames.FeatureLevel && name == RolloutNames.Keyspace ? NeedsRolloutsLevel
                 : null;
         }
         catch (MalformedDataException)

@@ -18,6 +18,11 @@ internal sealed class AccessPolicies(AccessCopyFile upstream)
     private volatile Known[] _earlier = [];
     private volatile Narrowed? _narrowed;
 
+    public RolloutPolicies Rollouts { get; init; } = new();
+
+    /// <inheritdoc cref="RolloutPolicy.RightsOf"/>
+    public string RightsOf(View view, string keyspace) => Rollouts.Of(view).RightsOf(keyspace);
+
     /// <summary>The newer rows that this node has from its upstream, if any.</summary>
     public AccessCopyFile Upstream => upstream;
 
@@ -139,6 +144,6 @@ internal sealed class AccessPolicies(AccessCopyFile upstream)
             return view.Progress.Subscription.IsAll ? CommitOutcome.KeyspaceNotFound : null;
         }
 
-        return WriteRights.Judge(policy.Of(principal, now).At(view.Progress.FeatureLevel), principal, keyspace, command);
+        return WriteRights.Judge(policy.Of(principal, now).At(view.Progress.FeatureLevel), principal, RightsOf(view, keyspace), command);
     }
 }

@@ -33,6 +33,9 @@ public sealed class View : IDisposable
 
     internal Database Database => _database;
 
+    /// <summary>Null until <see cref="RolloutPolicies"/> has read it. Each lookup of a name needs it.</summary>
+    internal Policies.RolloutPolicy? Rollouts { get; set; }
+
     /// <summary>False if there can be rows of keyspaces that are deleted, or not held yet.</summary>
     internal bool RowsProveKeyspaces => Progress.Subscription.IsAll && !_database.KeepsRows;
 

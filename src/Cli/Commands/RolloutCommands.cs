@@ -1,0 +1,132 @@
+using System.CommandLine;
+using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Rollouts;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary><c>qs rollout</c>, and those of its commands that give the hub an order.</summary>
+internal static class RolloutCommands
+{
+    public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var rollout = new Command("rollout", "Releases the changes of a keyspace to one ring of regions after another");
+        rollout.Subcommands.Add(Set(add));
+        rollout.Subcommands.Add(RolloutReports.Status(add));
+        rollout.Subcommands.Add(RolloutReports.Diff(add));
+        rollout.Subcommands.Add(RolloutReports.Wait(add));
+        rollout.Subcommands.Add(Plain(add, OrderKind.Abort, "abort", "Takes the change back from all rings, and holds the keyspace"));
+        rollout.Subcommands.Add(Next(add));
+        rollout.Subcommands.Add(Plain(add, OrderKind.Resume, "resume", "Ends a hold, so that the next rollout starts"));
+        rollout.Subcommands.Add(Plain(add, OrderKind.Discard, "discard", "Sets all rings and KEYSPACE.next back to the stable copy"));
+        rollout.Subcommands.Add(Push(add));
+        rollout.Subcommands.Add(Plain(add, OrderKind.Off, "off", "Ends staging, and deletes the rings and KEYSPACE.next"));
+        return rollout;
+    }
+
+    private static Command Set(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var keyspace = ValueCommands.KeyspaceArgument();
+        var rings = new Option<string[]>("--ring")
+        {
+            Description = "The regions of the next ring, such as canary or 'eu-*,us-1'; - for none. Repeat it", HelpName = "REGIONS", Required = true,
+        };
+        var bake = TimeOptions.Seconds("--bake", "How long the readers of each ring must be healthy with a change", 600, 0, 7 * 86_400);
+        var quiet = TimeOptions.Seconds("--quiet", "How long writers must pause before a rollout starts", 5, 0, 60);
+        var tolerate = new Option<int>("--tolerate")
+        {
+            Description = "The percentage of a region's readers that may fail", HelpName = "N", DefaultValueFactory = _ => 5,
+            Validators = { Checks.Between(0, 99) },
+        };
+        var timed = new Option<bool>("--timed") { Description = "Let a ring advance although no reader reports its health" };
+        return add(
+            new Verb("set", "Stages a keyspace, or changes its rings", "qs rollout set routes --ring canary --ring '*' --bake 10m")
+            {
+                keyspace, rings, bake, quiet, tolerate, timed,
+            },
+            async (parsed, run) =>
+            {
+                var name = KeyspaceName.Parse(parsed.GetRequiredValue(keyspace)).Value;
+                var plan = new RolloutPlan(
+                    [.. parsed.GetRequiredValue(rings).Select(ring => string.Join(',', ring.Split(',', StringSplitOptions.TrimEntries)))],
+                    TimeSpan.FromSeconds(parsed.GetValue(bake)), parsed.GetValue(tolerate), parsed.GetValue(timed))
+                {
+                    Quiet = TimeSpan.FromSeconds(parsed.GetValue(quiet)),
+                };
+                await StagingCheck.RequireAsync(run, name, plan);
+
+                // To create it takes a right that a change of its rows does not.
+                if (!await new RolloutClient(run.Client).HasRowsAsync(ReadOptions.Linearizable, run.Cancellation))
+                {
+                    await run.Client.Catalog.CreateAsync(RolloutNames.Keyspace.Value, cancellation: run.Cancellation);
+                }
+
+                var code = await OrderAsync(run, name, new(OrderKind.Set) { Plan = plan }, $"staged {name}; write to {RolloutNames.Next(name)}");
+                await (code == ExitCodes.Ok ? StagingCheck.WarnOfWritersAsync(run, name) : Task.CompletedTask);
+                return code;
+            });
+    }
+
+    private static Command Plain(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add, OrderKind kind, string word, string description)
+    {
+        var keyspace = ValueCommands.KeyspaceArgument();
+        return add(new Verb(word, description, $"qs rollout {word} routes") { keyspace }, async (parsed, run) =>
+        {
+            var name = parsed.GetRequiredValue(keyspace);
+            await ReadAsync(run, name);
+            return await OrderAsync(run, name, new(kind));
+        });
+    }
+
+    private static Command Next(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var keyspace = ValueCommands.KeyspaceArgument();
+        var inParts = new Option<bool>("--in-parts") { Description = "Start a change that is held because it exceeds one transaction" };
+        var verb = new Verb("next", "Lets the ring that has the change pass without its bake", "qs rollout next routes") { keyspace, inParts };
+        return add(verb, async (parsed, run) =>
+        {
+            var name = parsed.GetRequiredValue(keyspace);
+            var state = await ReadAsync(run, name);
+            return await OrderAsync(run, name, new(OrderKind.Next) { Step = state.Ring > 0 ? state.Steps[^1] : null, InParts = parsed.GetValue(inParts) });
+        });
+    }
+
+    private static Command Push(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var keyspace = ValueCommands.KeyspaceArgument();
+        var keys = new Argument<string[]>("key") { Description = "Keys of KEYSPACE.next", Arity = new(1, RolloutOrder.MaxPushedKeys) };
+        var verb = new Verb("push", "Copies keys to all rings at once, as for a kill switch", "qs rollout push flags checkout") { keyspace, keys };
+        return add(verb, async (parsed, run) =>
+        {
+            var name = parsed.GetRequiredValue(keyspace);
+            await ReadAsync(run, name);
+            List<Key> wanted = [.. parsed.GetRequiredValue(keys).Distinct().Select(key => Key.From(key))];
+            var seen = await new RolloutClient(run.Client).ReadForPushAsync(name, wanted, run.Cancellation);
+            if (await StagingCheck.FindUnknownAsync(run, name, seen) is { } unknown)
+            {
+                await run.Errors.WriteLineAsync($"qs: No copy of '{name}' has the key '{unknown}'. Nothing was pushed. See 'qs rollout diff {name}'.");
+                return ExitCodes.NotFound;
+            }
+
+            return await OrderAsync(run, name, new(OrderKind.Push) { Keys = seen }, $"pushed {string.Join(", ", wanted)} to all rings of {name}");
+        });
+    }
+
+    private static Task<RolloutState> ReadAsync(Invocation run, string name) =>
+        new RolloutClient(run.Client).ReadAsync(KeyspaceName.Parse(name).Value, ReadOptions.Linearizable, run.Cancellation);
+
+    /// <param name="done">What to say to people; by default the new state.</param>
+    private static async Task<int> OrderAsync(Invocation run, string name, RolloutOrder order, string? done = null)
+    {
+        var state = await new RolloutClient(run.Client).OrderAsync(name, order, run.Cancellation);
+        if (state.Refusal is { } refusal)
+        {
+            await run.Errors.WriteLineAsync($"qs: {refusal}");
+            return ExitCodes.ConditionFailed;
+        }
+
+        RolloutReports.Write(run, name, state, done);
+        return ExitCodes.Ok;
+    }
+}

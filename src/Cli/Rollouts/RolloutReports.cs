@@ -1,0 +1,176 @@
+using System.CommandLine;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Commands;
+using Quicksilver.Cli.Ndjson;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Rollouts;
+
+/// <summary><c>qs rollout status|diff|wait</c>, which only read.</summary>
+internal static class RolloutReports
+{
+    private const int MaxShownBytes = 2_000;
+
+    public static Command Status(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var keyspace = new Argument<string?>("keyspace") { Description = "By default all that are staged", Arity = ArgumentArity.ZeroOrOne };
+        return add(new Verb("status", "Shows which rings have the change", "qs rollout status routes") { keyspace }, async (parsed, run) =>
+        {
+            run.EndWithReader();
+            var rollouts = new RolloutClient(run.Client);
+            if (parsed.GetValue(keyspace) is { } name)
+            {
+                var state = await rollouts.ReadAsync(KeyspaceName.Parse(name).Value, ReadOptions.Session, run.Cancellation);
+                Write(run, name, state);
+                if (!run.Json)
+                {
+                    WriteRings(run, name, state);
+                }
+
+                return ExitCodes.Ok;
+            }
+
+            var all = await rollouts.ListAsync(run.Cancellation).ToListAsync(run.Cancellation);
+            all.ForEach(staged => Write(run, staged.Name, staged.State));
+            await (all.Count == 0 ? run.Errors.WriteLineAsync("qs: No keyspace is staged.") : Task.CompletedTask);
+            return ExitCodes.Ok;
+        });
+    }
+
+    public static Command Diff(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var keyspace = ValueCommands.KeyspaceArgument();
+        var keysOnly = new Option<bool>("--keys-only") { Description = "Leave the values out" };
+        var verb = new Verb("diff", "Shows what is written and has not reached all rings", "qs rollout diff routes") { keyspace, keysOnly };
+        return add(verb, async (parsed, run) =>
+        {
+            run.EndWithReader();
+            var (name, rollouts) = (KeyspaceName.Parse(parsed.GetRequiredValue(keyspace)).Value, new RolloutClient(run.Client));
+            await rollouts.ReadAsync(name, ReadOptions.Session, run.Cancellation);
+            await foreach (var difference in rollouts.CompareAsync(RolloutNames.Stable(name), RolloutNames.Next(name), run.Cancellation))
+            {
+                Write(run, difference, withValues: !parsed.GetValue(keysOnly));
+            }
+
+            return ExitCodes.Ok;
+        });
+    }
+
+    public static Command Wait(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var keyspace = ValueCommands.KeyspaceArgument();
+        var verb = new Verb("wait", "Waits until all that is written has passed all rings; fails at a hold", "qs rollout wait routes") { keyspace };
+        return add(verb, (parsed, run) => WaitAsync(run, KeyspaceName.Parse(parsed.GetRequiredValue(keyspace)).Value));
+    }
+
+    private static async Task<int> WaitAsync(Invocation run, string name)
+    {
+        var rollouts = new RolloutClient(run.Client);
+        await rollouts.ReadAsync(name, ReadOptions.Linearizable, run.Cancellation);
+        var written = run.Client.Session!.Value.Position.Revision.Value;
+        string? said = null;
+        while (true)
+        {
+            await foreach (var state in rollouts.FollowAsync(name, run.Cancellation))
+            {
+                switch (state.Phase)
+                {
+                    case RolloutPhase.Off:
+                        throw RolloutClient.NotStaged(name);
+                    case RolloutPhase.Discarding:
+                        await run.Errors.WriteLineAsync($"qs: The change of '{name}' was discarded.");
+                        return ExitCodes.ConditionFailed;
+                    case var _ when state.Finished >= written:
+                    case RolloutPhase.Idle when !await DiffersAsync():
+                        Write(run, name, state, $"all rings of {name} have the change");
+                        return ExitCodes.Ok;
+                    case RolloutPhase.Held:
+                        await run.Errors.WriteLineAsync($"qs: Keyspace '{name}' is {RolloutWords.Describe(state)}. {RolloutWords.AdviceFor(name)}");
+                        return ExitCodes.ConditionFailed;
+                }
+
+                var text = state.Phase == RolloutPhase.Idle ? "the rollout is about to start" : RolloutWords.Describe(state);
+                await (text == said ? Task.CompletedTask : run.Errors.WriteLineAsync($"qs: {name}: {said = text}"));
+            }
+        }
+
+        ValueTask<bool> DiffersAsync() =>
+            rollouts.CompareAsync(RolloutNames.Stable(name), RolloutNames.Next(name), run.Cancellation).AnyAsync(run.Cancellation);
+    }
+
+    /// <param name="text">What to say to people; by default the state.</param>
+    public static void Write(Invocation run, string name, RolloutState state, string? text = null)
+    {
+        if (!run.Json)
+        {
+            run.WriteLine(text ?? $"{name}: {RolloutWords.Describe(state)}");
+            return;
+        }
+
+        run.WriteJson(json =>
+        {
+            json.WriteString("keyspace", name);
+            json.WriteString("phase", JsonNamingPolicy.CamelCase.ConvertName($"{state.Phase}"));
+            json.WriteNumber("ring", state.Ring);
+            json.WriteString("waiting", state.Waiting);
+            json.WriteString("reason", state.Reason);
+            json.WriteStartArray("rings");
+            foreach (var regions in state.Plan?.Rings ?? [])
+            {
+                json.WriteStringValue(regions);
+            }
+
+            json.WriteEndArray();
+        });
+    }
+
+    private static void WriteRings(Invocation run, string name, RolloutState state)
+    {
+        var plan = state.Plan!;
+        var table = new TextTable(("ring", 0), ("regions", 0), ("keyspace", 0), ("state", 0), ("since", 0));
+        for (var ring = 1; ring <= plan.Rings.Count; ring++)
+        {
+            var since = ring <= state.Ring ? $"{DateTimeOffset.FromUnixTimeMilliseconds(state.Steps[ring - 1].Began):u}" : "";
+            table.Add($"{ring}", plan.Rings[ring - 1], RolloutNames.Ring(name, ring), RolloutWords.Describe(state, ring), since);
+        }
+
+        run.WriteLine(table.Render(width: null).TrimEnd('\n'));
+        var bake = plan.Bake == TimeSpan.Zero ? "0s" : Durations.Format(plan.Bake);
+        run.WriteLine($"Each ring bakes for {bake}{(plan.IsTimed ? ", also without readers" : "")}; {plan.ToleratePercent} % of a region's readers may fail.");
+        if (state.Phase == RolloutPhase.Held)
+        {
+            run.WriteLine(RolloutWords.AdviceFor(name));
+        }
+    }
+
+    private static void Write(Invocation run, KeyDifference difference, bool withValues)
+    {
+        var change = difference.Before is null ? "create" : difference.After is null ? "delete" : "update";
+        (string Sign, string Name, Entry? Entry)[] sides = [("-", "before", difference.Before), ("+", "after", difference.After)];
+        var values = Array.FindAll(sides, side => withValues && side.Entry is not null);
+        if (!run.Json)
+        {
+            run.WriteLine($"{change} {difference.Key}");
+            Array.ForEach(values, side => run.WriteLine($"  {side.Sign} {Shown(side.Entry!)}"));
+            return;
+        }
+
+        run.WriteJson(json =>
+        {
+            json.WriteString("change", change);
+            RowJson.WriteBytes(json, "key", difference.Key.Span);
+            foreach (var side in values.Where(side => !side.Entry!.IsLeftOut))
+            {
+                RowJson.WriteBytes(json, side.Name, side.Entry!.Value.Span);
+            }
+        });
+    }
+
+    /// <summary>In one line, with control characters escaped.</summary>
+    private static string Shown(Entry entry) => entry.Length <= MaxShownBytes && TextFile.TextOf(entry.Value.Span) is { } text
+        ? JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Value.Replace("\\\"", "\"", StringComparison.Ordinal)
+        : $"({entry.Length} bytes)";
+}

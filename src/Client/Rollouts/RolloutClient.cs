@@ -1,0 +1,134 @@
+using System.Runtime.CompilerServices;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>A key that two copies of a staged keyspace differ in. A large value is left out of its entry.</summary>
+/// <param name="Before">Null if the key is new.</param>
+/// <param name="After">Null if it is deleted.</param>
+internal sealed record KeyDifference(Key Key, Entry? Before, Entry? After);
+
+/// <summary>Reads and steers rollouts, for <c>qs</c> and the dashboard. It needs rights to <see cref="RolloutNames.Keyspace"/>.</summary>
+internal sealed class RolloutClient(IQuicksilverClient client)
+{
+    private static readonly ReadOptions WithoutLargeValues = ReadOptions.Session with { WithLargeValues = false };
+
+    private IKeyspace Rows => client.Keyspace(RolloutNames.Keyspace.Value);
+
+    /// <summary>False if no keyspace was ever staged, or the caller has no right to know.</summary>
+    public async Task<bool> HasRowsAsync(ReadOptions options, CancellationToken cancellation) =>
+        await client.Catalog.FindAsync(RolloutNames.Keyspace.Value, options, cancellation).ConfigureAwait(false) is not null;
+
+    /// <summary>The staged keyspaces, by name.</summary>
+    public async IAsyncEnumerable<(string Name, RolloutState State)> ListAsync([EnumeratorCancellation] CancellationToken cancellation)
+    {
+        if (!await HasRowsAsync(ReadOptions.Session, cancellation).ConfigureAwait(false))
+        {
+            yield break;
+        }
+
+        await foreach (var row in Rows.ScanAsync(cancellation: cancellation).ConfigureAwait(false))
+        {
+            if (RolloutNames.Without(row.Key.ToString(), RolloutNames.StateSuffix) is { } name
+                && RolloutState.Read(row.Entry.Value.Span) is { Phase: not RolloutPhase.Off } state)
+            {
+                yield return (name, state);
+            }
+        }
+    }
+
+    /// <summary>Throws <see cref="QuicksilverException"/> (KeyspaceNotFound) if the keyspace is not staged.</summary>
+    public async Task<RolloutState> ReadAsync(string name, ReadOptions options, CancellationToken cancellation)
+    {
+        var row = await HasRowsAsync(options, cancellation).ConfigureAwait(false)
+            ? await Rows.GetAsync(name + RolloutNames.StateSuffix, options, cancellation).ConfigureAwait(false)
+            : null;
+        return row is not null && RolloutState.Read(row.Value.Span) is { Phase: not RolloutPhase.Off } state ? state : throw NotStaged(name);
+    }
+
+    /// <summary>Returns when the hub has carried the order out, or has refused it: see <see cref="RolloutState.Refusal"/>.</summary>
+    public async Task<RolloutState> OrderAsync(string name, RolloutOrder order, CancellationToken cancellation)
+    {
+        long? sent = null;
+        var key = Key.From(name + RolloutNames.OrderSuffix);
+        await foreach (var state in FollowAsync(name, cancellation).ConfigureAwait(false))
+        {
+            if (sent is null)
+            {
+                // If another order waits, the hub takes it with a change of the state.
+                var result = await Rows.PutAsync(key, order.ToBytes(), new() { IfAbsent = true }, cancellation).ConfigureAwait(false);
+                sent = result.Status == CommitStatus.Committed ? result.Revision.Value : null;
+            }
+            else if (state.Order == sent && state.IsSettled)
+            {
+                return state;
+            }
+            else if (state.Order > sent)
+            {
+                break;
+            }
+        }
+
+        throw new QuicksilverException(
+            QuicksilverErrorCode.OutcomeUnknown, $"What became of the order is not known. See 'qs rollout status {name}'.", WriteOutcome.Unknown);
+    }
+
+    /// <summary>The state, and then each later one. It ends if the watch does, such as after a restore.</summary>
+    public async IAsyncEnumerable<RolloutState> FollowAsync(string name, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var key = Key.From(name + RolloutNames.StateSuffix);
+        var state = RolloutState.None;
+        await foreach (var told in Rows.WatchAsync(new() { Prefix = key.Memory, WithInitialState = true }, cancellation).ConfigureAwait(false))
+        {
+            var changes = (told as WatchEvent.Loading)?.Changes ?? (told as WatchEvent.Changed)?.Changes ?? [];
+            state = changes.OfType<Change.Put>().LastOrDefault() is { } put ? RolloutState.Read(put.Entry.Value.Span) ?? state : state;
+            if (told is WatchEvent.Loaded or WatchEvent.Changed)
+            {
+                yield return state;
+            }
+        }
+    }
+
+    /// <summary>The keys with their present revisions in the keyspace of the writers, for <see cref="OrderKind.Push"/>.</summary>
+    public async Task<IReadOnlyList<PushedKey>> ReadForPushAsync(string name, IReadOnlyList<Key> keys, CancellationToken cancellation)
+    {
+        var newest = ReadOptions.Linearizable with { WithLargeValues = false };
+        var entries = await client.Keyspace(RolloutNames.Next(name)).GetManyAsync(keys, newest, cancellation).ConfigureAwait(false);
+        return [.. keys.Zip(entries, (key, entry) => new PushedKey(key.Span.ToArray(), entry?.Revision.Value ?? 0))];
+    }
+
+    /// <summary>What would change if one keyspace became as another, in key order. A key that changes meanwhile may be missed.</summary>
+    public async IAsyncEnumerable<KeyDifference> CompareAsync(string before, string after, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var old = Scan(before, cancellation);
+        await using var closesOld = old.ConfigureAwait(false);
+        var fresh = Scan(after, cancellation);
+        await using var closesFresh = fresh.ConfigureAwait(false);
+        var (hasOld, hasFresh) = (await old.MoveNextAsync().ConfigureAwait(false), await fresh.MoveNextAsync().ConfigureAwait(false));
+        while (hasOld || hasFresh)
+        {
+            var order = !hasFresh ? -1 : !hasOld ? 1 : old.Current.Key.CompareTo(fresh.Current.Key);
+            if (order != 0 || !AreEqual(old.Current.Entry, fresh.Current.Entry))
+            {
+                yield return new((order < 0 ? old : fresh).Current.Key, order <= 0 ? old.Current.Entry : null, order >= 0 ? fresh.Current.Entry : null);
+            }
+
+            hasOld = order <= 0 ? await old.MoveNextAsync().ConfigureAwait(false) : hasOld;
+            hasFresh = order >= 0 ? await fresh.MoveNextAsync().ConfigureAwait(false) : hasFresh;
+        }
+    }
+
+    public static QuicksilverException NotStaged(string name) => new(
+        QuicksilverErrorCode.KeyspaceNotFound,
+        $"Keyspace '{name}' is not staged, or these credentials lack --read {RolloutNames.Keyspace}. 'qs rollout status' lists the staged ones.");
+
+    private IAsyncEnumerator<Row> Scan(string keyspace, CancellationToken cancellation) =>
+        client.Keyspace(keyspace).ScanAsync(new() { Read = WithoutLargeValues }, cancellation).GetAsyncEnumerator(cancellation);
+
+    private static bool AreEqual(Entry one, Entry other) => one.Metadata.Span.SequenceEqual(other.Metadata.Span) && (one.Large, other.Large) switch
+    {
+        (null, null) => one.Value.Span.SequenceEqual(other.Value.Span),
+        ({ } large, { } another) => large.Reference.HasContentOf(another.Reference),
+        _ => false,
+    };
+}

@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using System.Text;
+
+namespace Quicksilver.Policies;
+
+/// <summary>Which keyspaces are staged: the rows of <see cref="Keyspace"/>. Immutable.</summary>
+internal sealed class RolloutPolicy : IRowPolicy<RolloutPolicy>
+{
+    /// <summary>By each of its names.</summary>
+    private readonly ImmutableDictionary<string, StagedKeyspace> _staged;
+
+    private readonly ImmutableHashSet<string> _ordered;
+
+    private RolloutPolicy(ImmutableDictionary<string, StagedKeyspace> staged, ImmutableHashSet<string> ordered) =>
+        (_staged, _ordered) = (staged, ordered);
+
+    /// <inheritdoc/>
+    public static KeyspaceName Keyspace => RolloutNames.Keyspace;
+
+    /// <inheritdoc/>
+    public static RolloutPolicy Empty { get; } = new(ImmutableDictionary<string, StagedKeyspace>.Empty, []);
+
+    public IEnumerable<StagedKeyspace> Staged => _staged.Where(named => named.Key == named.Value.Name).Select(named => named.Value);
+
+    /// <summary>The keyspaces that are staged, or have an order.</summary>
+    public IEnumerable<string> InUse => Staged.Select(staged => staged.Name).Union(_ordered);
+
+    /// <summary>The staged keyspace that a name belongs to: its own, that of its writers, or that of a ring. Null for any other.</summary>
+    public StagedKeyspace? Find(string name) => _staged.IsEmpty ? null : _staged.GetValueOrDefault(name);
+
+    /// <summary>The name by which rights to a keyspace are judged: a ring counts as its staged keyspace.</summary>
+    public string RightsOf(string name) => Find(name) is { } staged && name != staged.Next ? staged.Name : name;
+
+    public RolloutPolicy WithPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (NameOf(key, RolloutNames.OrderSuffix) is { } ordered)
+        {
+            return new(_staged, _ordered.Add(ordered));
+        }
+
+        var without = WithDelete(key);
+        if (NameOf(key, RolloutNames.StateSuffix) is not { } name || name.Length > RolloutNames.MaxLength
+            || RolloutState.Read(value) is not { Phase: not RolloutPhase.Off } state)
+        {
+            return without;
+        }
+
+        var staged = new StagedKeyspace(name, state);
+        return new(without._staged.SetItems(staged.AllNames.Select(one => KeyValuePair.Create(one, staged))), _ordered);
+    }
+
+    public RolloutPolicy WithDelete(ReadOnlySpan<byte> key)
+    {
+        if (NameOf(key, RolloutNames.OrderSuffix) is { } ordered)
+        {
+            return new(_staged, _ordered.Remove(ordered));
+        }
+
+        return NameOf(key, RolloutNames.StateSuffix) is { } name && Find(name) is { } staged && staged.Name == name
+            ? new(_staged.RemoveRange(staged.AllNames), _ordered)
+            : this;
+    }
+
+    /// <summary>Apply refuses prefix deletes in this keyspace.</summary>
+    public RolloutPolicy WithDeletedPrefix(ReadOnlySpan<byte> prefix) => this;
+
+    /// <summary>The keyspace that a row is about; null if its key has another form.</summary>
+    public static string? NameOf(ReadOnlySpan<byte> key, string suffix) =>
+        RolloutNames.Without(Encoding.Latin1.GetString(key), suffix) is { } name && Names.IsValid(name) ? name : null;
+}

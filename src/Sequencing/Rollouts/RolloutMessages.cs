@@ -1,0 +1,77 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Sequencing;
+
+/// <summary>What the leader knows of one keyspace, from one View. Times are log times in milliseconds.</summary>
+internal sealed record RolloutFacts(RolloutState State, long Now, string History, long Revision)
+{
+    /// <summary>Of the order that waits; 0 if none does.</summary>
+    public long OrderRevision { get; init; }
+
+    /// <summary>Null if none waits, or it cannot be read.</summary>
+    public RolloutOrder? Order { get; init; }
+
+    /// <summary>The length of the writers' log.</summary>
+    public long NextSequence { get; init; }
+
+    /// <summary>Says whether a keyspace exists. Valid only during the decision.</summary>
+    public Func<string, bool> Exists { get; init; } = static _ => false;
+
+    /// <summary>Of the hub and all regions; null if the leader has none yet.</summary>
+    public IReadOnlyList<RegionEvidence>? Evidence { get; init; }
+}
+
+/// <summary>What a region has last reported.</summary>
+/// <param name="Region">As in <see cref="RolloutPlan.RingOf"/>.</param>
+/// <param name="AsOf">When it asked its nodes. The ages of its readers count from then.</param>
+/// <param name="IsComplete">False if it may lack reports, because a node did not answer.</param>
+/// <param name="Revision">The lowest of its nodes.</param>
+/// <param name="CollectedFor">The time since the last start of one of its nodes.</param>
+internal sealed record RegionEvidence(
+    string Region, long AsOf, bool IsComplete, long Revision, TimeSpan CollectedFor, IReadOnlyList<RingReaders> Rings);
+
+/// <param name="Healthy">Readers that have been healthy, and have neither failed nor shut down.</param>
+/// <param name="Revision">The lowest that one of them uses.</param>
+/// <param name="QuietFor">The longest time since one of them said that it is healthy.</param>
+internal sealed record RingReaders(string Keyspace, int Healthy, long Revision, TimeSpan QuietFor, IReadOnlyList<FailedReader> Failures);
+
+/// <param name="Age">The time since its first unhealthy report, or since its last report if it is silent.</param>
+/// <param name="Text">Its name and its problem; may be empty.</param>
+internal sealed record FailedReader(TimeSpan Age, bool IsSilent, string Text);
+
+/// <summary>One piece of the work of a phase. Each can be repeated.</summary>
+internal abstract record RolloutWork
+{
+    /// <summary>A problem if a key expires: it would leave the copies at different times.</summary>
+    public sealed record RequireNoExpiry(string Keyspace) : RolloutWork;
+
+    /// <summary>A problem if they differ.</summary>
+    public sealed record RequireEqual(string Keyspace, string Other) : RolloutWork;
+
+    /// <param name="Like">The keyspace whose settings it gets.</param>
+    public sealed record Create(string Keyspace, string Like) : RolloutWork;
+
+    public sealed record Delete(string Keyspace) : RolloutWork;
+
+    /// <summary>Makes <paramref name="To"/> equal to <paramref name="From"/>, in one transaction if that fits.</summary>
+    /// <param name="Keys">Only these; null for all.</param>
+    public sealed record Copy(string From, string To, IReadOnlyList<PushedKey>? Keys = null) : RolloutWork;
+
+    /// <summary>As <see cref="Copy"/>, for the first ring. A problem if the change or its reversal needs several transactions.</summary>
+    public sealed record Start(string From, string To, string Stable, bool InParts) : RolloutWork;
+
+    /// <summary>Copies keys, unless that has been done. A problem if they are not as their sender saw them.</summary>
+    public sealed record Push(string From, string To, RolloutPush Keys) : RolloutWork;
+}
+
+/// <param name="Problem">Why the rest of the work is not done, or null.</param>
+internal sealed record WorkResult(string? Problem = null)
+{
+    public static WorkResult Done { get; } = new();
+
+    /// <summary>Of <see cref="RolloutWork.Start"/>: the revision that it read, and the length of the writers' log at that.</summary>
+    public (long Revision, long Sequence) Source { get; init; }
+
+    /// <summary>Of <see cref="RolloutWork.Start"/>: the writers' keyspace was equal to the stable copy.</summary>
+    public bool IsUnchanged { get; init; }
+}

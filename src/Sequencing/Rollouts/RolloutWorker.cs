@@ -1,0 +1,150 @@
+using Quicksilver.Model;
+using Quicksilver.Storage;
+
+namespace Quicksilver.Sequencing;
+
+/// <summary>Does the work of one step of a rollout. Throws <see cref="RolloutStalledException"/> and <see cref="StorageException"/>.</summary>
+/// <param name="fence">On the state that began the step.</param>
+internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condition fence, CancellationToken cancellation)
+{
+    /// <summary>Of the transactions of a change that needs several: other writes wait for each.</summary>
+    private const int PartMutations = 250, PartBytes = 256 * 1024;
+
+    public async Task<WorkResult> DoAsync(RolloutWork work)
+    {
+        // Taken after the fence was written, so nothing else changes a ring or the stable copy meanwhile.
+        using var view = store.AcquireView();
+        switch (work)
+        {
+            case RolloutWork.RequireNoExpiry check when FindExpiring(view, IdOf(view, check.Keyspace)) is { } key:
+                return new($"Key '{key}' has a time to live, and would leave the rings at different times. Put it again without one.");
+            case RolloutWork.RequireEqual check when Between(view, check.Keyspace, check.Other).Read(maxCount: 1).Count > 0:
+                return new($"'{check.Keyspace}' has changes that are not rolled out. "
+                    + $"Run 'qs rollout wait {check.Other}' or 'qs rollout discard {check.Other}' first.");
+            case RolloutWork.Create create when view.FindKeyspace(KeyspaceName.Parse(create.Keyspace)) is null:
+                await writer.CreateAsync(create.Keyspace, Find(view, create.Like).Settings, cancellation).ConfigureAwait(false);
+                break;
+            case RolloutWork.Delete delete when view.FindKeyspace(KeyspaceName.Parse(delete.Keyspace)) is not null:
+                await writer.DeleteAsync(delete.Keyspace, cancellation).ConfigureAwait(false);
+                break;
+            case RolloutWork.Copy { Keys: { } keys } copy:
+                var difference = Between(view, copy.From, copy.To);
+                await CommitAsync(difference, IdOf(view, copy.To), Read(difference, keys)).ConfigureAwait(false);
+                break;
+            case RolloutWork.Copy copy:
+                await CopyAsync(view, copy.From, copy.To).ConfigureAwait(false);
+                break;
+            case RolloutWork.Start start:
+                return await StartAsync(view, start).ConfigureAwait(false);
+            case RolloutWork.Push push:
+                return await PushAsync(view, push).ConfigureAwait(false);
+        }
+
+        return WorkResult.Done;
+    }
+
+    private async Task<WorkResult> StartAsync(View view, RolloutWork.Start start)
+    {
+        var (change, reversal) = (Between(view, start.From, start.Stable), Between(view, start.Stable, start.From));
+        var isUnchanged = change.Read(start.InParts ? 1 : Limits.MaxMutations).Count == 0;
+        if (!isUnchanged && !start.InParts)
+        {
+            reversal.Read();
+            if (!change.IsAtEnd || !reversal.IsAtEnd)
+            {
+                return new($"the change or its reversal has more than {Limits.MaxMutations} keys or {Limits.MaxTransactionBytes >> 20} MiB, "
+                    + $"so readers would see a part of it. To accept that, run 'qs rollout next {start.Stable} --in-parts'");
+            }
+        }
+
+        await CopyAsync(view, start.From, start.To).ConfigureAwait(false);
+        var sequence = view.FindKeyspace(IdOf(view, start.From))!.Sequence;
+        return new() { Source = (view.Position.Revision.Value, sequence.Value), IsUnchanged = isUnchanged };
+    }
+
+    private async Task CopyAsync(View view, string from, string to)
+    {
+        var (difference, target) = (Between(view, from, to), IdOf(view, to));
+        var mutations = difference.Read();
+        if (difference.IsAtEnd)
+        {
+            await CommitAsync(difference, target, mutations).ConfigureAwait(false);
+            return;
+        }
+
+        for (difference = Between(view, from, to); !difference.IsAtEnd;)
+        {
+            await CommitAsync(difference, target, difference.Read(PartMutations, PartBytes)).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<WorkResult> PushAsync(View view, RolloutWork.Push push)
+    {
+        var (from, to, keys) = (IdOf(view, push.From), IdOf(view, push.To), push.Keys.Keys);
+        if (keys.FirstOrDefault(key => RevisionOf(view, from, key.Key) != key.Revision) is { } changed)
+        {
+            // An earlier attempt has written all keys or none, also those that had their value already.
+            var isDone = keys.All(key => key.Revision == 0
+                ? RevisionOf(view, to, key.Key) == 0
+                : RevisionOf(view, to, key.Key) > push.Keys.Began);
+            return isDone ? WorkResult.Done : new($"Key '{Shown(changed.Key)}' was changed again in '{push.From}'. Nothing was pushed.");
+        }
+
+        var difference = new KeyspaceDifference(view, from, to);
+        var mutations = Read(difference, keys);
+        if (mutations.Sum(one => KeyspaceDifference.SizeOf(one)) > KeyspaceDifference.MaxBytes
+            || mutations.Sum(one => one.LargeBytes) > Limits.MaxLargeValueBytes)
+        {
+            return new("The values do not fit into one transaction. Push fewer keys at a time.");
+        }
+
+        await CommitAsync(difference, to, mutations).ConfigureAwait(false);
+        return WorkResult.Done;
+    }
+
+    /// <summary>Commits one transaction, after the parts of its large values.</summary>
+    private async Task CommitAsync(KeyspaceDifference difference, KeyspaceId target, List<Mutation> mutations)
+    {
+        foreach (var part in mutations.Where(put => put.Kind == MutationKind.PutReference).SelectMany(difference.PartsFor))
+        {
+            await writer.CommitAsync(target, [fence], [part], cancellation).ConfigureAwait(false);
+        }
+
+        if (mutations.Count > 0)
+        {
+            await writer.CommitAsync(target, [fence], mutations, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private static List<Mutation> Read(KeyspaceDifference difference, IReadOnlyList<PushedKey> keys) =>
+        [.. keys.Select(key => difference.Read(Key.From(key.Key)))];
+
+    private static string? FindExpiring(View view, KeyspaceId keyspace)
+    {
+        using var rows = new RowCursor(view, keyspace, default, default, default, fillsCache: false);
+        for (var more = rows.Seek([]); more; more = rows.Next())
+        {
+            if (rows.Row.ExpiresAt != LogTime.None)
+            {
+                return Shown(rows.Key);
+            }
+        }
+
+        return null;
+    }
+
+    private static string? Shown(ReadOnlySpan<byte> key) => Names.Shown(Key.From(key).ToString());
+
+    private static long RevisionOf(View view, KeyspaceId keyspace, byte[] key)
+    {
+        using var row = view.Get(keyspace, key);
+        return row.Found ? row.Row.Revision.Value : 0;
+    }
+
+    private static KeyspaceDifference Between(View view, string from, string to) => new(view, IdOf(view, from), IdOf(view, to));
+
+    private static KeyspaceId IdOf(View view, string name) => Find(view, name).Id;
+
+    private static KeyspaceInfo Find(View view, string name) =>
+        view.FindKeyspace(KeyspaceName.Parse(name)) ?? throw new RolloutStalledException($"keyspace '{name}' does not exist");
+}

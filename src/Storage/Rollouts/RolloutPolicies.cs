@@ -1,0 +1,45 @@
+using Quicksilver.Model;
+using Quicksilver.Policies;
+
+namespace Quicksilver.Storage;
+
+/// <summary>The staged keyspaces of a store's Views. The rows are read only when they have changed. Safe for concurrent use.</summary>
+internal sealed class RolloutPolicies
+{
+    private volatile Known? _known;
+
+    private sealed record Known(KeyspaceId Id, ChainHash Chain, RolloutPolicy Policy);
+
+    /// <summary>Empty if the store does not hold the rows.</summary>
+    public RolloutPolicy Of(View view) => view.Rollouts ??= Read(view);
+
+    /// <summary>The keyspace that a name means to the readers of a region, under that name. Null if there is none.</summary>
+    /// <param name="region">As in <see cref="RolloutPlan.RingOf"/>.</param>
+    public KeyspaceInfo? Resolve(View view, KeyspaceName name, string region)
+    {
+        if (Of(view).Find(name.Value) is not { } staged || (name.Value != staged.Name && name.Value != staged.Stable))
+        {
+            return view.FindKeyspace(name);
+        }
+
+        // A store that does not hold its ring serves the stable copy.
+        var ring = name.Value == staged.Name ? staged.For(region) : default(KeyspaceName?);
+        var found = ring is { } own && view.Progress.Subscription.Includes(own) ? view.FindKeyspace(own) : null;
+        return (found ?? view.FindKeyspace(KeyspaceName.Parse(staged.Name))) is { } keyspace ? keyspace with { Name = name } : null;
+    }
+
+    private RolloutPolicy Read(View view)
+    {
+        if (view.FindKeyspace(RolloutPolicy.Keyspace) is not { } keyspace || view.FindKeyspace(keyspace.Id) is not { } state)
+        {
+            return RolloutPolicy.Empty;
+        }
+
+        if (_known is not { } known || known.Id != state.Id || known.Chain != state.Chain)
+        {
+            _known = known = new(state.Id, state.Chain, PolicyRows.Read<RolloutPolicy>(view, state.Id));
+        }
+
+        return known.Policy;
+    }
+}
