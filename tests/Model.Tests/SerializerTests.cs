@@ -91,9 +91,18 @@ public sealed class SerializerTests : IDisposable
         },
         Shards, Shards.Values, Status with { Shards = Shards }, new GetManyRequest(Requirement, Bytes) { MayDefer = true, Hops = 3, Stubs = Bytes, IsBulk = true },
         new FetchRequest(Position, Bytes) { IsLocal = true, IsBulk = true }, new FetchAnswer(Position, Bytes, CopyState.Leaving),
+        Readers, Readers.Rings[0], Readers.Rings[0].Failures[0], Hub with { Readers = Readers }, Below with { Readers = Readers },
+        Reader, new LatestChange(Keyspace.Name, new(3)), new ReadersAnswer([Reader], [new(Keyspace.Name, new(3))]),
+        new ReaderTableStatus(1, TimeSpan.FromSeconds(2), true), Status with { Readers = new(1, TimeSpan.FromSeconds(2), true) },
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
         new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, new([Bytes], Bytes), [Below]),
     ];
+
+    private static ReaderSummary Readers => new(
+        [new(Keyspace.Name, 1, new(2), TimeSpan.FromSeconds(3), [new(TimeSpan.FromSeconds(4), true, "name", "problem")])], TimeSpan.FromSeconds(5), true);
+
+    private static ReaderRecord Reader => new(
+        "checkout", "id", "name", Keyspace.Name, new(1), "problem", true, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3), new(4), [TimeSpan.MaxValue]);
 
     private static HeardRestore Restore => new(Position.History, "node eu-0", "eu:5022");
 

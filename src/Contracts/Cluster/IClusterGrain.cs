@@ -199,6 +199,10 @@ public sealed record NodeStatus(
     /// <summary>Of a hub node: the first staged keyspaces that are held, each as its name, a space and the reason.</summary>
     [Id(90)]
     internal string[]? Holds { get; init; }
+
+    /// <summary>Null from older nodes, and outside of a survey.</summary>
+    [Id(95)]
+    internal ReaderTableStatus? Readers { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

@@ -53,7 +53,7 @@ public sealed record HubOverview(
     [property: Id(9)] RegionName Region,
     [property: Id(10)] Problem[] Problems)
 {
-    /// <summary>Null from older builds, and while no keyspace is staged.</summary>
+    /// <summary>Null from older builds.</summary>
     [Id(11)]
     internal ReaderSummary? Readers { get; init; }
 }
@@ -90,7 +90,7 @@ public sealed record RegionOverview(
     [Id(14)]
     public string[]? Silent { get; init; }
 
-    /// <summary>Null from older builds, and while no keyspace is staged.</summary>
+    /// <summary>Null from older builds.</summary>
     [Id(15)]
     internal ReaderSummary? Readers { get; init; }
 }

@@ -1,0 +1,57 @@
+using Orleans.Concurrency;
+using Quicksilver.Model;
+
+namespace Quicksilver.Contracts;
+
+/// <summary>What one node has received from one reader. A load balancer spreads a reader's reports, so other nodes may know more.</summary>
+/// <param name="Principal">Empty without credentials.</param>
+/// <param name="Keyspace">That it really reads.</param>
+/// <param name="Revision">Of its last report.</param>
+/// <param name="Problem">Of its last unhealthy report.</param>
+/// <param name="Age">Of its last report.</param>
+/// <param name="HealthyAge">Of its last healthy report; null if there was none.</param>
+/// <param name="UnhealthyAges">Of the unhealthy reports since then: the first and the last two, the oldest first.</param>
+[GenerateSerializer, Immutable, Alias("qs.ReaderRecord")]
+internal sealed record ReaderRecord(
+    [property: Id(0)] string Principal,
+    [property: Id(1)] string Id,
+    [property: Id(2)] string Name,
+    [property: Id(3)] KeyspaceName Keyspace,
+    [property: Id(4)] Revision Revision,
+    [property: Id(5)] string Problem,
+    [property: Id(6)] bool IsShutDown,
+    [property: Id(7)] TimeSpan Age,
+    [property: Id(8)] TimeSpan? HealthyAge,
+    [property: Id(9)] Revision HealthyRevision,
+    [property: Id(10)] TimeSpan[] UnhealthyAges)
+{
+    /// <summary>A reader that has not reported for this long, and has not shut down, is silent.</summary>
+    public static readonly TimeSpan SilenceLimit = TimeSpan.FromSeconds(30);
+}
+
+/// <summary>The state of a node's table of readers.</summary>
+/// <param name="RingReaders">How many of them read a ring.</param>
+/// <param name="IsComplete">False if it has lately had no room for the reader of a ring.</param>
+[GenerateSerializer, Immutable, Alias("qs.ReaderTableStatus")]
+internal sealed record ReaderTableStatus(
+    [property: Id(0)] int RingReaders, [property: Id(1)] TimeSpan CollectedFor, [property: Id(2)] bool IsComplete);
+
+[GenerateSerializer, Immutable, Alias("qs.LatestChange")]
+internal sealed record LatestChange([property: Id(0)] KeyspaceName Keyspace, [property: Id(1)] Revision Revision);
+
+/// <param name="Changes">Of the keyspace and of each of its rings, if the node has them.</param>
+[GenerateSerializer, Immutable, Alias("qs.ReadersAnswer")]
+internal sealed record ReadersAnswer([property: Id(0)] ReaderRecord[] Readers, [property: Id(1)] LatestChange[] Changes);
+
+/// <summary>The readers that report to one node (key: the node id). Only nodes with <see cref="NodeStatus.Readers"/> have it.</summary>
+[Alias("qs.IReaders")]
+internal interface IReadersGrain : IGrainWithStringKey, IExternalContract
+{
+    /// <summary>The readers of a keyspace and of its rings.</summary>
+    [Alias("Of"), AlwaysInterleave]
+    ValueTask<ReadersAnswer> Of(KeyspaceName keyspace);
+
+    /// <summary>The readers of all rings.</summary>
+    [Alias("OfRings"), AlwaysInterleave]
+    ValueTask<ReaderRecord[]> OfRings();
+}
