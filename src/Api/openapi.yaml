@@ -289,6 +289,40 @@ paths:
                 properties:
                   entries: { type: array, items: { $ref: "#/components/schemas/Entry" } }
         default: { $ref: "#/components/responses/Problem" }
+  /v1/{keyspace}:report:
+    parameters:
+      - $ref: "#/components/parameters/keyspace"
+    post:
+      tags: [keyspaces]
+      operationId: report
+      summary: Reports which revision a reader uses, and its health
+      description: Send it every 10 s and after each change. The node keeps it in memory only. It needs the right to read some key of the keyspace.
+      requestBody:
+        required: true
+        description: Up to 8 KiB
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, cursor]
+              properties:
+                id: { type: string, minLength: 1, maxLength: 64, description: "Random, and the same for the life of the process" }
+                name: { type: string, description: For people; truncated to 100 characters }
+                cursor: { type: string, description: Of the last event of its watch that the reader has applied or rejected }
+                healthy: { type: boolean, default: false }
+                problem: { type: string, description: Why it is not healthy; truncated to 300 characters }
+                shutdown: { type: boolean, default: false, description: True in the last report of a clean shutdown }
+              additionalProperties: false
+      responses:
+        "200":
+          description: The report was accepted
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  reload: { type: boolean, description: "True if the name now stands for another ring, so that the reader should load it again" }
+        default: { $ref: "#/components/responses/Problem" }
   /v1:
     get:
       tags: [keyspaces]

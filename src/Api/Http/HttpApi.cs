@@ -40,6 +40,7 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
             { Key: null } when IsGetMany(target) => HttpMethods.IsPost(context.Request.Method)
                 ? GetManyAsync(context, parameters, target.Keyspace[..^GetMany.Length], keys: null)
                 : HttpRules.AnswerOtherMethodAsync(context, "POST"),
+            { Key: null } when ReportApi.IsFor(target) => ReportApi.AnswerAsync(context, parameters, node, target.Keyspace),
             { Key: null } => KeyspaceAsync(context, parameters, target.Keyspace),
             { Key.Length: 0 } => throw new BadRequestException("The key is empty: a key has 1 to 1,024 bytes."),
             _ => KeyAsync(context, parameters, target.Keyspace, Key.From(target.Key)),

@@ -118,7 +118,7 @@ public sealed class NodeService(
         hub.Sequencer is { } sequencer && !node.Store.Fence.IsReplaced ? await sequencer.ReadBarrierAsync(CancellationToken.None) : null;
 
     /// <inheritdoc/>
-    public Task<NodeStatus> Describe() => Task.FromResult(monitor.Status);
+    public Task<NodeStatus> Describe() => Task.FromResult(monitor.Status with { Readers = node.Readers.Describe() });
 
     /// <inheritdoc/>
     public Task<ReportAnswer?> SendReport(RegionOverview[]? regions) => reports.SendAsync(regions).AsTask();

@@ -12,7 +12,8 @@ public sealed class NodeSurvey(NodeDirectory nodes, INodeServiceClient services,
     /// <summary>What each node says, and the names of those that said nothing.</summary>
     public async Task<(NodeStatus[] Nodes, string[] Silent)> AskAsync()
     {
-        var answers = await Task.WhenAll(nodes.Expected().Select(async node => (Node: node, Status: await DescribeAsync(node))));
+        var answers = await Task.WhenAll(
+            nodes.Expected().Select(async node => (Node: node, Status: await CallAsync(node, static peer => peer.Service.Describe()))));
         return (
             [.. answers.Where(answer => answer.Status is not null).Select(answer => answer.Status!)],
             [.. answers.Where(answer => answer.Status is null).Select(answer => answer.Node.Value)]);
@@ -28,11 +29,23 @@ public sealed class NodeSurvey(NodeDirectory nodes, INodeServiceClient services,
            select new StartingNode(node, step),
     ];
 
-    private async Task<NodeStatus?> DescribeAsync(NodeId node)
+    /// <summary>The summary of the readers of rings, after <see cref="AskAsync"/>. Calls only the nodes that have some.</summary>
+    internal async Task<ReaderSummary> CountReadersAsync(NodeStatus[] found, string[] silent)
+    {
+        var records = await Task.WhenAll(found.Select(async node => node.Readers is { RingReaders: > 0 }
+            ? await CallAsync(node.Node, peer => peer.Grains.GetGrain<IReadersGrain>(node.Node.Value).OfRings().AsTask())
+            : []));
+        return ReaderTally.Summarize(
+            [.. found.Select((node, i) => records[i] is null ? null : node.Readers), .. new ReaderTableStatus?[silent.Length]],
+            records.SelectMany(some => some ?? []));
+    }
+
+    private async Task<TAnswer?> CallAsync<TAnswer>(NodeId node, Func<Peer, Task<TAnswer>> call)
+        where TAnswer : class
     {
         try
         {
-            return await nodes.ConnectAsync(node, services) is { } peer ? await peer.Service.Describe().WaitAsync(Patience, time, peer.Lost) : null;
+            return await nodes.ConnectAsync(node, services) is { } peer ? await call(peer).WaitAsync(Patience, time, peer.Lost) : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -228,9 +228,10 @@ public sealed class OverviewGrain(
         {
             _surveyed = Peers();
             var (found, silent) = await survey.AskAsync();
+            var readers = await survey.CountReadersAsync(found, silent);
 
             // A silo that has just started may not be a member yet.
-            book.OnSurvey(found.Length > 0 ? found : [monitor.Status], silent, survey.StartingOf(silent));
+            book.OnSurvey(found.Length > 0 ? found : [monitor.Status], silent, survey.StartingOf(silent), readers);
         }
     }
 }

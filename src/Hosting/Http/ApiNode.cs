@@ -10,7 +10,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>Gives the API the SDK over this node, in this process: answers, retries and errors are the same in every language.</summary>
-internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
+internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDisposable
 {
     /// <summary>Calls in one process cost nothing that merging them could save.</summary>
     private readonly QuicksilverClientOptions _options;
@@ -28,6 +28,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
     private readonly RefusalLog _audit;
     private readonly PrincipalLimits _limits;
     private readonly AccessGate _access;
+    private readonly ReaderIntake _readers;
     private readonly TimeProvider _time;
 
     public ApiNode(NodeSettings settings, NodeEngines engines, NodeCalls calls, TimeProvider time, ILoggerFactory loggers)
@@ -45,6 +46,8 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
         _tokens = new(_access, time);
         _tickets = new(time);
         _limits = new(time);
+        _readers = new(engines.Node, calls);
+        engines.Node.Readers.Start();
     }
 
     private static QuicksilverClientOptions OptionsWith(TimeSpan deadline) => new()
@@ -102,6 +105,13 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IAsyncDisposable
         {
             Writer = writes > 0 ? AuthorOf(request, principal) : null, Limited = admission?.Limited, Credential = caller?.Credential,
         };
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<bool> ReportAsync(NodeCaller caller, KeyspaceName keyspace, ReaderReport report, CancellationToken cancellation)
+    {
+        ThrowIfCannotRead();
+        return _readers.TakeAsync(keyspace, report, caller.Principal, caller.Credential, cancellation);
     }
 
     /// <summary>The client in this process would retry until its deadline, while the caller could use another node.</summary>

@@ -102,7 +102,8 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
     /// <param name="nodes">At least one.</param>
     /// <param name="silent">Names of those that did not answer.</param>
     /// <param name="starting">Those of the silent ones that run and have not finished their start.</param>
-    public void OnSurvey(IReadOnlyList<NodeStatus> nodes, IReadOnlyList<string> silent, IReadOnlyList<StartingNode>? starting = null)
+    public void OnSurvey(
+        IReadOnlyList<NodeStatus> nodes, IReadOnlyList<string> silent, IReadOnlyList<StartingNode>? starting = null, ReaderSummary? readers = null)
     {
         var newest = nodes.Max(node => node.Position.Revision.Value);
 
@@ -116,8 +117,11 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
                 region.Key, HealthLevel.Ok, "replicating, no report", self, region.Count(), 0, new(revision), Math.Max(0, newest - revision), null, 0,
                 [.. region.Select(child => child.Gateway).Take(OverviewSummary.MaxGateways)], [], TimeSpan.Zero);
         _own = new(
-            isHub ? OverviewSummary.OfHub(nodes, _writes.Of(newest), starting) : null,
-            isHub ? null : OverviewSummary.OfRegion(self, nodes, silent, _above?.Answer.Region) with { Details = [.. nodes], Silent = [.. silent] },
+            isHub ? OverviewSummary.OfHub(nodes, _writes.Of(newest), starting) with { Readers = readers } : null,
+            isHub ? null : OverviewSummary.OfRegion(self, nodes, silent, _above?.Answer.Region) with
+            {
+                Details = [.. nodes], Silent = [.. silent], Readers = readers,
+            },
             [.. children], time.GetTimestamp());
     }
 
@@ -147,7 +151,9 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
     public ReportAnswer Answer()
     {
         var (hub, age) = Hub();
-        return new(IsWatched ? Soon : Idle, hub, age, self) { WantsNodes = WantsNodes };
+
+        // Only the hub uses its readers.
+        return new(IsWatched ? Soon : Idle, hub is null ? null : hub with { Readers = null }, age, self) { WantsNodes = WantsNodes };
     }
 
     /// <summary>The cluster above has answered.</summary>

@@ -36,7 +36,21 @@ internal static class ReportCheck
         Age = region.Age < TimeSpan.Zero ? TimeSpan.Zero : region.Age,
         Details = region.Details is null ? null : [.. region.Details.Where(node => node is not null && NodeId.TryParse(node.Node.Value, out _)).Take(MaxNodes).Select(node => Clean(node, region.Region))],
         Silent = region.Silent is null ? null : CleanNames(region.Silent, MaxNodes),
+        Readers = region.Readers is { } readers ? Clean(readers) : null,
     };
+
+    private static ReaderSummary Clean(ReaderSummary readers)
+    {
+        // Ages are added to, which must not overflow.
+        static TimeSpan Bound(TimeSpan age) => new(Math.Clamp(age.Ticks, 0, TimeSpan.TicksPerDay * 10_000));
+        var rings = (readers.Rings ?? []).Where(ring => ring is not null && KeyspaceName.TryParse(ring.Keyspace.Value, out _))
+            .DistinctBy(ring => ring.Keyspace).Take(ReaderTally.MaxRings).Select(ring => ring with
+            {
+                Healthy = Math.Max(0, ring.Healthy), QuietFor = Bound(ring.QuietFor),
+                Failures = ReaderTally.Bound((ring.Failures ?? []).Where(one => one is not null).Select(one => one with { Age = Bound(one.Age) })),
+            }).ToArray();
+        return new(rings, Bound(readers.CollectedFor), readers.IsComplete && rings.Length == readers.Rings?.Length);
+    }
 
     /// <summary>Without what only its own region needs to know.</summary>
     private static NodeStatus Clean(NodeStatus node, RegionName region) => node with
@@ -82,7 +96,7 @@ internal static class ReportCheck
     private static HealthLevel LevelOf(HealthLevel level) => Enum.IsDefined(level) ? level : HealthLevel.Attention;
 
     /// <summary>People see it in terminals: no control characters.</summary>
-    private static string Clean(string? text, int length)
+    public static string Clean(string? text, int length)
     {
         var kept = text is null ? "" : text.Length <= length ? text : text[..length];
         return kept.Any(char.IsControl) ? new([.. kept.Select(letter => char.IsControl(letter) ? ' ' : letter)]) : kept;

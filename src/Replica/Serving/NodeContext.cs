@@ -28,6 +28,9 @@ public sealed record NodeContext(
     /// <summary>Keys that were looked up here, and rows that were listed.</summary>
     internal ReadCounter Reads { get; } = new();
 
+    /// <summary>The readers that report to this node.</summary>
+    internal ReaderTable Readers => field ?? Interlocked.CompareExchange(ref field, new(Time), null) ?? field;
+
     /// <summary>Finds the values behind stubs; null on a node that keeps every value.</summary>
     internal ValueResolver? Values { get; init; }
 

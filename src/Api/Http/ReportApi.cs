@@ -1,0 +1,70 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Api;
+
+/// <summary>A node that takes the reports of readers.</summary>
+internal interface IReportNode
+{
+    /// <summary>True if the reader should load the keyspace again. Throws <see cref="QuicksilverException"/> for a rejected report.</summary>
+    ValueTask<bool> ReportAsync(NodeCaller caller, KeyspaceName keyspace, ReaderReport report, CancellationToken cancellation);
+}
+
+/// <summary><c>POST /v1/KEYSPACE:report</c></summary>
+internal static class ReportApi
+{
+    private const int MaxBodyBytes = 8 * 1024;
+
+    private static readonly JsonDocumentOptions Options = new() { MaxDepth = 2 };
+
+    public static bool IsFor(RequestTarget target) =>
+        target is { Keyspace: { } name, Key: null } && name.EndsWith(ReaderReport.Route, StringComparison.Ordinal);
+
+    public static async Task AnswerAsync(HttpContext context, Parameters parameters, IApiClients clients, string target)
+    {
+        if (!HttpMethods.IsPost(context.Request.Method))
+        {
+            await HttpRules.AnswerOtherMethodAsync(context, "POST").ConfigureAwait(false);
+            return;
+        }
+
+        if (clients is not (IApiNode node and IReportNode reports))
+        {
+            throw new BadRequestException("Only the HTTP port of a node takes reports.", StatusCodes.Status404NotFound);
+        }
+
+        parameters.ThrowIfUnknown();
+        var caller = await node.CallAsync(context, writes: 0).ConfigureAwait(false);
+        var keyspace = KeyspaceName.Parse(target[..^ReaderReport.Route.Length]);
+        var report = Read(await RequestBody.ReadJsonAsync(context, MaxBodyBytes).ConfigureAwait(false));
+        var reload = await reports.ReportAsync(caller, keyspace, report, context.RequestAborted).ConfigureAwait(false);
+        await HttpApi.WriteJsonAsync(context, HttpApi.Json, json => json.WriteBoolean("reload", reload)).ConfigureAwait(false);
+    }
+
+    private static ReaderReport Read(ReadOnlyMemory<byte> body)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(body, Options);
+            var fields = new JsonFields(json.RootElement, "the body");
+            var id = fields.Text("id");
+            if (id is not { Length: > 0 and <= ReaderReport.MaxIdLength } || id.AsSpan().ContainsAnyExceptInRange('!', '~'))
+            {
+                throw new BadRequestException($"id of the body must be 1 to {ReaderReport.MaxIdLength} ASCII characters, without spaces.");
+            }
+
+            var cursor = Parameters.ReadCursor(fields.Text("cursor"))
+                ?? throw new BadRequestException("The body has no cursor. Send the one of the last event of the watch.");
+            var report = new ReaderReport(
+                id, fields.Text("name") ?? id, cursor, fields.Flag("healthy"), fields.Text("problem") ?? "", fields.Flag("shutdown"));
+            fields.ThrowIfUnknown();
+            return report;
+        }
+        catch (JsonException e)
+        {
+            throw new BadRequestException($"The body is not valid JSON: {e.Message}");
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using Quicksilver.Client;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+using Quicksilver.Policies;
+
+namespace Quicksilver.Grains;
+
+/// <summary>Checks the reports of readers, and files them in the node's <see cref="ReaderTable"/>.</summary>
+internal sealed class ReaderIntake(NodeContext node, INodeCalls calls)
+{
+    private readonly AccessGate _access = new(node);
+
+    /// <summary>True if the reader should load the keyspace again. Throws <see cref="QuicksilverException"/> for a rejected report.</summary>
+    /// <param name="name">That the reader asked for.</param>
+    /// <param name="principal">Null for a caller with all rights.</param>
+    public async ValueTask<bool> TakeAsync(
+        KeyspaceName name, ReaderReport report, string? principal, string? credential, CancellationToken cancellation)
+    {
+        var requirement = new ReadRequirement(ReadConsistency.Eventual, default, default, true) { OnBehalf = principal, Credential = credential };
+        var resolved = await calls.ResolveAsync(name, requirement, cancellation).ConfigureAwait(false);
+        if (resolved.Status != ReadStatus.Ok)
+        {
+            throw ReadErrorMapper.ToException(resolved.Status, resolved.Context, resolved.Problem, name.Value);
+        }
+
+        using var view = node.Store.AcquireView();
+        var cursor = report.Cursor;
+        var isResolved = cursor.Keyspace == resolved.Keyspace!.Id;
+        if (cursor.Cluster != view.Progress.Cluster || cursor.Keyspace == KeyspaceId.Catalog
+            || view.FindKeyspace(cursor.Keyspace)?.Name is not { } real || !(isResolved || IsOrIsRingOf(real, name)))
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.InvalidRequest, $"The cursor belongs to another keyspace than '{name}'. Load the keyspace again.");
+        }
+
+        if (_access.Judge(view, principal, cursor.Keyspace, 0, static (who, keyspace, _) => !who.For(AccessRight.Read, keyspace).IsEmpty)
+            is { } refusal)
+        {
+            var problem = refusal.Status == ReadStatus.Denied ? $"'{principal}' may not read keyspace '{name}'" : refusal.Problem;
+            throw ReadErrorMapper.ToException(refusal.Status, resolved.Context, problem, name.Value);
+        }
+
+        // A revision from before a restore cannot be compared with those after it.
+        if (cursor.Position.History != view.Position.History)
+        {
+            return true;
+        }
+
+        node.Readers.Add(principal ?? "", real, report);
+        return !isResolved;
+    }
+
+    public static bool IsOrIsRingOf(KeyspaceName keyspace, KeyspaceName staged) =>
+        keyspace == staged || RolloutNames.AsRing(keyspace.Value)?.Staged == staged.Value;
+}
