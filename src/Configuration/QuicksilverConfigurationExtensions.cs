@@ -20,7 +20,7 @@ public static class QuicksilverConfigurationExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         var source = Create(builder.Configuration, keyspace, configure);
-        HostedSource.ClaimCacheFile(builder, source.Plan);
+        HostedSource.Prepare(builder, source.Plan);
         builder.Configuration.Add(source);
         HostedSource.Add(builder, source.Plan, () => source.Follower!);
         return builder;

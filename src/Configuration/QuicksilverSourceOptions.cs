@@ -31,5 +31,15 @@ public class QuicksilverSourceOptions
     /// <summary>Null, the default: the logging of the host. Without a host nothing is logged unless this is set.</summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 
+    /// <summary>
+    /// Report the revision in use and the application's health to the node, for <c>qs readers</c> and staged rollouts. Default true.
+    /// </summary>
+    public bool ReportState { get; set; } = true;
+
+    /// <summary>The name of this instance in its reports. Null, the default: <c>APPLICATION@MACHINE</c>.</summary>
+    public string? InstanceName { get; set; }
+
+    internal TimeSpan ReportPeriod { get; set; } = TimeSpan.FromSeconds(10);
+
     internal TimeProvider Time { get; set; } = TimeProvider.System;
 }

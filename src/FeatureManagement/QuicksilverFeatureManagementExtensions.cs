@@ -24,7 +24,7 @@ public static class QuicksilverFeatureManagementExtensions
         var options = new QuicksilverSourceOptions();
         configure(options);
         var plan = SourcePlan.Of(keyspace, options, builder.Configuration);
-        HostedSource.ClaimCacheFile(builder, plan);
+        HostedSource.Prepare(builder, plan);
 
         var features = FlagServices.AddFeatureManagement(builder.Services);
         var flags = new FlagSet(plan);

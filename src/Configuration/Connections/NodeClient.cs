@@ -6,7 +6,9 @@ namespace Quicksilver.Configuration;
 /// <summary>The requests to one node. They throw <see cref="RefusedException"/> for an answer that is not the expected one.</summary>
 internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan) : IDisposable
 {
-    private const int MaxProblemBytes = 64 * 1024;
+    private const int MaxJsonBytes = 64 * 1024;
+
+    public Uri Endpoint => endpoint;
 
     /// <param name="cursor">Null to begin with the whole state.</param>
     public Task<HttpResponseMessage> WatchAsync(string? cursor, CancellationToken stop) => SendAsync(
@@ -20,11 +22,21 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
         return await response.Content.ReadAsByteArrayAsync(stop).ConfigureAwait(false);
     }
 
-    private async Task<HttpResponseMessage> SendAsync(string rest, string contentType, CancellationToken stop)
+    /// <summary>True if the keyspace is to be loaded again.</summary>
+    public async Task<bool> ReportAsync(string json, CancellationToken stop)
+    {
+        using var report = new StringContent(json, null, "application/json");
+        using var response = await SendAsync(":report", "application/json", stop, report).ConfigureAwait(false);
+        using var answer = await ReadJsonAsync(response, stop).ConfigureAwait(false);
+        return answer.RootElement.GetProperty("reload").GetBoolean();
+    }
+
+    private async Task<HttpResponseMessage> SendAsync(string rest, string contentType, CancellationToken stop, HttpContent? body = null)
     {
         // A key can be "..".
         var uri = new Uri($"{endpoint.AbsoluteUri}v1/{Uri.EscapeDataString(plan.Keyspace)}{rest}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
-        var response = await http.GetAsync(uri, HttpCompletionOption.ResponseHeadersRead, stop).ConfigureAwait(false);
+        using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, uri) { Content = body };
+        var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop).ConfigureAwait(false);
         var type = response.Content.Headers.ContentType?.MediaType;
         if (response.StatusCode == HttpStatusCode.OK && type == contentType)
         {
@@ -36,15 +48,21 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
             var detail = "The answer is not from the HTTP port of a node.";
             if (type == "application/problem+json")
             {
-                var body = new byte[MaxProblemBytes];
-                var stream = await response.Content.ReadAsStreamAsync(stop).ConfigureAwait(false);
-                var length = await stream.ReadAtLeastAsync(body, body.Length, throwOnEndOfStream: false, stop).ConfigureAwait(false);
-                using var problem = JsonDocument.Parse(body.AsMemory(0, length));
+                using var problem = await ReadJsonAsync(response, stop).ConfigureAwait(false);
                 detail = problem.RootElement.TryGetProperty("detail", out var said) ? said.GetString() : detail;
             }
 
             throw new RefusedException(response.StatusCode, $"Status {(int)response.StatusCode}. {detail}");
         }
+    }
+
+    private static async Task<JsonDocument> ReadJsonAsync(HttpResponseMessage response, CancellationToken stop)
+    {
+        // One more byte than it has, so that its end is read, and the connection can be used again.
+        var body = new byte[Math.Min(response.Content.Headers.ContentLength + 1 ?? MaxJsonBytes, MaxJsonBytes)];
+        var stream = await response.Content.ReadAsStreamAsync(stop).ConfigureAwait(false);
+        var length = await stream.ReadAtLeastAsync(body, body.Length, throwOnEndOfStream: false, stop).ConfigureAwait(false);
+        return JsonDocument.Parse(body.AsMemory(0, length));
     }
 
     public void Dispose() => http.Dispose();

@@ -12,6 +12,17 @@ internal sealed class CatchUpRequests
 {
     private readonly List<Request> _requests = [];
     private CancellationTokenSource? _interrupt;
+    private bool _isReloadWanted;
+
+    /// <summary>A request that no caller waits for.</summary>
+    public void Reload()
+    {
+        lock (_requests)
+        {
+            _isReloadWanted = true;
+            _ = _interrupt?.CancelAsync();
+        }
+    }
 
     /// <param name="revision">The state must also be at least this new.</param>
     public async Task WaitAsync(long revision, TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
@@ -47,7 +58,8 @@ internal sealed class CatchUpRequests
         {
             _interrupt = new();
             interrupt = _interrupt.Token;
-            var hasNew = _requests.Exists(request => !request.HasStream);
+            var hasNew = _isReloadWanted || _requests.Exists(request => !request.HasStream);
+            _isReloadWanted = false;
             _requests.ForEach(request => request.HasStream = true);
             return hasNew;
         }

@@ -9,9 +9,12 @@ namespace Quicksilver.Configuration;
 internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan plan, IConfiguration configuration)
     : IHostedService, IDisposable
 {
-    /// <summary>Two sources of one application would overwrite each other's file.</summary>
-    public static void ClaimCacheFile(IHostApplicationBuilder builder, SourcePlan plan)
+    /// <summary>To be called before the follower starts.</summary>
+    public static void Prepare(IHostApplicationBuilder builder, SourcePlan plan)
     {
+        plan.Host.Expect();
+
+        // Two sources of one application would overwrite each other's file.
         if (plan.CacheFile is { } file && !builder.Properties.TryAdd((typeof(StateCache), file), file))
         {
             throw new InvalidOperationException($"CacheFile '{file}' is already used by other settings or flags of this application. Give each a file of its own.");
@@ -32,6 +35,11 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
         builder.Services.AddSingleton<IHostedService>(services =>
         {
             (plan.Logger as DeferredLogger)?.Attach(services.GetRequiredService<ILoggerFactory>().CreateLogger(SourcePlan.LogCategory));
+            var lifetime = services.GetService<IHostApplicationLifetime>();
+            lifetime?.ApplicationStarted.Register(() => plan.Host.OnStarted(services));
+
+            // Not later: health checks can fail while the application drains, and that can take longer than a reader may be silent.
+            lifetime?.ApplicationStopping.Register(() => follower().Reporter.Stop());
             return new HostedSource(follower, plan, services.GetRequiredService<IConfiguration>());
         });
     }

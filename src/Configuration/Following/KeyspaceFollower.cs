@@ -52,6 +52,8 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     private long _contact = -1;
     private int _consumerThread;
 
+    public StateReporter Reporter { get; } = new(plan);
+
     /// <summary>Blocks until the consumer has a state. If it throws, the follower is disposed.</summary>
     public void Start()
     {
@@ -75,6 +77,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         using (ExecutionContext.SuppressFlow())
         {
             _loop = Task.Run(RunAsync);
+            Reporter.Start(_catchUps.Reload);
         }
 
         _started.Task.Wait(plan.StartTimeout);
@@ -230,10 +233,11 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
 
                 using var json = JsonDocument.Parse(line);
                 var told = json.RootElement;
-                if (told.TryGetProperty("end", out var end))
+                if (told.TryGetProperty("end", out _))
                 {
+                    // Also after KeyspaceDeleted: it may have been a ring, and the load tells whether the name still exists.
                     _needsLoad = true;
-                    return end.ValueEquals("KeyspaceDeleted") ? "The keyspace was deleted." : null;
+                    return null;
                 }
 
                 if (isResuming && _isIncomplete)
@@ -251,6 +255,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                 {
                     (loading, isFollowing) = (null, true);
                     OnFollowing();
+                    Reporter.OnFollowing(endpoint);
                 }
             }
 
@@ -326,6 +331,15 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
             Volatile.Write(ref _served, revision);
         }
 
+        if (_unpublished == 0)
+        {
+            lock (_handing)
+            {
+                _handed = _handed is null ? null : _handed with { Cursor = _cursor!, Revision = revision };
+                Reporter.OnProgress(_cursor!);
+            }
+        }
+
         return true;
     }
 
@@ -398,6 +412,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                 Volatile.Write(ref _served, state.Revision);
             }
 
+            Reporter.OnHanded(state.Cursor, applied.Problem);
             return applied;
         }
         finally
@@ -416,6 +431,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
 
         // The source is not disposed: the loop can outlive the wait, if a callback of the application blocks.
         _stop.Cancel();
+        Reporter.Stop();
         if (Volatile.Read(ref _consumerThread) != Environment.CurrentManagedThreadId)
         {
             Task.WaitAny([_loop], s_stopLimit);

@@ -1,3 +1,4 @@
+using System.Reflection;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
@@ -13,6 +14,14 @@ internal sealed record SourcePlan(
 
     /// <summary>Null if the options have the connection string.</summary>
     public ConfiguredConnection? Configured { get; private init; }
+
+    public bool Reports { get; private init; }
+
+    public string InstanceName { get; private init; } = "";
+
+    public TimeSpan ReportPeriod { get; private init; }
+
+    public ReportingHost Host { get; } = new();
 
     public static SourcePlan Of(string keyspace, QuicksilverSourceOptions options, IConfigurationBuilder earlier)
     {
@@ -34,7 +43,8 @@ internal sealed record SourcePlan(
             options.StartTimeout, options.Optional, string.IsNullOrEmpty(options.CacheFile) ? null : Path.GetFullPath(options.CacheFile), options.Time,
             options.LoggerFactory?.CreateLogger(LogCategory) ?? new DeferredLogger())
         {
-            Configured = configured,
+            Configured = configured, Reports = options.ReportState, ReportPeriod = options.ReportPeriod,
+            InstanceName = options.InstanceName ?? $"{Assembly.GetEntryAssembly()?.GetName().Name}@{Environment.MachineName}",
         };
     }
 
