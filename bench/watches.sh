@@ -3,13 +3,15 @@
 # beside puts that they do not follow, the time until all have a put, and its memory.
 #   bench/watches.sh [--no-build] [--node FILE] [--cells equal-5000x5,prefix-5000,principal-500] [--keys 10] [--puts 7] [--unrelated 20]
 # --node adds the executable of another published node, in a cluster of its own; the two take turns.
+# --reports measures the CPU for the reports of 5,000 and 500 readers instead.
 set -euo pipefail
-nodes=(artifacts/peers/node/Quicksilver.Orleans.Silo) options=() build=1
+nodes=(artifacts/peers/node/Quicksilver.Orleans.Silo) options=() build=1 what=watches
 while [ $# -gt 0 ]; do
     case $1 in
         --no-build) build= ;;
+        --reports) what=reports ;;
         --node) nodes+=("$(realpath "${2:?--node needs the executable of a node}")"); shift ;;
-        --help | -h) exec sed -n '2,5s/^# //p' "${BASH_SOURCE[0]}" ;;
+        --help | -h) exec sed -n '2,6s/^# //p' "${BASH_SOURCE[0]}" ;;
         *) options+=("$1") ;;
     esac
     shift
@@ -34,4 +36,4 @@ done
 
 # The generator shares the processors with the node, so it reads on the thread that polls the sockets.
 DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT=1 \
-    artifacts/bin/Load/release/Quicksilver.Load watches "${options[@]}"
+    artifacts/bin/Load/release/Quicksilver.Load "$what" "${options[@]}"

@@ -31,15 +31,17 @@ internal sealed record Identity(string? Certificate, string? Credentials)
 
         // What the API does not offer to principals.
         var name = NameOf(command);
-        return name is "audit" or "backup" or "dashboard" or "lag" or "verify" || name.Split(' ')[0] is "hub" or "replication" or "node" or "region"
+        return name is "audit" or "backup" or "dashboard" or "lag" or "readers" or "verify"
+            || name.Split(' ')[0] is "hub" or "replication" or "node" or "region"
             ? $"'qs {name}' needs a certificate of the cluster, not credentials. Use --certificate, and a gateway port in --gateway."
             : null;
     }
 
-    /// <summary>True for a command with a blob storage, and for one that starts a browser, which inherits the environment.</summary>
+    /// <summary>True for a command with a blob storage, and for one that starts a program, which inherits the environment.</summary>
     public static bool NeedsSystemAuthorities(ParseResult parsed) => NameOf(parsed.CommandResult.Command).Split(' ')[0] switch
     {
         "backup" or "restore" => parsed.Tokens.Any(token => token.Value.Contains("://", StringComparison.Ordinal)),
+        "rollout" => parsed.CommandResult.Command.Name == "probe",
         var name => name == "dashboard",
     };
 

@@ -114,6 +114,7 @@ public static class QsCommand
         root.Subcommands.Add(DashboardCommand.Build(Add));
         root.Subcommands.Add(StatusCommand.Build(Add));
         root.Subcommands.Add(LagCommand.Build(Add));
+        root.Subcommands.Add(ReadersCommand.Build(Add));
         root.Subcommands.Add(ReplicationCommands.Build(Add));
         root.Subcommands.Add(VerifyCommand.Build(Add));
         root.Subcommands.Add(HubCommands.Build(Add));

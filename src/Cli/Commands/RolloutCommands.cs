@@ -21,6 +21,7 @@ internal static class RolloutCommands
         rollout.Subcommands.Add(Plain(add, OrderKind.Resume, "resume", "Ends a hold, so that the next rollout starts"));
         rollout.Subcommands.Add(Plain(add, OrderKind.Discard, "discard", "Sets all rings and KEYSPACE.next back to the stable copy"));
         rollout.Subcommands.Add(Push(add));
+        rollout.Subcommands.Add(ProbeCommand.Build(add));
         rollout.Subcommands.Add(Plain(add, OrderKind.Off, "off", "Ends staging, and deletes the rings and KEYSPACE.next"));
         return rollout;
     }

@@ -68,7 +68,10 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     /// <summary>The gateways that were asked, each with the cluster of its node.</summary>
     public IReadOnlyList<(LinkSession Session, ClusterUuid Cluster)> Sessions => _sessions;
 
-    public INodeGrain GrainOf(NodeStatus node) => _grains[(node.Node, node.Gateway)].GetGrain<INodeGrain>(node.Node.Value);
+    public INodeGrain GrainOf(NodeStatus node) => GrainOf<INodeGrain>(node);
+
+    public TGrain GrainOf<TGrain>(NodeStatus node)
+        where TGrain : IGrainWithStringKey => _grains[(node.Node, node.Gateway)].GetGrain<TGrain>(node.Node.Value);
 
     /// <summary>Looks, once. Throws <see cref="QuicksilverException"/> where not one gateway answers.</summary>
     /// <param name="gateways">To begin with.</param>

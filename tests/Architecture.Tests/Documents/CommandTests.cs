@@ -94,6 +94,8 @@ public sealed class CommandTests
         ["dashboard"] = "Without_any_node_the_command_starts_lets_in_and_says_what_it_tries",
         ["status"] = "Status_has_one_object_per_node_with_what_scripts_read",
         ["lag"] = "Keyspaces_members_and_lag_are_listed_for_people_and_scripts",
+        ["readers"] = "Application_reports_its_revision_its_health_and_its_shutdown",
+        ["rollout probe"] = "Probe_reports_the_exit_code_and_its_shutdown",
         ["replication status"] = "Qs_steers_a_region_and_a_node_behind_the_gateway_of_another",
         ["replication pause"] = "Qs_steers_a_region_and_a_node_behind_the_gateway_of_another",
         ["replication resume"] = "Qs_steers_a_region_and_a_node_behind_the_gateway_of_another",

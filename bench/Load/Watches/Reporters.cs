@@ -1,0 +1,60 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+
+namespace Quicksilver.Load;
+
+/// <summary>Measures the CPU of a node to which many readers of a ring report, each every 10 s over a connection of its own.</summary>
+internal static class Reporters
+{
+    private const string Keyspace = "v1/bench-readers.ring1";
+
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
+
+    public static Command CreateCommand()
+    {
+        var url = new Option<string>("--url") { Description = "The node's HTTP port.", DefaultValueFactory = _ => "http://127.0.0.1:8081" };
+        var pid = new Option<int>("--pid") { Description = "Process of the node.", Required = true };
+        var counts = new Option<int[]>("--readers") { Description = "Repeat it for several rounds.", DefaultValueFactory = _ => [5_000, 500, 0] };
+        var command = new Command("reports", "Lets many readers report to a node, and prints its CPU.") { url, pid, counts };
+        command.SetAction(async (parsed, stop) =>
+        {
+            var node = new Uri(parsed.GetRequiredValue(url));
+            using var process = Process.GetProcessById(parsed.GetValue(pid));
+            using var http = Connect(node);
+            (await http.PutAsync(Keyspace, null, stop)).Dispose();
+            string cursor;
+            using (var watch = new StreamReader(await http.GetStreamAsync($"{Keyspace}?watch", stop)))
+            {
+                cursor = (string)JsonNode.Parse((await watch.ReadLineAsync(stop))!)!["cursor"]!;
+            }
+
+            foreach (var count in parsed.GetRequiredValue(counts))
+            {
+                var readers = Enumerable.Range(0, count).Select(_ => Connect(node)).ToList();
+
+                // The first period opens the connections, and lets the node compile its code.
+                await RunPeriodAsync(readers, cursor, stop);
+                process.Refresh();
+                var (used, began) = (process.TotalProcessorTime, TimeProvider.System.GetTimestamp());
+                await RunPeriodAsync(readers, cursor, stop);
+                process.Refresh();
+                var share = (process.TotalProcessorTime - used) / TimeProvider.System.GetElapsedTime(began);
+                Console.WriteLine($"{count,5} readers  CPU {100 * share,4:f1} %  {process.WorkingSet64 >> 20} MiB");
+                readers.ForEach(reader => reader.Dispose());
+            }
+        });
+        return command;
+    }
+
+    private static HttpClient Connect(Uri node) => new(new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 }) { BaseAddress = node };
+
+    private static Task RunPeriodAsync(List<HttpClient> readers, string cursor, CancellationToken stop) => Task.WhenAll(
+        readers.Select(async (reader, i) =>
+        {
+            await Task.Delay(Period * i / readers.Count, stop);
+            using var body = new StringContent($$"""{"id":"{{i:x32}}","name":"Shop@web-{{i}}","cursor":"{{cursor}}","healthy":true}""");
+            using var response = await reader.PostAsync($"{Keyspace}:report", body, stop);
+            response.EnsureSuccessStatusCode();
+        }).Append(Task.Delay(Period, stop)));
+}

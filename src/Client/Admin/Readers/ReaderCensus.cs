@@ -1,0 +1,75 @@
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>A running or silent instance that reads a keyspace.</summary>
+/// <param name="Principal">Empty without credentials.</param>
+/// <param name="Keyspace">That it really reads: the one that was asked for, or one of its rings.</param>
+/// <param name="IsCurrent">True if it has the latest change of that keyspace.</param>
+/// <param name="Problem">Empty if it has reported none.</param>
+/// <param name="Age">Of its last report.</param>
+internal sealed record ReaderInstance(
+    RegionName Region, string Name, string Principal, string Id, KeyspaceName Keyspace, Revision Revision, bool IsCurrent,
+    ReaderHealth Health, string Problem, TimeSpan Age);
+
+/// <summary>Which instance runs which revision of a keyspace or of its rings, as all nodes that can be reached know it.</summary>
+/// <param name="Instances">By region and name.</param>
+/// <param name="NotAsked">Nodes and regions whose readers may be missing, or may wrongly seem silent.</param>
+internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IReadOnlyList<Unreachable> NotAsked)
+{
+    /// <summary>
+    /// Walks the cluster, so one call at a time for each connection. Throws <see cref="QuicksilverException"/> if no gateway answers, or
+    /// (KeyspaceNotFound) if no node has the keyspace.
+    /// </summary>
+    /// <param name="timeout">As <see cref="ClusterInspector.Timeout"/>.</param>
+    public static async Task<ReaderCensus> TakeAsync(
+        AdminConnection connection, KeyspaceName keyspace, TimeSpan timeout, CancellationToken cancellation)
+    {
+        var name = RolloutNames.AsStable(keyspace.Value) is { Length: > 0 } staged ? KeyspaceName.Parse(staged) : keyspace;
+        var walk = await connection.WalkAsync(timeout, null, cancellation).ConfigureAwait(false);
+        var asked = await Task.WhenAll(walk.Nodes.Select(node => AskAsync(walk, node, name, cancellation))).ConfigureAwait(false);
+        var answers = asked.Where(one => one.Answer is not null).ToLookup(one => one.Node.Region, one => one.Answer!);
+        var latest = answers.SelectMany(region => region).SelectMany(answer => answer.Changes)
+            .GroupBy(change => change.Keyspace).ToDictionary(group => group.Key, group => group.Max(change => change.Revision.Value));
+        Unreachable[] notAsked =
+        [
+            .. walk.Unreachable,
+            .. walk.ToInspection().Silent.Select(problem => new Unreachable($"region {problem.Region}", problem.Text)),
+            .. asked.Where(one => one.Answer is null).Select(one => new Unreachable(one.Node.Node.Value, one.Why)),
+        ];
+        if (latest.Count == 0 && notAsked.Length == 0)
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.KeyspaceNotFound, $"Keyspace '{keyspace}' does not exist.");
+        }
+
+        var instances =
+            from region in answers
+            from reader in Reader.Merge(region.SelectMany(answer => answer.Readers))
+            where reader.Health != ReaderHealth.ShutDown
+            let last = reader.Last
+            let isCurrent = latest.TryGetValue(last.Keyspace, out var change) && last.Revision.Value >= change
+            select new ReaderInstance(
+                region.Key, last.Name, last.Principal, last.Id, last.Keyspace, last.Revision, isCurrent, reader.Health, reader.Problem, last.Age);
+        return new(
+            [.. instances.OrderBy(one => one.Region.Value, StringComparer.Ordinal).ThenBy(one => one.Name, StringComparer.Ordinal)], notAsked);
+    }
+
+    private static async Task<(NodeStatus Node, ReadersAnswer? Answer, string Why)> AskAsync(
+        ClusterWalk walk, NodeStatus node, KeyspaceName keyspace, CancellationToken cancellation)
+    {
+        if (node.Readers is null)
+        {
+            return (node, null, "It, or the node through which it is reached, runs an older version, which takes no reports.");
+        }
+
+        try
+        {
+            return (node, await walk.GrainOf<IReadersGrain>(node).Of(keyspace).AsTask().WaitAsync(cancellation).ConfigureAwait(false), "");
+        }
+        catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
+        {
+            return (node, null, Diagnosis.InShort(e.Message));
+        }
+    }
+}

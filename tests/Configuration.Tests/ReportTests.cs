@@ -1,0 +1,177 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Configuration.Tests;
+
+/// <summary>Goal: <c>qs readers</c> shows what each instance uses, and how it is. Method: hosts and requests against a real node.</summary>
+public sealed class ReportTests(Node node) : IClassFixture<Node>
+{
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    private sealed class ShopOptions
+    {
+        public int Port { get; set; }
+    }
+
+    private sealed class Worker(Task failure) : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => failure.WaitAsync(stoppingToken);
+    }
+
+    private App Start(string keyspace, Action<HostApplicationBuilder>? more = null) => new(node.Url, builder =>
+    {
+        builder.AddQuicksilverConfiguration(keyspace, options =>
+        {
+            (options.StartTimeout, options.ReportPeriod, options.InstanceName) = (Eventually.Deadline, TimeSpan.FromMilliseconds(100), "web-1");
+            options.Prefixes.Add("app/");
+            options.Validate<ShopOptions>("Shop");
+        });
+        more?.Invoke(builder);
+    });
+
+    private async Task<JsonNode[]> ReadersAsync(string keyspace) =>
+        [.. (await node.QsAsync("readers", keyspace, "--json")).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)];
+
+    private async Task<JsonNode> UntilAsync(string keyspace, string health, string problem = "")
+    {
+        JsonNode[] found = [];
+        await Eventually.TrueAsync(
+            async () => (found = await ReadersAsync(keyspace)) is [var one]
+                && (bool)one["current"]! && $"{one["health"]}" == health && $"{one["problem"]}".Contains(problem),
+            $"a current reader that is {health}", Stop, found: () => string.Join('\n', found.AsEnumerable()));
+        return found[0];
+    }
+
+    private async Task<string> CursorAsync(string keyspace)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { MaxResponseDrainSize = 0 });
+        using var lines = new StreamReader(await http.GetStreamAsync($"{node.Url}/v1/{keyspace}?watch", Stop));
+        return (string)JsonNode.Parse((await lines.ReadLineAsync(Stop))!)!["cursor"]!;
+    }
+
+    private async Task<(HttpStatusCode Status, string Body)> ReportAsync(string keyspace, object report)
+    {
+        using var http = new HttpClient();
+        using var response = await http.PostAsJsonAsync($"{node.Url}/v1/{keyspace}:report", report, Stop);
+        return (response.StatusCode, (await response.Content.ReadAsStringAsync(Stop)).Trim());
+    }
+
+    [Fact]
+    public async Task Application_reports_its_revision_its_health_and_its_shutdown()
+    {
+        await node.PutAsync("shop", ("app/Shop/Port", "1"));
+        using var app = Start("shop", builder => builder.Services.AddHealthChecks()
+            .AddCheck("untagged", () => HealthCheckResult.Unhealthy())
+            .AddCheck("port", () => new(builder.Configuration["Shop:Port"] == "2" ? HealthStatus.Unhealthy : HealthStatus.Healthy), ["rollout"]));
+        Assert.Equal("web-1", $"{(await UntilAsync("shop", "healthy"))["name"]}");
+
+        await node.PutAsync("shop", ("app/Shop/Port", "2"));
+        await UntilAsync("shop", "unhealthy", "Failing health checks: port.");
+        await node.PutAsync("shop", ("app/Shop/Port", "no number"));
+        await UntilAsync("shop", "unhealthy", "is not applied");
+
+        await app.Get<IHost>().StopAsync(Stop);
+        Assert.Equal("no instance has reported\n", await node.QsAsync("readers", "shop"));
+    }
+
+    /// <summary>A watch of other keys delivers its progress after 3 s.</summary>
+    [Fact(Explicit = true)]
+    public async Task Reported_revision_advances_with_a_change_of_other_keys()
+    {
+        await node.PutAsync("wide", ("app/k", "1"));
+        using var app = Start("wide");
+        await node.PutAsync("wide", ("other/k", "1"));
+        await UntilAsync("wide", "healthy");
+    }
+
+    [Fact(Explicit = true)]
+    public async Task Running_application_moves_to_its_ring_and_its_failure_aborts_a_rollout()
+    {
+        await node.PutAsync("staged", ("app/Shop/Port", "1"));
+        using var app = Start("staged");
+        await node.QsAsync("rollout", "set", "staged", "--ring", "hub", "--quiet", "0");
+        await Eventually.TrueAsync(async () => (await node.QsAsync("readers", "staged")).Contains("staged.ring1"), "a reader of the ring", Stop);
+        await node.PutAsync("staged.next", ("app/Shop/Port", "no number"));
+        await Eventually.TrueAsync(async () => (await node.RunQsAsync("rollout", "status", "staged")).Output.Contains("web-1"), "a hold", Stop);
+        await UntilAsync("staged", "healthy");
+    }
+
+    [Fact]
+    public async Task Failed_background_service_is_not_a_clean_shutdown()
+    {
+        await node.PutAsync("crash", ("app/k", "1"));
+        var failure = new TaskCompletionSource();
+        using var app = Start("crash", builder => builder.Services.AddHostedService(_ => new Worker(failure.Task)));
+        await UntilAsync("crash", "healthy");
+        failure.SetException(new InvalidOperationException());
+        await UntilAsync("crash", "unhealthy", "Worker failed");
+    }
+
+    [Fact]
+    public async Task Report_is_filed_under_the_keyspace_of_its_cursor_and_a_foreign_one_is_rejected()
+    {
+        await node.PutAsync("routes", ("k", "1"));
+        await node.PutAsync("routes.ring2", ("k", "1"));
+        await node.PutAsync("foreign", ("k", "1"));
+        var (own, ring, foreign) = (await CursorAsync("routes"), await CursorAsync("routes.ring2"), await CursorAsync("foreign"));
+        Assert.Equal((HttpStatusCode.OK, """{"reload":false}"""), await ReportAsync("routes", new { id = "a", cursor = own, healthy = true }));
+        Assert.Equal(
+            (HttpStatusCode.OK, """{"reload":true}"""),
+            await ReportAsync("routes", new { id = "b", name = "b\u001b[0m", cursor = ring, problem = "bad\nroute" }));
+
+        Assert.Equal(HttpStatusCode.BadRequest, (await ReportAsync("routes", new { id = "c", cursor = foreign })).Status);
+        Assert.Equal(HttpStatusCode.BadRequest, (await ReportAsync("routes.ring2", new { id = "c", cursor = own })).Status);
+        Assert.Equal(HttpStatusCode.BadRequest, (await ReportAsync("routes", new { id = new string('c', 65), cursor = own })).Status);
+        Assert.Equal(HttpStatusCode.NotFound, (await ReportAsync("none", new { id = "c", cursor = own })).Status);
+        Assert.Equal(
+            HttpStatusCode.RequestEntityTooLarge, (await ReportAsync("routes", new { id = "c", cursor = own, name = new string('c', 9_000) })).Status);
+
+        await node.PutAsync("routes.ring2", ("k", "2"));
+        Assert.Matches(
+            @"\nhub +a +routes +\d+ +yes +healthy +\d+ s ago\nhub +b \[0m +routes.ring2 +\d+ +no +unhealthy +\d+ s ago +bad route\n$",
+            await node.QsAsync("readers", "routes"));
+    }
+
+    /// <summary>The stub stands for a node that answers a report in a given way, and whose name for the keyspace has changed.</summary>
+    [Theory]
+    [InlineData(200, null)]
+    [InlineData(404, "TooOld")]
+    [InlineData(400, "KeyspaceDeleted")]
+    public async Task Follower_loads_another_ring_at_the_same_revision(int status, string? end)
+    {
+        using var stub = new HttpListener { Prefixes = { $"http://127.0.0.1:{Ports.Free()}/" } };
+        stub.Start();
+        using var app = new App(stub.Prefixes.Single(), "routes", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));
+        var first = await LoadAsync("one");
+        var report = await stub.GetContextAsync().WaitAsync(Eventually.Deadline, Stop);
+        Assert.Equal("one", $"{JsonNode.Parse(report.Request.InputStream)!["cursor"]}");
+        (report.Response.StatusCode, report.Response.ContentType) = (status, "application/json");
+        report.Response.Close("""{"reload":true}"""u8.ToArray(), willBlock: true);
+        if (end is not null)
+        {
+            await app.UntilAsync(() => app.Log.Contains("Cannot report"));
+            await first.WriteAsync(Encoding.UTF8.GetBytes($$"""{"end":"{{end}}"}""" + "\n"), Stop);
+        }
+
+        await LoadAsync("two");
+        Assert.DoesNotContain("Cannot follow", app.Log);
+        stub.Abort();
+
+        async Task<Stream> LoadAsync(string ring)
+        {
+            var watch = await stub.GetContextAsync().WaitAsync(Eventually.Deadline, Stop);
+            Assert.Equal("/v1/routes?watch&initial", watch.Request.RawUrl);
+            watch.Response.ContentType = "application/x-ndjson";
+            var line = $$"""{"changes":[{"put":"k","value":"{{ring}}","revision":7}],"cursor":"{{ring}}","revision":7,"loaded":true}""";
+            await watch.Response.OutputStream.WriteAsync(Encoding.UTF8.GetBytes(line + "\n"), Stop);
+            await app.HasAsync("k", ring);
+            return watch.Response.OutputStream;
+        }
+    }
+}
