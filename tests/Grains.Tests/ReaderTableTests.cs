@@ -140,7 +140,7 @@ public sealed class ReaderTableTests
         {
             Readers = new([null!, new(KeyspaceName.Parse(Ring), -1, default, default, [null!, .. failures])], default, true),
         };
-        var readers = ReportCheck.Clean([region], RegionName.Hub)[0].Readers!;
+        var readers = ReportCheck.Clean([region], RegionName.Parse("hub"))[0].Readers!;
         Assert.True(readers is { IsComplete: false, Rings: [{ Healthy: 0, Failures.Length: ReaderTally.MaxFailures }] });
         Assert.Equal(new string(' ', 500), string.Concat(readers.Rings[0].Failures.Select(failure => failure.Name + failure.Problem)));
     }
