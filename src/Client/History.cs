@@ -47,6 +47,7 @@ public interface IKeyspaceHistory
     /// <summary>
     /// Does what a plan says, in one transaction if it has at most 1,000 keys and 4 MiB. A key that was changed after the plan was made is never overwritten:
     /// the result is ConditionFailed then. A value with a time to live gets the time it has left; if none is left, the key is deleted.
+    /// Metadata comes back too, except the mark of <c>qs apply</c>.
     /// </summary>
     /// <param name="inParts">
     /// Use as many transactions as it takes. Others can see the states between them. What was committed stays if a later one fails: the exception then has the

@@ -148,9 +148,12 @@ internal sealed partial class KeyspaceHistory
 
         // In whole milliseconds, of which there is at least one.
         TimeSpan? timeToLive = left is { } time ? TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds)) : null;
+
+        // With its old mark the value would count as applied, and the next 'qs apply' would repeat the undone change in silence.
+        var metadata = ApplyMark.Read(entry.Metadata.Span) is null ? entry.Metadata : default;
         return entry.IsLeftOut
-            ? new(step, Mutation.PutReference(step.Key, new(default, entry.Length, Limits.DefaultPartBytes, default), entry.Metadata, timeToLive), entry)
-            : new(step, Mutation.Put(step.Key, entry.Value, entry.Metadata, timeToLive));
+            ? new(step, Mutation.PutReference(step.Key, new(default, entry.Length, Limits.DefaultPartBytes, default), metadata, timeToLive), entry)
+            : new(step, Mutation.Put(step.Key, entry.Value, metadata, timeToLive));
     }
 
     /// <summary>Uploads a large value again: the parts that it had may be removed at any time.</summary>
