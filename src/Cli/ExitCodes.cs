@@ -16,6 +16,9 @@ public static class ExitCodes
     /// <summary>A guard of the keyspace refuses the write.</summary>
     public const int Guarded = 7;
 
+    /// <summary><c>qs plan --check</c> found a difference.</summary>
+    public const int Differs = 8;
+
     /// <summary>The code for a failure of a call.</summary>
     public static int For(QuicksilverException e) => e switch
     {

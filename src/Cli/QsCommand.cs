@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using Quicksilver.Client;
+using Quicksilver.Cli.Apply;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Streams;
@@ -111,6 +112,8 @@ public static class QsCommand
         root.Subcommands.Add(UndoCommand.Build(Add));
         root.Subcommands.Add(ImportCommand.Build(Add));
         root.Subcommands.Add(ExportCommand.Build(Add));
+        root.Subcommands.Add(ApplyCommands.Plan(Add));
+        root.Subcommands.Add(ApplyCommands.Apply(Add));
         root.Subcommands.Add(DashboardCommand.Build(Add));
         root.Subcommands.Add(StatusCommand.Build(Add));
         root.Subcommands.Add(LagCommand.Build(Add));

@@ -78,8 +78,7 @@ internal static class ImportCommand
         }
 
         var progress = new ProgressLine(run, input);
-        var unit = plan.Format is null or ImportFormat.Ndjson || SettingsFiles.Reads(plan.Format) ? "line" : "record";
-        var complaints = new Complaints(run, unit, progress);
+        var complaints = new Complaints(run, RecordReader.UnitOf(plan.Format), progress);
         var context = new ImportContext(
             Encoding.UTF8.GetString(plan.Into), Path.GetFileName(plan.Path), Encoding.UTF8.GetString(plan.Prefix.AsSpan(plan.Into.Length)));
         var records = RecordReader.ReadAsync(text, plan.Format ?? ImportFormat.Ndjson, context, run.Cancellation);

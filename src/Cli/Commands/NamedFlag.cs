@@ -88,7 +88,9 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
     }
 
     /// <summary>Names and definitions are the text of other users, and must not control the terminal.</summary>
-    public static string Shown(string text) => string.Concat(text.Select(c => char.IsControl(c) ? $"\\u{(int)c:x4}" : $"{c}"));
+    public static string Shown(string text) => text.AsSpan().ContainsAnyExceptInRange(' ', '~')
+        ? string.Concat(text.Select(c => char.IsControl(c) ? $"\\u{(int)c:x4}" : $"{c}"))
+        : text;
 
     private WriteOptions OptionsFor(Entry? entry) => new()
     {

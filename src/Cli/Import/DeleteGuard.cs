@@ -13,8 +13,8 @@ internal static class DeleteGuard
     /// <summary>Throws where the import would delete more keys than may go at once.</summary>
     public static async Task CheckAsync(Invocation run, KeyspaceName keyspace, Replacement replacement)
     {
-        if (await ReadAsync(run, keyspace) is not { } row
-            || GuardRule.OfStored(row.Value.Span) is not { } rule || (rule.Deletes ?? rule.DeletedPercent) is null)
+        if (await ReadAsync(run, keyspace, "a guard on deletes counts each transaction, not the whole import") is not { } rule
+            || (rule.Deletes ?? rule.DeletedPercent) is null)
         {
             return;
         }
@@ -25,8 +25,7 @@ internal static class DeleteGuard
             missing++;
         }
 
-        // One key may always go, whatever its share.
-        if (missing > rule.Deletes || (missing > 1 && rule.DeletedPercent is not null && rule.IsTooLargeShare(missing, await replacement.CountAllAsync())))
+        if (await IsTooManyAsync(rule, missing, replacement.CountAllAsync))
         {
             throw new QuicksilverException(
                 QuicksilverErrorCode.GuardRefused,
@@ -35,14 +34,49 @@ internal static class DeleteGuard
         }
     }
 
+    /// <summary>One key may always go, whatever its share.</summary>
+    public static async Task<bool> IsTooManyAsync(GuardRule rule, int deletes, Func<Task<long>> countKeys) =>
+        deletes > rule.Deletes || (deletes > 1 && rule.DeletedPercent is not null && rule.IsTooLargeShare(deletes, await countKeys()));
+
+    /// <summary>The keys of a whole keyspace, up to as many as a guard counts.</summary>
+    public static async Task<long> CountKeysAsync(Invocation run, IKeyspace keyspace)
+    {
+        var options = new ScanOptions { PageSize = Limits.MaxScanRows, Read = ReadOptions.Linearizable };
+        return await keyspace.ScanKeysAsync(options, run.Cancellation).Take(GuardRule.MaxCountedKeys).CountAsync(run.Cancellation);
+    }
+
     /// <summary>The guards of a keyspace; null if it has none, or the credentials do not permit to read them.</summary>
-    private static async Task<Entry?> ReadAsync(Invocation run, KeyspaceName keyspace)
+    /// <param name="ifHidden">What follows from the latter, for the message.</param>
+    public static async Task<GuardRule?> ReadAsync(Invocation run, KeyspaceName keyspace, string ifHidden)
+    {
+        var (isVisible, row) = await FindRowAsync(run, GuardPolicy.Keyspace, keyspace.Value);
+        if (!isVisible && run.Credentials is not null)
+        {
+            await run.Errors.WriteLineAsync($"qs: These credentials see no guards. Without --read {GuardPolicy.Keyspace}, {ifHidden}.");
+        }
+
+        // The guards of a staged keyspace apply to the one that is written in its place, unless that has its own.
+        if (isVisible && row is null && RolloutNames.AsNext(keyspace.Value) is { } staged && await MayBeStagedAsync(run, staged))
+        {
+            (_, row) = await FindRowAsync(run, GuardPolicy.Keyspace, staged);
+        }
+
+        return row is null ? null : GuardRule.OfStored(row.Value.Span);
+    }
+
+    private static async Task<bool> MayBeStagedAsync(Invocation run, string keyspace)
+    {
+        var (isVisible, state) = await FindRowAsync(run, RolloutNames.Keyspace, keyspace + RolloutNames.StateSuffix);
+        return isVisible ? state is not null : run.Credentials is not null;
+    }
+
+    private static async Task<(bool IsVisible, Entry? Row)> FindRowAsync(Invocation run, KeyspaceName keyspace, string key)
     {
         try
         {
-            if (await run.Client.Catalog.FindAsync(GuardPolicy.Keyspace.Value, ReadOptions.Linearizable, run.Cancellation) is not null)
+            if (await run.Client.Catalog.FindAsync(keyspace.Value, ReadOptions.Linearizable, run.Cancellation) is not null)
             {
-                return await run.Client.Keyspace(GuardPolicy.Keyspace.Value).GetAsync(keyspace.Value, ReadOptions.Linearizable, run.Cancellation);
+                return (true, await run.Client.Keyspace(keyspace.Value).GetAsync(key, ReadOptions.Linearizable, run.Cancellation));
             }
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
@@ -50,11 +84,6 @@ internal static class DeleteGuard
             // The same as if the keyspace were hidden.
         }
 
-        if (run.Credentials is not null)
-        {
-            await run.Errors.WriteLineAsync($"qs: These credentials see no guards. Without --read {GuardPolicy.Keyspace}, a guard on deletes counts each transaction, not the whole import.");
-        }
-
-        return null;
+        return (false, null);
     }
 }

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using Quicksilver.Cli.Commands;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -56,7 +58,7 @@ internal sealed class Preview(Invocation run, IKeyspace keyspace)
             else
             {
                 Put++;
-                Say("put", record.Key);
+                Say(run, "put", record.Key);
             }
         }
 
@@ -71,10 +73,13 @@ internal sealed class Preview(Invocation run, IKeyspace keyspace)
     public void Delete(Key key)
     {
         Deleted++;
-        Say("deleted", key);
+        Say(run, "deleted", key);
     }
 
-    private void Say(string what, Key key)
+    /// <summary>Prints what would happen to a key.</summary>
+    /// <param name="detail">Follows the key in the output for people.</param>
+    /// <param name="writeDetail">Adds the same to the output for scripts.</param>
+    public static void Say(Invocation run, string what, Key key, string detail = "", Action<Utf8JsonWriter>? writeDetail = null)
     {
         if (run.Json)
         {
@@ -82,11 +87,12 @@ internal sealed class Preview(Invocation run, IKeyspace keyspace)
             {
                 json.WriteString("event", what);
                 RowJson.WriteBytes(json, "key", key.Span);
+                writeDetail?.Invoke(json);
             });
         }
         else
         {
-            run.WriteLine($"{what}\t{key}");
+            run.WriteLine($"{what}\t{NamedFlag.Shown(key.ToString())}{detail}");
         }
     }
 }

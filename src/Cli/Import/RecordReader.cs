@@ -33,6 +33,10 @@ internal static class RecordReader
         _ => SettingsFiles.ReadAsync(text, format, context, cancellation),
     };
 
+    /// <summary>What <see cref="ReadRecord.Number"/> counts.</summary>
+    public static string UnitOf(ImportFormat? format) =>
+        format is null or ImportFormat.Ndjson || SettingsFiles.Reads(format) ? "line" : "record";
+
     /// <summary>The record with a prefix before its key.</summary>
     public static ReadRecord Below(byte[] prefix, ReadRecord read) => prefix.Length > 0 && read.Record is { Event: not ImportEvent.Progress } record
         ? Try(read.Number, () => record with { Key = ImportRecord.Of([.. prefix, .. record.Key.Span], []).Key })

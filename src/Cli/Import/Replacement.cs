@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Quicksilver.Client;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Import;
 
@@ -48,11 +47,7 @@ internal sealed class Replacement(Invocation run, IKeyspace keyspace, ReadOnlyMe
     }
 
     /// <summary>Keys of the whole keyspace, also those outside of the prefix; of more than a guard counts perhaps not all.</summary>
-    public async Task<long> CountAllAsync()
-    {
-        var options = new ScanOptions { PageSize = Limits.MaxScanRows, Read = ReadOptions.Linearizable };
-        return prefix.IsEmpty ? Keys : await keyspace.ScanKeysAsync(options, run.Cancellation).Take(GuardRule.MaxCountedKeys).CountAsync(run.Cancellation);
-    }
+    public async Task<long> CountAllAsync() => prefix.IsEmpty ? Keys : await DeleteGuard.CountKeysAsync(run, keyspace);
 
     private static (long Length, DateTime Written) StateOf(FileStream file) => (file.Length, File.GetLastWriteTimeUtc(file.SafeFileHandle));
 

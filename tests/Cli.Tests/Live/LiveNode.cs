@@ -2,8 +2,10 @@ using System.Diagnostics;
 using System.Net;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Cli.Tests.Live;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
@@ -30,8 +32,15 @@ public sealed class LiveNode : IAsyncLifetime
 
     private readonly TempDirectory _directory = new();
     private NodeHost? _node;
+    private QuicksilverClient? _client;
     private string _gateway = "";
     private int _keyspaces;
+
+    /// <summary>Of the HTTP API.</summary>
+    public string Url { get; private set; } = "";
+
+    /// <summary>For what a test only prepares or checks: each run of <c>qs</c> has to connect first.</summary>
+    public IQuicksilverClient Client => _client!;
 
     public async ValueTask InitializeAsync()
     {
@@ -47,15 +56,17 @@ public sealed class LiveNode : IAsyncLifetime
             HotRows = 20_000,
         };
         _gateway = settings.GatewayText;
+        Url = $"http://127.0.0.1:{settings.Ports.Http}";
         _node = await NodeHost.StartAsync(settings, TimeProvider.System, logging => logging.SetMinimumLevel(LogLevel.None), CancellationToken.None);
         await Eventually.TrueAsync(() => _node.Status.RaftRole == RaftRole.Leader && !_node.Status.Cluster.IsNone, "a formed hub", CancellationToken.None);
+        _client = new(new() { Deadline = Eventually.Deadline, Gateways = { _gateway } }, TimeProvider.System, NullLoggerFactory.Instance);
     }
 
     /// <summary>A new keyspace.</summary>
     public async Task<string> KeyspaceAsync()
     {
         var name = $"t{Interlocked.Increment(ref _keyspaces)}";
-        Assert.Equal(ExitCodes.Ok, (await QsAsync("keyspace", "create", name)).Code);
+        await Client.Catalog.CreateAsync(name);
         return name;
     }
 
@@ -109,6 +120,11 @@ public sealed class LiveNode : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
+        if (_client is not null)
+        {
+            await _client.DisposeAsync();
+        }
+
         if (_node is not null)
         {
             await _node.DisposeAsync();

@@ -75,6 +75,19 @@ public sealed class LeastPrivilegeTests(AuditedCluster secured)
     }
 
     [Fact]
+    public async Task Plan_needs_only_the_right_to_read_its_prefix_and_apply_the_right_to_write_it()
+    {
+        await AdminAsync("keyspace create planned");
+        await AddAsync("planner", "--read planned/shop/");
+        await AddAsync("applier", "--read planned/shop/ --write planned/shop/");
+        await File.WriteAllTextAsync(secured.PathOf("planned.env"), "a=1", Stop);
+        var line = $"planned {secured.PathOf("planned.env")} --format env --into shop/";
+        Assert.StartsWith("create\tshop/a", OutputOf(await AsAsync("planner", $"plan {line}")), StringComparison.Ordinal);
+        Assert.Contains("may not write", (await AsAsync("planner", $"apply {line}")).Errors, StringComparison.Ordinal);
+        Assert.Contains("applied at", OutputOf(await AsAsync("applier", $"apply {line}")), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void An_option_for_a_certificate_or_credentials_replaces_both_variables()
     {
         Assert.Equal(new Identity(null, "ada.key"), Identity.Of(null, "ada.key", _ => "set"));

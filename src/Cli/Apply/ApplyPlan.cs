@@ -1,0 +1,43 @@
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Apply;
+
+/// <summary>What a plan does with a key. The output has these names in small letters.</summary>
+internal enum ApplyAction
+{
+    Create,
+    Update,
+    Delete,
+
+    /// <summary>The value stays, and gets the owner's mark.</summary>
+    Mark,
+
+    /// <summary>Changed by hand; not written.</summary>
+    Drift,
+
+    /// <summary>Another owner's; not written.</summary>
+    Conflict,
+}
+
+/// <summary>A key that is not as its file asks.</summary>
+/// <param name="Value">Null if the files lack the key.</param>
+/// <param name="Stored">Null if the store lacks it.</param>
+/// <param name="Reason">For drift, also if it is overwritten, and for a conflict. Completes "the key ...".</param>
+internal sealed record ApplyStep(ApplyAction Action, Key Key, byte[]? Value, Entry? Stored, string? Reason = null)
+{
+    public bool IsWrite => Action is not (ApplyAction.Drift or ApplyAction.Conflict);
+
+    /// <summary>The revision that a write replaces.</summary>
+    public Revision Revision => Stored?.Revision ?? Revision.None;
+}
+
+/// <param name="Id">Equal for plans that write the same over the same revisions.</param>
+/// <param name="Steps">In key order.</param>
+/// <param name="Unchanged">The number of the files' keys that need nothing.</param>
+internal sealed record ApplyPlan(string Id, WatchCursor At, string Owner, IReadOnlyList<ApplyStep> Steps, int Unchanged)
+{
+    public IEnumerable<ApplyStep> Writes => Steps.Where(step => step.IsWrite);
+
+    public int Count(ApplyAction action) => Steps.Count(step => step.Action == action);
+}

@@ -1,0 +1,106 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Apply;
+
+/// <summary>Decides for each key from its file, its stored value and its mark. Reads and writes nothing.</summary>
+internal static class ApplyPlanner
+{
+    private const int IdBytes = 8;
+
+    public static ApplyPlan Plan(Dictionary<Key, byte[]> desired, StoredKeys stored, string owner, bool overwritesDrift)
+    {
+        var steps = new List<ApplyStep>();
+        var unchanged = 0;
+        foreach (var (key, value) in desired)
+        {
+            if (Decide(key, value, stored, owner) is { } step)
+            {
+                steps.Add(step);
+            }
+            else
+            {
+                unchanged++;
+            }
+        }
+
+        var lacking = stored.Entries.Keys.Where(key => !desired.ContainsKey(key));
+        steps.AddRange(lacking.Select(key => Decide(key, null, stored, owner)).OfType<ApplyStep>());
+        steps.Sort((one, other) => one.Key.CompareTo(other.Key));
+        if (overwritesDrift)
+        {
+            steps = steps.ConvertAll(step => step.Action == ApplyAction.Drift ? step with { Action = WriteOf(step.Value) } : step);
+        }
+
+        return new(IdOf(stored.At, owner, steps), stored.At, owner, steps, unchanged);
+    }
+
+    /// <summary>Null if there is nothing to do.</summary>
+    private static ApplyStep? Decide(Key key, byte[]? value, StoredKeys stored, string owner)
+    {
+        if (!stored.Entries.TryGetValue(key, out var entry))
+        {
+            return new(ApplyAction.Create, key, value, null);
+        }
+
+        ApplyStep Step(ApplyAction action, string? reason = null) => new(action, key, value, entry, reason);
+        var mark = ApplyMark.Read(entry.Metadata.Span);
+        if (value is null && mark?.Owner != owner)
+        {
+            return null;
+        }
+
+        // Also if the values are equal: otherwise two owners would take the key from each other with every run.
+        if (mark is { Owner: var other } && other != owner)
+        {
+            return Step(ApplyAction.Conflict, $"belongs to owner '{other}'");
+        }
+
+        // A write would remove these two in silence.
+        if (entry.ExpiresAt is not null)
+        {
+            return Step(ApplyAction.Drift, "was given an expiry");
+        }
+
+        if (mark is null && !entry.Metadata.IsEmpty)
+        {
+            return Step(ApplyAction.Drift, "has metadata of another writer");
+        }
+
+        if (value is not null && entry.HasValue(value))
+        {
+            return mark?.Hash == ApplyMark.HashOf(value) ? null : Step(ApplyAction.Mark);
+        }
+
+        if (mark is not { Hash: var applied })
+        {
+            return Step(ApplyAction.Drift, "was written by other means");
+        }
+
+        return applied == stored.HashOf(key) ? Step(WriteOf(value)) : Step(ApplyAction.Drift, "was changed after it was applied");
+    }
+
+    private static ApplyAction WriteOf(byte[]? value) => value is null ? ApplyAction.Delete : ApplyAction.Update;
+
+    /// <summary>Without the revision that was read and the note: writes to other keys, and a merge commit, leave a plan valid.</summary>
+    private static string IdOf(WatchCursor at, string owner, List<ApplyStep> steps)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        hash.AppendData(Encoding.UTF8.GetBytes($"{at.Cluster} {at.Position.History} {at.Keyspace} {owner}\n"));
+        Span<byte> head = stackalloc byte[16];
+        foreach (var step in steps.Where(step => step.IsWrite))
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(head, step.Revision.Value);
+            BinaryPrimitives.WriteInt32LittleEndian(head[8..], step.Key.Span.Length);
+            BinaryPrimitives.WriteInt32LittleEndian(head[12..], step.Value?.Length ?? -1);
+            hash.AppendData(head);
+            hash.AppendData(step.Key.Span);
+            hash.AppendData(step.Value ?? []);
+        }
+
+        return Convert.ToHexStringLower(hash.GetHashAndReset(), 0, IdBytes);
+    }
+}

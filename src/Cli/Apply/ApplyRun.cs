@@ -1,0 +1,174 @@
+using System.Text;
+using Quicksilver.Cli.Commands;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Apply;
+
+/// <summary>What <c>qs plan</c> and <c>qs apply</c> were asked for; the options of <see cref="ApplyCommands"/> describe it.</summary>
+internal sealed record ApplyRequest(string Keyspace, string Path, InputOptions Input, string Owner, string Note)
+{
+    public bool IsApply { get; init; }
+
+    public bool KeepsDrift { get; init; }
+
+    public bool OverwritesDrift { get; init; }
+
+    public bool AllowsEmpty { get; init; }
+
+    public bool AllowsParts { get; init; }
+
+    public bool OverridesGuard { get; init; }
+
+    public bool IsKeysOnly { get; init; }
+
+    public bool IsCheck { get; init; }
+
+    public string? PlanId { get; init; }
+}
+
+/// <summary>One run. Both commands make the same plan and reject it for the same reasons; only <c>qs apply</c> then commits it.</summary>
+internal sealed class ApplyRun(Invocation run, ApplyRequest request)
+{
+    /// <summary>Of a rejection; standard output has all keys.</summary>
+    private const int MaxReasons = 20;
+
+    private sealed record Rejection(int ExitCode, string Outcome, List<string> Reasons, string Advice);
+
+    public async Task<int> RunAsync()
+    {
+        if (await ReadAsync() is not { } desired)
+        {
+            return ExitCodes.Error;
+        }
+
+        var keyspace = run.Client.Keyspace(request.Keyspace);
+        var stored = await StoredKeys.LoadAsync(run, keyspace, Encoding.UTF8.GetBytes(request.Input.Into), request.Owner, desired);
+        var plan = ApplyPlanner.Plan(desired, stored, request.Owner, request.OverwritesDrift);
+        var printer = new PlanPrinter(run, plan, request.IsKeysOnly);
+        var writer = new PlanWriter(plan, request.Note);
+        printer.PrintSteps();
+        if (await FindRejectionAsync(keyspace, plan, writer.Parts.Count) is { } rejection)
+        {
+            printer.PrintOutcome(rejection.Outcome, "rejected", writer.Revision);
+            Complain(rejection.Reasons, rejection.Advice);
+            return rejection.ExitCode;
+        }
+
+        if (request.IsApply && writer.Parts.Count > 0)
+        {
+            return await CommitAsync(keyspace, writer, printer);
+        }
+
+        var (outcome, text) = writer.Parts.Count > 0 ? ("planned", "compared with") : ("unchanged", "nothing to change at");
+        printer.PrintOutcome(outcome, $"{text} revision {writer.Revision}", writer.Revision);
+        return request.IsCheck && plan.Steps.Count > 0 ? ExitCodes.Differs : ExitCodes.Ok;
+    }
+
+    /// <summary>Null after it has reported bad input.</summary>
+    private async Task<Dictionary<Key, byte[]>?> ReadAsync()
+    {
+        var desired = new DesiredKeys(request.Input);
+        try
+        {
+            var files = InputFiles.List(request.Path);
+            if (files.IsDirectory ? request.Input.Format is not null : request.Input.IsRaw)
+            {
+                throw new ArgumentException("--format is for one file with many keys, and --raw for a directory with one file per key.");
+            }
+
+            await desired.ReadAsync(files, run.Cancellation);
+        }
+        catch (InvalidDataException e)
+        {
+            desired.Problems.Add(e.Message);
+        }
+
+        if (desired is { Values.Count: 0, Problems.Count: 0 } && !request.AllowsEmpty)
+        {
+            desired.Problems.Add($"{request.Path}: it has no keys. To delete all keys of owner '{request.Owner}', add --allow-empty.");
+        }
+
+        desired.Warnings.ForEach(warning => run.Warn(NamedFlag.Shown(warning)));
+        if (desired.Problems.Count > 0)
+        {
+            Complain(desired.Problems, "");
+            return null;
+        }
+
+        return desired.Values;
+    }
+
+    private async Task<Rejection?> FindRejectionAsync(IKeyspace keyspace, ApplyPlan plan, int transactions)
+    {
+        List<string> ReasonsOf(ApplyAction action) =>
+            [.. plan.Steps.Where(step => step.Action == action)
+                .Select(step => $"'{step.Key}' {step.Reason}, at revision {step.Revision}.")];
+
+        if (ReasonsOf(ApplyAction.Conflict) is [_, ..] conflicts)
+        {
+            return new(
+                ExitCodes.Error, "conflict", conflicts,
+                $"This run is of owner '{request.Owner}'. Correct --owner, or remove these keys from the files.");
+        }
+
+        if (!request.KeepsDrift && ReasonsOf(ApplyAction.Drift) is [_, ..] drift)
+        {
+            return new(ExitCodes.ConditionFailed, "drift", drift,
+                "Copy these changes into the files, or add --keep-drift to apply the rest, or --overwrite-drift to let the files win.");
+        }
+
+        // With nothing left to write any id will do: this is how a run ends that is repeated after an unknown outcome.
+        if (request.PlanId is { } id && transactions > 0 && !id.Equals(plan.Id, StringComparison.OrdinalIgnoreCase))
+        {
+            return new(
+                ExitCodes.ConditionFailed, "planChanged", [$"the plan is now {plan.Id}, not {id}: files, keys or options have changed."],
+                "Review the new plan.");
+        }
+
+        if (!request.OverridesGuard && await PlanGuards.CheckAsync(run, keyspace, plan) is [_, ..] violations)
+        {
+            return new(ExitCodes.Guarded, "refused", violations, "If it is meant, add --override-guard.");
+        }
+
+        if (transactions > 1 && !request.AllowsParts)
+        {
+            var limit = $"{Limits.MaxConditions} keys, {Limits.MaxTransactionBytes >> 20} MiB, "
+                + $"and {Limits.MaxLargeValueBytes >> 20} MiB of large values";
+            return new(ExitCodes.Usage, "tooLarge", [$"the plan needs {transactions} transactions; one takes {limit}."],
+                "Add --in-parts if readers may see the states between them.");
+        }
+
+        return null;
+    }
+
+    private async Task<int> CommitAsync(IKeyspace keyspace, PlanWriter writer, PlanPrinter printer)
+    {
+        if (await writer.CommitAsync(keyspace, request.OverridesGuard, run.Cancellation) is not { } changed)
+        {
+            var parts = writer.Parts.Count > 1 ? $", in {writer.Parts.Count} transactions" : "";
+            printer.PrintOutcome("committed", $"applied at revision {writer.Revision}{parts}", writer.Revision);
+            return ExitCodes.Ok;
+        }
+
+        printer.PrintOutcome("conditionFailed", "rejected", writer.Revision);
+        var done = writer.CommittedKeys > 0 ? $"{writer.CommittedKeys} keys were applied, the rest was not" : "Nothing was changed";
+        await run.Errors.WriteLineAsync(NamedFlag.Shown($"qs: '{changed}' was written while the command ran. {done}. Run it again."));
+        return ExitCodes.ConditionFailed;
+    }
+
+    private void Complain(List<string> reasons, string advice)
+    {
+        foreach (var reason in reasons.Take(MaxReasons))
+        {
+            run.Errors.WriteLine($"qs: {NamedFlag.Shown(reason)}");
+        }
+
+        if (reasons.Count > MaxReasons)
+        {
+            run.Errors.WriteLine($"qs: and {reasons.Count - MaxReasons} more.");
+        }
+
+        run.Errors.WriteLine($"qs: Nothing was changed. {advice}".TrimEnd());
+    }
+}

@@ -1,0 +1,62 @@
+using Quicksilver.Cli.Import;
+using Quicksilver.Client;
+using Quicksilver.Model;
+using Quicksilver.Policies;
+
+namespace Quicksilver.Cli.Apply;
+
+/// <summary>
+/// Checks a plan against the guards that the caller may read. The hub decides, but only for one transaction at a time, and only after
+/// the pull request is merged.
+/// </summary>
+internal static class PlanGuards
+{
+    /// <summary>One sentence for each violation.</summary>
+    public static async Task<List<string>> CheckAsync(Invocation run, IKeyspace keyspace, ApplyPlan plan)
+    {
+        const string IfHidden = "only the hub checks them, for each transaction";
+        if (!plan.Writes.Any() || await DeleteGuard.ReadAsync(run, keyspace.Name, IfHidden) is not { } rule)
+        {
+            return [];
+        }
+
+        var violations = new List<string>();
+        foreach (var step in plan.Writes)
+        {
+            if (step.Value is { } value && Check(rule, value, step.Stored) is { } breach)
+            {
+                violations.Add($"the guard '{GuardRule.WordOf(breach.Kind)}' rejects '{step.Key}': its value {breach.Text}.");
+            }
+        }
+
+        var deletes = plan.Count(ApplyAction.Delete);
+        try
+        {
+            if (await DeleteGuard.IsTooManyAsync(rule, deletes, () => DeleteGuard.CountKeysAsync(run, keyspace)))
+            {
+                violations.Add($"the guard 'deletes' rejects the deletion of {deletes} keys.");
+            }
+        }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
+        {
+            run.Warn("these credentials cannot count all keys, so only the hub checks the share of deleted keys, for each transaction.");
+        }
+
+        return violations;
+    }
+
+    private static GuardBreach? Check(GuardRule rule, byte[] value, Entry? stored)
+    {
+        // If the work is not enough there is no answer, and the hub gives one.
+        var work = Limits.MaxGuardWork;
+        var breach = value.Length > Limits.MaxValueBytes ? rule.JudgeLarge() : rule.Judge(value, ref work);
+        if (breach is not null && work >= 0)
+        {
+            return breach;
+        }
+
+        return stored is not null && rule.IsTooMuch(stored.Length, value.Length)
+            ? new(GuardKind.SizeChange, $"has {value.Length} bytes, and had {stored.Length}")
+            : null;
+    }
+}
