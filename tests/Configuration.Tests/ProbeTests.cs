@@ -4,12 +4,13 @@ using Quicksilver.Testing;
 
 namespace Quicksilver.Configuration.Tests;
 
-/// <summary>Goal: <c>qs rollout probe</c> reports for a program that cannot. Method: a secured node, and a command that tests for a file.</summary>
+/// <summary>Goal: <c>qs rollout probe</c> reports for a program that cannot. Method: a secured node, and <c>test</c>.</summary>
 public sealed class ProbeTests(SecuredNode node) : IClassFixture<SecuredNode>
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private Task UntilAsync(string text) => Eventually.TrueAsync(async () => (await node.QsAsync("readers", "routes")).Contains(text), text, Stop);
+    private Task UntilAsync(string text) =>
+        Eventually.TrueAsync(async () => (await node.QsAsync("readers", "routes")).Contains(text), text, Stop);
 
     [Fact]
     public async Task Probe_reports_the_exit_code_and_its_shutdown()
@@ -45,7 +46,8 @@ public sealed class ProbeTests(SecuredNode node) : IClassFixture<SecuredNode>
         await node.QsAsync("access", "add", "evaluator", "--evaluate", "jobs");
         using var http = new HttpClient(new SocketsHttpHandler
         {
-            MaxResponseDrainSize = 0, SslOptions = { RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null },
+            MaxResponseDrainSize = 0,
+            SslOptions = { RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is not null },
         });
         async Task SignInAsync(string principal) =>
             http.DefaultRequestHeaders.Authorization = new("Bearer", (await node.QsAsync("access", "secret", "add", principal)).Trim());

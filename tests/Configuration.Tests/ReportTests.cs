@@ -28,7 +28,8 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
     {
         builder.AddQuicksilverConfiguration(keyspace, options =>
         {
-            (options.StartTimeout, options.ReportPeriod, options.InstanceName) = (Eventually.Deadline, TimeSpan.FromMilliseconds(100), "web-1");
+            (options.StartTimeout, options.InstanceName) = (Eventually.Deadline, "web-1");
+            options.ReportPeriod = TimeSpan.FromMilliseconds(100);
             options.Prefixes.Add("app/");
             options.Validate<ShopOptions>("Shop");
         });
@@ -36,7 +37,8 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
     });
 
     private async Task<JsonNode[]> ReadersAsync(string keyspace) =>
-        [.. (await node.QsAsync("readers", keyspace, "--json")).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)];
+        [.. (await node.QsAsync("readers", keyspace, "--json")).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonNode.Parse(line)!)];
 
     private async Task<JsonNode> UntilAsync(string keyspace, string health, string problem = "")
     {
@@ -68,7 +70,8 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
         await node.PutAsync("shop", ("app/Shop/Port", "1"));
         using var app = Start("shop", builder => builder.Services.AddHealthChecks()
             .AddCheck("untagged", () => HealthCheckResult.Unhealthy())
-            .AddCheck("port", () => new(builder.Configuration["Shop:Port"] == "2" ? HealthStatus.Unhealthy : HealthStatus.Healthy), ["rollout"]));
+            .AddCheck(
+                "port", () => new(builder.Configuration["Shop:Port"] == "2" ? HealthStatus.Unhealthy : HealthStatus.Healthy), ["rollout"]));
         Assert.Equal("web-1", $"{(await UntilAsync("shop", "healthy"))["name"]}");
 
         await node.PutAsync("shop", ("app/Shop/Port", "2"));
@@ -96,9 +99,11 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
         await node.PutAsync("staged", ("app/Shop/Port", "1"));
         using var app = Start("staged");
         await node.QsAsync("rollout", "set", "staged", "--ring", "hub", "--quiet", "0");
-        await Eventually.TrueAsync(async () => (await node.QsAsync("readers", "staged")).Contains("staged.ring1"), "a reader of the ring", Stop);
+        await Eventually.TrueAsync(
+            async () => (await node.QsAsync("readers", "staged")).Contains("staged.ring1"), "a reader of the ring", Stop);
         await node.PutAsync("staged.next", ("app/Shop/Port", "no number"));
-        await Eventually.TrueAsync(async () => (await node.RunQsAsync("rollout", "status", "staged")).Output.Contains("web-1"), "a hold", Stop);
+        await Eventually.TrueAsync(
+            async () => (await node.RunQsAsync("rollout", "status", "staged")).Output.Contains("web-1"), "a hold", Stop);
         await UntilAsync("staged", "healthy");
     }
 
@@ -120,7 +125,8 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
         await node.PutAsync("routes.ring2", ("k", "1"));
         await node.PutAsync("foreign", ("k", "1"));
         var (own, ring, foreign) = (await CursorAsync("routes"), await CursorAsync("routes.ring2"), await CursorAsync("foreign"));
-        Assert.Equal((HttpStatusCode.OK, """{"reload":false}"""), await ReportAsync("routes", new { id = "a", cursor = own, healthy = true }));
+        Assert.Equal(
+            (HttpStatusCode.OK, """{"reload":false}"""), await ReportAsync("routes", new { id = "a", cursor = own, healthy = true }));
         Assert.Equal(
             (HttpStatusCode.OK, """{"reload":true}"""),
             await ReportAsync("routes", new { id = "b", name = "b\u001b[0m", cursor = ring, problem = "bad\nroute" }));
@@ -130,7 +136,8 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
         Assert.Equal(HttpStatusCode.BadRequest, (await ReportAsync("routes", new { id = new string('c', 65), cursor = own })).Status);
         Assert.Equal(HttpStatusCode.NotFound, (await ReportAsync("none", new { id = "c", cursor = own })).Status);
         Assert.Equal(
-            HttpStatusCode.RequestEntityTooLarge, (await ReportAsync("routes", new { id = "c", cursor = own, name = new string('c', 9_000) })).Status);
+            HttpStatusCode.RequestEntityTooLarge,
+            (await ReportAsync("routes", new { id = "c", cursor = own, name = new string('c', 9_000) })).Status);
 
         await node.PutAsync("routes.ring2", ("k", "2"));
         Assert.Matches(
@@ -147,7 +154,8 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
     {
         using var stub = new HttpListener { Prefixes = { $"http://127.0.0.1:{Ports.Free()}/" } };
         stub.Start();
-        using var app = new App(stub.Prefixes.Single(), "routes", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));
+        using var app = new App(
+            stub.Prefixes.Single(), "routes", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));
         var first = await LoadAsync("one");
         var report = await stub.GetContextAsync().WaitAsync(Eventually.Deadline, Stop);
         Assert.Equal("one", $"{JsonNode.Parse(report.Request.InputStream)!["cursor"]}");

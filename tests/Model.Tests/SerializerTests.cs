@@ -99,10 +99,12 @@ public sealed class SerializerTests : IDisposable
     ];
 
     private static ReaderSummary Readers => new(
-        [new(Keyspace.Name, 1, new(2), TimeSpan.FromSeconds(3), [new(TimeSpan.FromSeconds(4), true, "name", "problem")])], TimeSpan.FromSeconds(5), true);
+        [new(Keyspace.Name, 1, new(2), TimeSpan.FromSeconds(3), [new(TimeSpan.FromSeconds(4), true, "name", "problem")])],
+        TimeSpan.FromSeconds(5), true);
 
     private static ReaderRecord Reader => new(
-        "checkout", "id", "name", Keyspace.Name, new(1), "problem", true, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3), new(4), [TimeSpan.MaxValue]);
+        "checkout", "id", "name", Keyspace.Name, new(1), "problem", true, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3), new(4),
+        [TimeSpan.MaxValue]);
 
     private static HeardRestore Restore => new(Position.History, "node eu-0", "eu:5022");
 

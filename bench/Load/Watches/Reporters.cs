@@ -9,13 +9,16 @@ internal static class Reporters
 {
     private const string Keyspace = "v1/bench-readers.ring1";
 
+    /// <summary>They open the connections, and let a node that has just started compile its code.</summary>
+    private const int WarmUpPeriods = 4;
+
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
 
     public static Command CreateCommand()
     {
         var url = new Option<string>("--url") { Description = "The node's HTTP port.", DefaultValueFactory = _ => "http://127.0.0.1:8081" };
         var pid = new Option<int>("--pid") { Description = "Process of the node.", Required = true };
-        var counts = new Option<int[]>("--readers") { Description = "Repeat it for several rounds.", DefaultValueFactory = _ => [5_000, 500, 0] };
+        var counts = new Option<int[]>("--readers") { Description = "One for each round.", DefaultValueFactory = _ => [5_000, 500, 0] };
         var command = new Command("reports", "Lets many readers report to a node, and prints its CPU.") { url, pid, counts };
         command.SetAction(async (parsed, stop) =>
         {
@@ -33,8 +36,11 @@ internal static class Reporters
             {
                 var readers = Enumerable.Range(0, count).Select(_ => Connect(node)).ToList();
 
-                // The first period opens the connections, and lets the node compile its code.
-                await RunPeriodAsync(readers, cursor, stop);
+                for (var i = 0; i < WarmUpPeriods; i++)
+                {
+                    await RunPeriodAsync(readers, cursor, stop);
+                }
+
                 process.Refresh();
                 var (used, began) = (process.TotalProcessorTime, TimeProvider.System.GetTimestamp());
                 await RunPeriodAsync(readers, cursor, stop);
@@ -47,7 +53,8 @@ internal static class Reporters
         return command;
     }
 
-    private static HttpClient Connect(Uri node) => new(new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 }) { BaseAddress = node };
+    private static HttpClient Connect(Uri node) =>
+        new(new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 }) { BaseAddress = node };
 
     private static Task RunPeriodAsync(List<HttpClient> readers, string cursor, CancellationToken stop) => Task.WhenAll(
         readers.Select(async (reader, i) =>

@@ -8,7 +8,7 @@ namespace Quicksilver.Api;
 /// <summary>A node that takes the reports of readers.</summary>
 internal interface IReportNode
 {
-    /// <summary>True if the reader should load the keyspace again. Throws <see cref="QuicksilverException"/> for a rejected report.</summary>
+    /// <summary>True if the reader should load again. Throws <see cref="QuicksilverException"/> for a rejected report.</summary>
     ValueTask<bool> ReportAsync(NodeCaller caller, KeyspaceName keyspace, ReaderReport report, CancellationToken cancellation);
 }
 

@@ -30,11 +30,11 @@ internal sealed class ProbeCommand(Invocation run, ReportSender sender, Uri[] no
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var keyspace = new Argument<string>("keyspace") { Description = "The keyspace, as the probed program names it" };
-        var command = new Argument<string[]>("command") { Description = "After '--'; exit code 0 means healthy", Arity = ArgumentArity.OneOrMore };
+        var command = new Argument<string[]>("command") { Description = "Exit code 0 means healthy", Arity = ArgumentArity.OneOrMore };
         var name = new Option<string?>("--name") { Description = "Of the instance. Default: probe@MACHINE" };
         var every = TimeOptions.Seconds("--every", "Interval: seconds, or 500ms", 10, 0.05, 15);
-        var url = new Option<string?>("--url") { Description = "HTTP port of the node that the program reads from. Default with --credentials: --gateway" };
-        var prefix = new Option<string?>("--prefix") { Description = "A prefix that the credentials may read, if they may not read all keys" };
+        var url = new Option<string?>("--url") { Description = "HTTP port of the program's node. Default with --credentials: --gateway" };
+        var prefix = new Option<string?>("--prefix") { Description = "A prefix that the credentials may read, if not all keys" };
         var verb = new Verb(
             "probe", "Runs a command repeatedly, and reports its exit code as the health of a reader",
             "qs rollout probe routes --url http://127.0.0.1:8081 -- curl -fsS http://127.0.0.1/health")
@@ -124,7 +124,8 @@ internal sealed class ProbeCommand(Invocation run, ReportSender sender, Uri[] no
             await request(node, limit.Token);
             return true;
         }
-        catch (HttpRequestException e) when (!_isAccepted && e.StatusCode is < HttpStatusCode.InternalServerError and not HttpStatusCode.TooManyRequests)
+        catch (HttpRequestException e)
+            when (!_isAccepted && e.StatusCode is < HttpStatusCode.InternalServerError and not HttpStatusCode.TooManyRequests)
         {
             // Wrong arguments or rights. Later it can be a change of the cluster, which the probe outlasts.
             throw new IOException($"{node}: {e.Message}", e);

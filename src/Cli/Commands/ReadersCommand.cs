@@ -67,7 +67,8 @@ internal static class ReadersCommand
         }
 
         var table = new TextTable(
-            ("region", 4), ("name", 0), ("keyspace", 2), ("revision", 1), ("current", 0), ("health", 0), ("last report", 3), ("problem", 5));
+            ("region", 4), ("name", 0), ("keyspace", 2), ("revision", 1), ("current", 0), ("health", 0),
+            ("last report", 3), ("problem", 5));
         foreach (var reader in census.Instances)
         {
             table.Add(

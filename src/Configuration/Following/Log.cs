@@ -44,7 +44,7 @@ internal static partial class Log
     [LoggerMessage(13, LogLevel.Information, "Keyspace '{Keyspace}' is not loaded, because the connection string is none")]
     public static partial void NotConnected(this ILogger logger, string keyspace);
 
-    [LoggerMessage(14, LogLevel.Information, "Cannot report the state of keyspace '{Keyspace}' to {Node}, which may run an older version. {Cause}")]
+    [LoggerMessage(14, LogLevel.Information, "Cannot report keyspace '{Keyspace}' to {Node}, which may run an older version. {Cause}")]
     public static partial void CannotReport(this ILogger logger, string keyspace, Uri node, string cause);
 
     [LoggerMessage(20, LogLevel.Warning, "Keyspace '{Keyspace}' is read from {Endpoints}; a later connection string is ignored")]

@@ -8,7 +8,7 @@ namespace Quicksilver.Configuration;
 /// Reports to the node of a follower which state the application uses, and whether it is healthy with it. No failure of a report reaches
 /// the application. Safe for concurrent use.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "The loop disposes its client, and a token source without a timer holds no resources.")]
+[SuppressMessage("Design", "CA1001", Justification = "The loop disposes its client, and a token source without a timer holds nothing.")]
 internal sealed class StateReporter(SourcePlan plan)
 {
     private const int MaxTextLength = 300;
@@ -146,7 +146,8 @@ internal sealed class StateReporter(SourcePlan plan)
         using var limit = new CancellationTokenSource(isShutdown ? s_stopLimit : s_requestLimit);
         try
         {
-            if (_client is null || _isFailing || _client.Endpoint != node || plan.Time.GetElapsedTime(_openedAt) >= KeyspaceFollower.StreamLife)
+            if (_client is null || _isFailing || _client.Endpoint != node
+                || plan.Time.GetElapsedTime(_openedAt) >= KeyspaceFollower.StreamLife)
             {
                 _client?.Dispose();
                 (_client, _openedAt) = (_access.Open(node), plan.Time.GetTimestamp());

@@ -6,7 +6,8 @@ namespace Quicksilver.Contracts;
 /// <param name="Id">Random, and the same for the life of the reader.</param>
 /// <param name="Cursor">Of the state that it was given last.</param>
 /// <param name="IsShutdown">True for its last report, whose health is ignored.</param>
-internal sealed record ReaderReport(string Id, string Name, WatchCursor Cursor, bool IsHealthy, string Problem = "", bool IsShutdown = false)
+internal sealed record ReaderReport(
+    string Id, string Name, WatchCursor Cursor, bool IsHealthy, string Problem = "", bool IsShutdown = false)
 {
     /// <summary>Follows the name of the keyspace in the path.</summary>
     public const string Route = ":report";

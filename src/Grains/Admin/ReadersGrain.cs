@@ -16,7 +16,8 @@ internal sealed class ReadersGrain(NodeContext node) : Grain, IReadersGrain, IIn
         var rings = Enumerable.Range(1, RolloutNames.MaxRings).Select(ring => RolloutNames.Ring(keyspace.Value, ring));
         foreach (var text in rings.Prepend(keyspace.Value))
         {
-            if (KeyspaceName.TryParse(text, out var name) && view.FindKeyspace(name) is { } found && view.FindKeyspace(found.Id) is { } state)
+            if (KeyspaceName.TryParse(text, out var name) && view.FindKeyspace(name) is { } found
+                && view.FindKeyspace(found.Id) is { } state)
             {
                 changes.Add(new(name, LatestOf(view, state)));
             }

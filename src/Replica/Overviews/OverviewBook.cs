@@ -103,7 +103,8 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
     /// <param name="silent">Names of those that did not answer.</param>
     /// <param name="starting">Those of the silent ones that run and have not finished their start.</param>
     public void OnSurvey(
-        IReadOnlyList<NodeStatus> nodes, IReadOnlyList<string> silent, IReadOnlyList<StartingNode>? starting = null, ReaderSummary? readers = null)
+        IReadOnlyList<NodeStatus> nodes, IReadOnlyList<string> silent, IReadOnlyList<StartingNode>? starting = null,
+        ReaderSummary? readers = null)
     {
         var newest = nodes.Max(node => node.Position.Revision.Value);
 

@@ -47,7 +47,8 @@ internal static class ReportCheck
             .DistinctBy(ring => ring.Keyspace).Take(ReaderTally.MaxRings).Select(ring => ring with
             {
                 Healthy = Math.Max(0, ring.Healthy), QuietFor = Bound(ring.QuietFor),
-                Failures = ReaderTally.Bound((ring.Failures ?? []).Where(one => one is not null).Select(one => one with { Age = Bound(one.Age) })),
+                Failures = ReaderTally.Bound(
+                    (ring.Failures ?? []).Where(one => one is not null).Select(one => one with { Age = Bound(one.Age) })),
             }).ToArray();
         return new(rings, Bound(readers.CollectedFor), readers.IsComplete && rings.Length == readers.Rings?.Length);
     }

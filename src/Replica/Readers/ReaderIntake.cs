@@ -10,13 +10,16 @@ internal sealed class ReaderIntake(NodeContext node, INodeCalls calls)
 {
     private readonly AccessGate _access = new(node);
 
-    /// <summary>True if the reader should load the keyspace again. Throws <see cref="QuicksilverException"/> for a rejected report.</summary>
+    /// <summary>True if the reader should load again. Throws <see cref="QuicksilverException"/> for a rejected report.</summary>
     /// <param name="name">That the reader asked for.</param>
     /// <param name="principal">Null for a caller with all rights.</param>
     public async ValueTask<bool> TakeAsync(
         KeyspaceName name, ReaderReport report, string? principal, string? credential, CancellationToken cancellation)
     {
-        var requirement = new ReadRequirement(ReadConsistency.Eventual, default, default, true) { OnBehalf = principal, Credential = credential };
+        var requirement = new ReadRequirement(ReadConsistency.Eventual, default, default, true)
+        {
+            OnBehalf = principal, Credential = credential,
+        };
         var resolved = await calls.ResolveAsync(name, requirement, cancellation).ConfigureAwait(false);
         if (resolved.Status != ReadStatus.Ok)
         {

@@ -24,16 +24,19 @@ public sealed class ReaderSurveyTests
         await watch.MoveNextAsync();
         await Task.WhenAll(cluster.LevelAsync("eu", Stop), cluster.LevelAsync("eu-1", Stop));
         using var http = new HttpClient();
-        foreach (var (node, id, healthy) in new[] { ("eu", "a", true), ("eu-1", "a", true), ("eu", "b", true), ("eu-1", "b", false), ("eu", "b", false) })
+        foreach (var (node, id, healthy)
+            in new[] { ("eu", "a", true), ("eu-1", "a", true), ("eu", "b", true), ("eu-1", "b", false), ("eu", "b", false) })
         {
             var report = new { id, healthy, cursor = watch.Current.Cursor.ToString() };
-            using var response = await http.PostAsJsonAsync($"http://127.0.0.1:{cluster.HttpPort(node)}/v1/routes.ring1:report", report, Stop);
+            using var response = await http.PostAsJsonAsync(
+                $"http://127.0.0.1:{cluster.HttpPort(node)}/v1/routes.ring1:report", report, Stop);
             response.EnsureSuccessStatusCode();
         }
 
         await using var connection = new AdminConnection([cluster.Gateway("hub")], null, TimeProvider.System, NullLoggerFactory.Instance);
         var hub = (await connection.Link.ConnectAsync(Eventually.Deadline, Stop)).Grains.GetGrain<IOverviewGrain>(0);
-        async Task<ReaderSummary?> OfEuAsync() => Array.Find((await hub.Look()).Regions, region => region is { Region.Value: "eu", Nodes: 2 })?.Readers;
+        async Task<ReaderSummary?> OfEuAsync() =>
+            Array.Find((await hub.Look()).Regions, region => region is { Region.Value: "eu", Nodes: 2 })?.Readers;
         await Eventually.TrueAsync(
             async () => await OfEuAsync() is { IsComplete: true, Rings: [{ Healthy: 1, Failures: [{ Name: "b", IsSilent: false }] }] },
             "the readers of eu", Stop);
@@ -45,6 +48,7 @@ public sealed class ReaderSurveyTests
 
         await cluster.StopAsync("eu-1");
         await Eventually.TrueAsync(
-            async () => (await hub.Look()).Regions.Any(region => region is { Region.Value: "eu", Readers.IsComplete: false }), "an incomplete count", Stop);
+            async () => (await hub.Look()).Regions.Any(region => region is { Region.Value: "eu", Readers.IsComplete: false }),
+            "an incomplete count", Stop);
     }
 }

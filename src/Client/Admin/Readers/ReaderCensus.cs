@@ -50,9 +50,11 @@ internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IRe
             let last = reader.Last
             let isCurrent = latest.TryGetValue(last.Keyspace, out var change) && last.Revision.Value >= change
             select new ReaderInstance(
-                region.Key, last.Name, last.Principal, last.Id, last.Keyspace, last.Revision, isCurrent, reader.Health, reader.Problem, last.Age);
+                region.Key, last.Name, last.Principal, last.Id, last.Keyspace, last.Revision, isCurrent,
+                reader.Health, reader.Problem, last.Age);
         return new(
-            [.. instances.OrderBy(one => one.Region.Value, StringComparer.Ordinal).ThenBy(one => one.Name, StringComparer.Ordinal)], notAsked);
+            [.. instances.OrderBy(one => one.Region.Value, StringComparer.Ordinal).ThenBy(one => one.Name, StringComparer.Ordinal)],
+            notAsked);
     }
 
     private static async Task<(NodeStatus Node, ReadersAnswer? Answer, string Why)> AskAsync(
