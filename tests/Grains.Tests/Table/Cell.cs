@@ -40,6 +40,13 @@ internal enum Operation
     LoadAndFollow,
     History,
     Write,
+
+    /// <summary>Of a key that a running rollout has changed in the first ring only.</summary>
+    GetStaged,
+
+    /// <summary>The hub answers it, with the ring of the node that was asked.</summary>
+    GetStagedLinearizable,
+    WriteStaged,
 }
 
 internal enum Credential
@@ -102,9 +109,15 @@ internal readonly record struct Cell(Caller Caller, Operation Operation, Credent
 
     public bool IsSharded => Node is Node.Owner or Node.Edge or Node.CacheOnly;
 
+    public bool IsWrite => Operation is Operation.Write or Operation.WriteStaged;
+
+    public bool NeedsLeader => IsWrite || Operation is Operation.GetLinearizable or Operation.GetStagedLinearizable;
+
     private bool IsOffered => Caller switch
     {
-        Caller.Consul => Operation is not (Operation.GetElsewhere or Operation.GetLinearizable or Operation.History or Operation.Write),
+        // Its port serves one keyspace.
+        Caller.Consul => !NeedsLeader && Operation is not (Operation.GetElsewhere or Operation.GetStaged or Operation.History),
+        Caller.Ofrep or Caller.Configuration when Operation == Operation.GetStaged => true,
         Caller.Ofrep => Operation is Operation.Get or Operation.GetAbsent or Operation.GetUnread or Operation.Scan or Operation.LoadAndFollow,
         Caller.Configuration => Operation is Operation.Get or Operation.GetLarge or Operation.GetUnread or Operation.LoadAndFollow,
 

@@ -65,8 +65,8 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
             var checking = StatusCheck.RunAsync(cluster, state, cells, _rightful, fail);
 
             // What the hub answers moves the caller's session past a node that does not apply, so that comes last.
-            await RunAsync(cell => cell.Operation is not (Operation.Write or Operation.GetLinearizable), cell => cell, Rules.Flows(state));
-            await RunAsync(cell => cell.Operation is Operation.Write or Operation.GetLinearizable, cell => cell, follows: false);
+            await RunAsync(cell => !cell.NeedsLeader, cell => cell, Rules.Flows(state));
+            await RunAsync(cell => cell.NeedsLeader, cell => cell, follows: false);
             await checking;
         }
         finally
@@ -152,7 +152,7 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
             Caller.Consul => new ConsulCaller(at, identity),
             Caller.Ofrep => new OfrepCaller(at, identity),
             Caller.Configuration => new ConfigurationCaller(at, identity),
-            Caller.Embedded => new EmbeddedCaller(at, identity, $"{identity.Name}-{TableCluster.NameOf(cell.Node)}", cluster.PathOf("embedded")),
+            Caller.Embedded => new EmbeddedCaller(at, identity, cell.Node, cluster.PathOf("embedded")),
             _ => throw new ArgumentOutOfRangeException(nameof(cell)),
         };
     })).Value;
@@ -227,7 +227,11 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
                 return Compare(Rows.ValueOf(key, Recent), await caller.HistoryAsync(keyspace, key, stop));
             case Operation.LoadAndFollow:
                 return await FollowAsync(caller, keyspace, prefix, follows ? $"{prefix}z{cell.Node}" : null, stop);
-            case Operation.Write:
+            case Operation.GetStaged:
+                return Compare(Rows.ValueOf(key, Staging.VersionFor(cell)), await caller.GetAsync(keyspace, key, stop));
+            case Operation.GetStagedLinearizable:
+                return Compare(Rows.ValueOf(key, Staging.VersionFor(cell)), await caller.GetLinearizableAsync(keyspace, key, stop));
+            case Operation.Write or Operation.WriteStaged:
                 var own = $"{prefix}{cell.Node}.{cell.Credential}";
                 await caller.PutAsync(keyspace, own, own, stop);
                 return Compare(own, (await cluster.Admin.Keyspace(keyspace).GetAsync(own, ReadOptions.Linearizable, stop))?.Text);

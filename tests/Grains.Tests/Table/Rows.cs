@@ -33,6 +33,7 @@ internal sealed class Rows(State state, IQuicksilverClient admin)
     public static string KeyspaceOf(Caller caller, Operation operation) => operation switch
     {
         Operation.GetElsewhere => Elsewhere,
+        Operation.GetStaged or Operation.GetStagedLinearizable or Operation.WriteStaged => Staging.Keyspace,
         Operation.GetUnread when caller == Caller.Ofrep => UnreadFlags,
         _ => caller == Caller.Ofrep ? Flags : Data,
     };
@@ -69,7 +70,7 @@ internal sealed class Rows(State state, IQuicksilverClient admin)
 
     public async Task PutAsync(string keyspace, IEnumerable<string> keys, string version)
     {
-        byte[] Stored(string value) => Encoding.UTF8.GetBytes(keyspace is Flags or UnreadFlags
+        byte[] Stored(string value) => Encoding.UTF8.GetBytes(value.Contains($".{Caller.Ofrep}.", StringComparison.Ordinal)
             ? $$$"""{"enabled":true,"variants":[{"name":"v","configuration_value":"{{{value}}}"}],"allocation":{"default_when_enabled":"v"}}"""
             : value);
         await admin.Keyspace(keyspace).CommitAsync([], [.. keys.Select(key => Mutation.Put(key, Stored(ValueOf(key, version))))], cancellation: Stop);

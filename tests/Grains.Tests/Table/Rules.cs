@@ -25,13 +25,16 @@ internal static class Rules
             cell => cell.Credential == Credential.Revoked),
         new(
             "a write or a `Linearizable` read, and no leader is reachable", QuicksilverErrorCode.Unavailable,
-            cell => cell.Operation is Operation.Write or Operation.GetLinearizable && IsCutOff(cell.State)),
+            cell => cell.NeedsLeader && IsCutOff(cell.State)),
         new(
             "a write or a `Linearizable` read, and the hub is fenced", QuicksilverErrorCode.Unavailable,
-            cell => cell is { Operation: Operation.Write or Operation.GetLinearizable, State: State.Fenced }),
+            cell => cell is { NeedsLeader: true, State: State.Fenced }),
         new(
             "a write that adds data, except to access rights, and the hub is low on disk", QuicksilverErrorCode.Unavailable,
-            cell => cell is { Operation: Operation.Write, State: State.HubLowOnDisk }),
+            cell => cell is { IsWrite: true, State: State.HubLowOnDisk }),
+        new(
+            "a write to a staged keyspace, and not to `NAME.next`", QuicksilverErrorCode.GuardRefused,
+            cell => cell.Operation == Operation.WriteStaged),
         new(
             "the node does not replicate the keyspace", QuicksilverErrorCode.KeyspaceNotHeld,
             cell => cell is { Operation: Operation.GetElsewhere, Node: Node.Partial }),

@@ -137,6 +137,7 @@ internal sealed class States(TableCluster cluster)
         Assert.True(run.ExitCode == 0, run.Errors);
         Live.Change(hub, settings => settings with { DataDirectory = restored, HubMembers = [settings.HubMembers[0]] });
         await Live.StartAsync(hub, Stop);
+        await Staging.ReachAsync(cluster.Admin, RolloutPhase.Held);
         await cluster.SettleAsync();
     }
 }

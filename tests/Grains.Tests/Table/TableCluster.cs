@@ -43,7 +43,7 @@ internal sealed class TableCluster : IAsyncDisposable
             {
                 // Owner and edge both pull from the hub, so that each enters a state by itself.
                 Upstreams = [settings.Upstreams[0]], Relays = 2,
-                Keyspaces = node == Node.Partial ? ShardedCluster.Patterns("held*", "quicksilver.*") : Subscription.All,
+                Keyspaces = node == Node.Partial ? ShardedCluster.Patterns("held*", Staging.Keyspace, "quicksilver.*") : Subscription.All,
             });
         }
 
@@ -106,6 +106,7 @@ internal sealed class TableCluster : IAsyncDisposable
         }
 
         await WriteTablesAsync(isMoving: false);
+        await Staging.StartAsync(Admin);
     }
 
     /// <summary>Between the regions and the hub. A closed one resets every connection.</summary>
@@ -124,8 +125,9 @@ internal sealed class TableCluster : IAsyncDisposable
     /// <summary>In a move, the edge gains half of the shards, the cache-only node all, and the other regions become sharded.</summary>
     public async Task WriteTablesAsync(bool isMoving)
     {
-        static ShardLayout Layout(bool isCacheOnly, params Node[] owners) =>
-            new(ShardedCluster.Patterns("held*"), [.. owners.Select(owner => new[] { NodeId.Parse(NameOf(owner)) })], isCacheOnly);
+        var sharded = ShardedCluster.Patterns("held*", $"{Staging.Keyspace}*");
+        ShardLayout Layout(bool isCacheOnly, params Node[] owners) =>
+            new(sharded, [.. owners.Select(owner => new[] { NodeId.Parse(NameOf(owner)) })], isCacheOnly);
 
         (Node Node, ShardTable Table)[] tables =
         [

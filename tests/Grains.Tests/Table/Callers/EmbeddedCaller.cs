@@ -14,8 +14,8 @@ internal sealed class EmbeddedCaller : SdkCaller
     private readonly QuicksilverReplica _replica;
     private readonly Lazy<Task> _started;
 
-    public EmbeddedCaller(NodeAddress at, Identity identity, string name, string directory)
-        : this(at, new TcpProxy(at.Gateway), network => Create(network, identity, name, directory))
+    public EmbeddedCaller(NodeAddress at, Identity identity, Node node, string directory)
+        : this(at, new TcpProxy(at.Gateway), network => Create(network, identity, node, directory))
     {
     }
 
@@ -33,13 +33,23 @@ internal sealed class EmbeddedCaller : SdkCaller
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private static QuicksilverReplica Create(TcpProxy network, Identity identity, string name, string directory) => new(
-        new()
+    private static QuicksilverReplica Create(TcpProxy network, Identity identity, Node node, string directory)
+    {
+        var name = $"{identity.Name}-{TableCluster.NameOf(node)}";
+        var options = new QuicksilverReplicaOptions
         {
             NodeId = name, Region = "apps", DataDirectory = Path.Combine(directory, name), Upstreams = { network.Address },
-            Keyspaces = { Rows.Data }, Certificate = identity.CertificateFile, Deadline = TableCluster.Deadline, StartTimeout = TimeSpan.Zero,
-        },
-        TimeProvider.System, NullLoggerFactory.Instance);
+            Keyspaces = { Rows.Data, Staging.Keyspace }, Certificate = identity.CertificateFile, Deadline = TableCluster.Deadline,
+            StartTimeout = TimeSpan.Zero,
+        };
+        if (node != Node.Partial)
+        {
+            options.Keyspaces.Add($"{Staging.Keyspace}.*");
+            options.Keyspaces.Add(RolloutNames.Keyspace.Value);
+        }
+
+        return new(options, TimeProvider.System, NullLoggerFactory.Instance);
+    }
 
     /// <summary>Takes its first data from the hub, and then changes to the node.</summary>
     public async Task FillAsync(NodeAddress hub, LogPosition position)
