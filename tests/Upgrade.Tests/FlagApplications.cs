@@ -1,6 +1,4 @@
 using System.Net.Http.Json;
-using System.Reflection;
-using System.Runtime.Loader;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -46,8 +44,8 @@ internal sealed class FlagApplications : IDisposable
         await applications.PutAsync("/shop/half", Rollout);
         await applications.PutAsync("/prod/staged", Rollout.Replace("{\"enabled\"", "{\"id\":\"staged\",\"enabled\""));
         await applications.PutAsync("/Title", "before");
-        applications.StartHost(new ReleasedPackages(build));
-        applications.StartHost(AssemblyLoadContext.Default);
+        applications._hosts.Add(PackageHost.Build(build, applications._http.BaseAddress!, Keyspace));
+        applications._hosts.Add(PackageHost.Build(null, applications._http.BaseAddress!, Keyspace));
         (applications._ofApplications, applications._ofNode) = (await AnswersAsync(applications._hosts[0]), await applications.AnswersOfNodeAsync());
         Assert.Equal(applications._ofApplications[..Users], applications._ofNode[..Users]);
         Assert.Equal("-ab", string.Concat(applications._ofApplications.Distinct().Order()));
@@ -118,33 +116,5 @@ internal sealed class FlagApplications : IDisposable
         // So that the reads that follow see the write.
         _http.DefaultRequestHeaders.Remove("Quicksilver-Session");
         _http.DefaultRequestHeaders.Add("Quicksilver-Session", response.EnsureSuccessStatusCode().Headers.GetValues("Quicksilver-Session"));
-    }
-
-    private void StartHost(AssemblyLoadContext packages)
-    {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddInMemoryCollection([new("ConnectionStrings:quicksilver", $"{_http.BaseAddress}")]);
-        Action<dynamic> configure = options =>
-        {
-            options.StartTimeout = Eventually.Deadline;
-            Array.ForEach(["", "prod/"], ((IList<string>)options.Prefixes).Add);
-        };
-        foreach (var package in new[] { "Configuration", "FeatureManagement" })
-        {
-            var methods = packages.LoadFromAssemblyName(new($"Quicksilver.Orleans.{package}")).ExportedTypes.SelectMany(type => type.GetMethods());
-            var add = methods.Single(method => method.Name == $"AddQuicksilver{package}" && method.GetParameters() is [var first, _, var last]
-                && first.ParameterType == typeof(IHostApplicationBuilder) && !last.ParameterType.IsArray);
-            add.Invoke(null, [builder, Keyspace, configure]);
-        }
-
-        _hosts.Add(builder.Build());
-    }
-
-    /// <summary>Our assemblies come from the released build, and Microsoft's from this process.</summary>
-    private sealed class ReleasedPackages(ReleasedBuild build) : AssemblyLoadContext
-    {
-        protected override Assembly? Load(AssemblyName assemblyName) => assemblyName.Name!.StartsWith("Quicksilver.", StringComparison.Ordinal)
-            ? LoadFromAssemblyPath(build.PathOf($"{assemblyName.Name}.dll"))
-            : null;
     }
 }
