@@ -2,6 +2,12 @@ using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
+if (args is ["--fragile", var node, var settings])
+{
+    await FragileApplication.RunAsync(node, settings);
+    return;
+}
+
 // KEYSPACE NAME CERTIFICATE GATEWAY...: puts a new key and gets it, up to ten times a second, as an application with the defaults of the SDK. Says of
 // each call when it ended, which it was, how many milliseconds it took and whether it was right. Ends with its input.
 // With --scan as NAME it prints all keys and values instead.

@@ -14,7 +14,7 @@ public sealed partial class ConsulClientsTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private static async Task<string> InstallAsync(string name, string version)
+    internal static async Task<string> InstallAsync(string name, string version)
     {
         var directory = Repository.PathOf("artifacts", "tools", $"{name}-{version}");
         var program = Path.Combine(directory, "bin", name);
@@ -78,7 +78,7 @@ public sealed partial class ConsulClientsTests
     }
 
     /// <summary>Within less than the 15 s of Traefik's queries, so that a change must have ended one.</summary>
-    private static async Task SeeAsync(ChildProcess traefik, int port, string route, HttpStatusCode status)
+    internal static async Task SeeAsync(ChildProcess traefik, int port, string route, HttpStatusCode status)
     {
         using var client = new ConsulClient(port);
         await Eventually.TrueAsync(() => IsUpAsync(client, "/"), "Traefik", Stop, found: () => traefik.Output + traefik.Errors);
