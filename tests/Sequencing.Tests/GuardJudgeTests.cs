@@ -189,6 +189,10 @@ public sealed class GuardJudgeTests : IDisposable
     }
 
     [Fact]
+    public void Rollouts_need_level_5() => Assert.Contains(
+        "Run qs hub upgrade", FeatureGate.Judge([Commands.Create(RolloutNames.Keyspace.Value)], level: 4)?[0]?.Problem, StringComparison.Ordinal);
+
+    [Fact]
     public void Guards_that_cannot_be_read_are_refused()
     {
         Assert.Equal("---", Apply(Guard("no-empty\n"), Guard("schema {\"uniqueItems\":true}\n"), Commands.Put(Guards, "Flags", "json\n")));

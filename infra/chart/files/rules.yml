@@ -112,6 +112,10 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "Region {{ $labels.otel_scope_region }} has a move of shards that was not finished." }
+      - alert: QuicksilverRolloutHeld
+        expr: max(quicksilver_rollouts_held) > 0
+        labels: { severity: warning }
+        annotations: { summary: "A change of a staged keyspace was taken back." }
       - alert: QuicksilverClockSkew
         expr: abs(quicksilver_clock_skew_seconds) > 10
         for: 5m
