@@ -39,7 +39,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         };
         Expiry = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<ExpirySweeper>()) { OnStuck = Raft.RequestTransfer };
         LargeValues = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<ValueSweeper>()) { OnStuck = Raft.RequestTransfer };
-        Rollouts = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<RolloutDriver>());
+        Rollouts = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<RolloutDriver>()) { OnStuck = Raft.RequestTransfer };
         _changer = new(raft, Raft, members, store, Sequencer, time, _logger);
     }
 

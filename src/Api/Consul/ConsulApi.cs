@@ -61,7 +61,8 @@ internal sealed class ConsulApi(
         var client = await OpenAsync(context, query).ConfigureAwait(false);
         await RequestBody.ThrowIfAnyAsync(context).ConfigureAwait(false);
         var principal = query.IsList ? (await node.FindCallerAsync(context).ConfigureAwait(false))?.Principal : null;
-        ConsulScope FindScope() => ConsulScope.Of(query, principal is null ? null : state.FindRights(principal, keyspace));
+        ConsulScope FindScope() =>
+            ConsulScope.Of(query, principal is null ? null : state.FindRights(principal, keyspace), state.RingOf(keyspace));
 
         var read = (isLinearizable && !query.AllowsStale ? ReadOptions.Linearizable : ReadOptions.Eventual) with { WithLargeValues = false };
         var reader = new ConsulReader(client, keyspace, query, read, time);

@@ -14,6 +14,9 @@ internal readonly record struct ConsulIndex(ulong Value)
     /// <summary>Keeps an index below 2^53, which JavaScript reads exactly.</summary>
     private const ulong MaxMark = (1 << 13) - 1;
 
+    /// <summary>Two rings have other data at the same revision, so each has a mark of its own.</summary>
+    private const ulong RingStep = 1_021;
+
     /// <summary>The revision, if the index <see cref="IsOf"/> a history.</summary>
     public Revision Revision => new((long)(Value & ((1UL << RevisionBits) - 1)));
 
@@ -27,7 +30,7 @@ internal readonly record struct ConsulIndex(ulong Value)
 
     /// <summary>A filtered list never has the mark of the whole list.</summary>
     private static ulong MarkOf(HistoryId history, ConsulScope scope) =>
-        scope.IsFiltered ? (MarkOf(history) + 1 + (ulong)(scope.Id % MaxMark)) & MaxMark : MarkOf(history);
+        (MarkOf(history) + ((ulong)scope.Ring * RingStep) + (scope.IsFiltered ? 1 + (ulong)(scope.Id % MaxMark) : 0)) & MaxMark;
 
     private static ulong MarkOf(HistoryId history) => history.IsRestored ? 1 + (history.RestoredAt % MaxMark) : 0;
 }

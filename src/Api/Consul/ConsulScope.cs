@@ -31,18 +31,21 @@ internal sealed class ConsulScope
     /// <summary>An index before this revision may be from other rights.</summary>
     public Revision Since { get; private init; }
 
+    /// <summary>The ring of a staged keyspace that is read; 0 for any other keyspace.</summary>
+    public int Ring { get; private init; }
+
     /// <summary>A hash of the principal and the keys, which is the same at every node.</summary>
     public UInt128 Id { get; private init; }
 
     /// <summary>Throws <see cref="BadRequestException"/> if one watch cannot follow all parts.</summary>
     /// <param name="rights">Null for a query that is not to be filtered.</param>
-    public static ConsulScope Of(ConsulQuery query, ConsulRights? rights)
+    public static ConsulScope Of(ConsulQuery query, ConsulRights? rights, int ring = 0)
     {
         // A caller without any right to read in the keyspace is rejected by its scan.
         if (rights is null || rights.Readable.IsEmpty || rights.Readable.Include(query.Path))
         {
             Key[] whole = [query.Path.Length == 0 ? default : Key.From(query.Path)];
-            return new(whole, whole[0]) { Id = HashOf(query, rights, whole) };
+            return new(whole, whole[0]) { Id = HashOf(query, rights, whole), Ring = ring };
         }
 
         var readable = rights.Readable.Disjoint();
@@ -57,12 +60,12 @@ internal sealed class ConsulScope
 
         return new(parts, parts.Length > 0 ? parts[0] : Key.From(readable[0].Span))
         {
-            IsFiltered = true, Since = rights.Since, Id = HashOf(query, rights, parts),
+            IsFiltered = true, Since = rights.Since, Id = HashOf(query, rights, parts), Ring = ring,
         };
     }
 
-    /// <summary>Whether the rights are still those of <paramref name="other"/>.</summary>
-    public bool IsSameAs(ConsulScope other) => Id == other.Id && Since == other.Since;
+    /// <summary>Whether the rights and the ring are still those of <paramref name="other"/>.</summary>
+    public bool IsSameAs(ConsulScope other) => Id == other.Id && Since == other.Since && Ring == other.Ring;
 
     private static UInt128 HashOf(ConsulQuery query, ConsulRights? rights, Key[] prefixes)
     {

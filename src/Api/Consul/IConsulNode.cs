@@ -8,4 +8,7 @@ internal interface IConsulNode
 
     /// <summary>Null if the node cannot evaluate the principal's rights now; a read then reports why.</summary>
     ConsulRights? FindRights(string principal, string keyspace);
+
+    /// <summary>The ring that this node serves under a name; 0 for none.</summary>
+    int RingOf(string keyspace);
 }

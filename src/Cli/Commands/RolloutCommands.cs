@@ -9,6 +9,8 @@ namespace Quicksilver.Cli.Commands;
 /// <summary><c>qs rollout</c>, and those of its commands that give the hub an order.</summary>
 internal static class RolloutCommands
 {
+    private static readonly TimeSpan SlowOrder = TimeSpan.FromSeconds(5);
+
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var rollout = new Command("rollout", "Releases the changes of a keyspace to one ring of regions after another");
@@ -120,7 +122,14 @@ internal static class RolloutCommands
     /// <param name="done">What to say to people; by default the new state.</param>
     private static async Task<int> OrderAsync(Invocation run, string name, RolloutOrder order, string? done = null)
     {
-        var state = await new RolloutClient(run.Client).OrderAsync(name, order, run.Cancellation);
+        var ordering = new RolloutClient(run.Client).OrderAsync(name, order, run.Cancellation);
+        await ((Task)ordering).WaitAsync(SlowOrder, run.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!ordering.IsCompleted)
+        {
+            await run.Errors.WriteLineAsync($"qs: Waiting for the hub, which goes on also without qs. See 'qs rollout status {name}'.");
+        }
+
+        var state = await ordering;
         if (state.Refusal is { } refusal)
         {
             await run.Errors.WriteLineAsync($"qs: {refusal}");

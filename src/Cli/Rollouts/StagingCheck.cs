@@ -21,6 +21,12 @@ internal static class StagingCheck
             throw new QuicksilverException(QuicksilverErrorCode.KeyspaceNotFound, $"Keyspace '{name}' does not exist. Run 'qs keyspace create {name}' first.");
         }
 
+        var before = await new RolloutClient(run.Client).ListAsync(run.Cancellation).FirstOrDefaultAsync(one => one.Name == name, run.Cancellation);
+        if (before.State?.Plan?.Rings.SequenceEqual(plan.Rings) == false)
+        {
+            run.Warn("Applications with the .NET client or an embedded replica keep their present ring until they restart.");
+        }
+
         if (run.Credentials is not null)
         {
             run.Warn("With credentials, qs does not check that the regions exist and that all nodes know rollouts.");

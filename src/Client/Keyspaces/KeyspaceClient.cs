@@ -292,6 +292,9 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
         return found;
     }
 
+    /// <summary>The keyspace that this client reads: the one that it knows already, or else this one.</summary>
+    internal KeyspaceInfo Agree(KeyspaceInfo found) => Interlocked.CompareExchange(ref _known, found, null) ?? found;
+
     /// <summary>What is known of the keyspace is old.</summary>
     internal void Forget() => Volatile.Write(ref _known, null);
 

@@ -55,8 +55,9 @@ internal sealed class RolloutClient(IQuicksilverClient client)
         {
             if (sent is null)
             {
-                // If another order waits, the hub takes it with a change of the state.
-                var result = await Rows.PutAsync(key, order.ToBytes(), new() { IfAbsent = true }, cancellation).ConfigureAwait(false);
+                // If another order waits, the hub takes it with a change of the state. Only an abort goes before it.
+                var options = new WriteOptions { IfAbsent = order.Kind != OrderKind.Abort };
+                var result = await Rows.PutAsync(key, order.ToBytes(), options, cancellation).ConfigureAwait(false);
                 sent = result.Status == CommitStatus.Committed ? result.Revision.Value : null;
             }
             else if (state.Order == sent && state.IsSettled)

@@ -65,6 +65,14 @@ internal sealed record ConsulPort(int Port, KeyspaceName Keyspace, bool IsLinear
 
         public bool IsReady => engines.Monitor.NotReady is null;
 
+        public int RingOf(string keyspace)
+        {
+            using var view = engines.Node.Store.AcquireView();
+            return engines.Node.Store.Rollouts.RingOf(view, keyspace, engines.Node.RingRegion) is { } ring
+                ? RolloutNames.AsRing(ring.Value)?.Number ?? 0
+                : 0;
+        }
+
         public ConsulRights? FindRights(string principal, string keyspace)
         {
             using var view = engines.Node.Store.AcquireView();

@@ -113,7 +113,7 @@ public readonly ref struct CommandView
     }
 
     /// <summary>True for what the hub makes itself: it is few bytes, and nothing goes on without it, or it gives room back.</summary>
-    public bool IsOfHub => (!IsOfClient && Kind != CommandKind.OnBehalf) || DeletesLargeValue || IsRolloutStep;
+    public bool IsOfHub => (!IsOfClient && Kind != CommandKind.OnBehalf) || DeletesLargeValue;
 
     internal bool IsRolloutStep => (Options & CommandOptions.RolloutStep) != 0;
 

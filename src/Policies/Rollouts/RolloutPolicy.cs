@@ -61,8 +61,13 @@ internal sealed class RolloutPolicy : IRowPolicy<RolloutPolicy>
             : this;
     }
 
-    /// <summary>Apply refuses prefix deletes in this keyspace.</summary>
-    public RolloutPolicy WithDeletedPrefix(ReadOnlySpan<byte> prefix) => this;
+    public RolloutPolicy WithDeletedPrefix(ReadOnlySpan<byte> prefix)
+    {
+        var text = Encoding.Latin1.GetString(prefix);
+        return InUse.SelectMany(name => new[] { name + RolloutNames.StateSuffix, name + RolloutNames.OrderSuffix })
+            .Where(key => key.StartsWith(text, StringComparison.Ordinal))
+            .Aggregate(this, (policy, key) => policy.WithDelete(Encoding.Latin1.GetBytes(key)));
+    }
 
     /// <summary>The keyspace that a row is about; null if its key has another form.</summary>
     public static string? NameOf(ReadOnlySpan<byte> key, string suffix) =>

@@ -223,6 +223,8 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
         var found = node is null ? view.FindKeyspace(name) : node.Store.Rollouts.Resolve(view, name, node.RingRegion);
         if (found is not null && Holds(view.Progress.Subscription) && view.HasKeyspace(found.Id))
         {
+            // Gets must read the same ring as scans and watches, also if the keyspace was staged between their first calls.
+            found = sdk.Agree(found) is var agreed && view.HasKeyspace(agreed.Id) ? agreed : found;
             Volatile.Write(ref _known, found.Id.Value);
             keyspace = found.Id;
             return view.GetCached(found.Id, key, admitter);

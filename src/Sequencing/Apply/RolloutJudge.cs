@@ -53,9 +53,10 @@ internal sealed class RolloutJudge(ApplyBatch batch)
             ? CommitOutcome.Guarded($"The name '{name}' belongs to the staged keyspace '{staged.Name}'. Choose another one")
             : null;
 
-    /// <summary>True for a copy that is deleted because staging ends. No guard keeps it.</summary>
-    public bool IsBeingRemoved(KeyspaceName name) =>
-        Current.Find(name.Value) is { State.Phase: RolloutPhase.Removing } staged && name.Value != staged.Name;
+    /// <summary>True for a copy that is deleted because staging ends, or has fewer rings now. No guard keeps it.</summary>
+    public bool IsBeingRemoved(KeyspaceName name) => Current.Find(name.Value) is { } staged
+        ? staged.State.Phase == RolloutPhase.Removing && name.Value != staged.Name
+        : RolloutNames.AsRing(name.Value) is var (of, ring) && ring <= Current.Find(of)?.State.FormerRings;
 
     /// <summary>Null if a keyspace may be deleted.</summary>
     public CommitOutcome? JudgeDrop(KeyspaceName name) =>

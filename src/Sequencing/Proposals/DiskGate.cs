@@ -35,13 +35,31 @@ internal static class DiskGate
                 return true;
             }
 
-            return bytes.Length <= MaxAccessCommandBytes && ChangesAccess(command, store) && store.Disk.LastFreeBytes >= MinFreeBytesForAccess;
+            var isSmall = bytes.Length <= MaxAccessCommandBytes;
+            return store.Disk.LastFreeBytes >= MinFreeBytesForAccess
+                && ((isSmall && ChangesAccess(command, store)) || SteersRollout(command, isSmall, store));
         }
         catch (MalformedDataException)
         {
             // It has no effect, and its outcome says why.
             return true;
         }
+    }
+
+    /// <summary>A bad change must be taken back on a low disk too: orders, states and those copies pass, but no ring advances.</summary>
+    private static bool SteersRollout(CommandView command, bool isSmall, NodeStore store)
+    {
+        command = command.Kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command;
+        using var view = store.AcquireView();
+        if (command.Kind != CommandKind.Transaction || view.FindKeyspace(command.Keyspace) is not { Name: var name })
+        {
+            return false;
+        }
+
+        return name == RolloutNames.Keyspace
+            ? isSmall || command.IsRolloutStep
+            : command.IsRolloutStep && store.Rollouts.Of(view).Find(name.Value)?.State
+                is { Push: not null } or { Phase: RolloutPhase.Aborting or RolloutPhase.Discarding };
     }
 
     private static bool ChangesAccess(CommandView command, NodeStore store)

@@ -16,12 +16,16 @@ internal sealed partial class RolloutDriver(
     private static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FailurePause = TimeSpan.FromSeconds(10);
 
+    /// <summary>Steps that could not read their data, after which another member is to lead.</summary>
+    private const int MaxUnreadable = 12;
+
     private readonly SweepLoop _loop = new(time, logger);
     private readonly RolloutWriter _writer = new(sequencer, clock, random);
     private readonly Dictionary<string, Runner> _runners = [];
     private readonly ILogger _logger = logger;
     private volatile IReadOnlyList<RegionEvidence>? _evidence;
     private Task _looking = Task.CompletedTask;
+    private int _unreadable;
 
     /// <param name="Term">In which the machine was made. A new leadership begins each bake again.</param>
     private sealed record Runner(Term Term, RolloutStateMachine Machine, Task Steps);
@@ -29,10 +33,13 @@ internal sealed partial class RolloutDriver(
     /// <summary>Asks for the reports of all regions. Without it, no ring advances by itself.</summary>
     public Func<CancellationToken, Task<IReadOnlyList<RegionEvidence>>>? Observe { get; set; }
 
+    /// <summary>Called while a step cannot read its data: another member may be able to.</summary>
+    public Action OnStuck { get; init; } = static () => { };
+
     /// <summary>The loop; it ends only when stopped.</summary>
     public Task Loop => _loop.Completion;
 
-    public void Start() => _loop.Start(Period, TickAsync, static () => { });
+    public void Start() => _loop.Start(Period, TickAsync, OnStuck);
 
     private Task TickAsync(CancellationToken stop)
     {
@@ -92,6 +99,11 @@ internal sealed partial class RolloutDriver(
         {
             // No reason to stop a member: what it serves does not depend on it.
             LogStalled(name, e.Message);
+            if (e is StorageException && Interlocked.Increment(ref _unreadable) % MaxUnreadable == 0)
+            {
+                OnStuck();
+            }
+
             await Task.Delay(FailurePause, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

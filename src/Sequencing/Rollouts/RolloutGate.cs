@@ -3,10 +3,9 @@ using Quicksilver.Model;
 namespace Quicksilver.Sequencing;
 
 /// <summary>Judges one bake by what readers report. Invariant: time for which there is no evidence does not count.</summary>
-/// <param name="began">When this leader began to judge it.</param>
-internal sealed class RolloutGate(string name, RolloutPlan plan, IReadOnlyList<RingStep> steps, long began)
+internal sealed class RolloutGate(string name, RolloutPlan plan, IReadOnlyList<RingStep> steps)
 {
-    /// <summary>How much longer than its bake time a ring may stay undecided.</summary>
+    /// <summary>How long a bake may wait for evidence, in all.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(30);
 
     /// <summary>A reader that the change has killed at once made its last report up to this long before.</summary>
@@ -21,7 +20,12 @@ internal sealed class RolloutGate(string name, RolloutPlan plan, IReadOnlyList<R
     /// <summary>The share of its regions that a ring after the first may lack evidence of.</summary>
     private const int UndecidedPercent = 10;
 
+    /// <summary>The ages in a report are too high by the time that it took to collect them.</summary>
+    private static readonly TimeSpan Imprecision = TimeSpan.FromSeconds(2);
+
     private long? _goodSince;
+    private long? _waitedAt;
+    private long _waited;
 
     public enum Outcome
     {
@@ -53,14 +57,14 @@ internal sealed class RolloutGate(string name, RolloutPlan plan, IReadOnlyList<R
 
         if (waiting is not null)
         {
-            _goodSince = null;
-            return now - began > (plan.Bake + Patience).TotalMilliseconds
+            (_goodSince, _waited, _waitedAt) = (null, _waited + now - (_waitedAt ?? now), now);
+            return _waited > Patience.TotalMilliseconds
                 ? (Outcome.Abort, $"it has waited {Patience.TotalMinutes} minutes for {waiting}")
                 : (Outcome.Wait, waiting);
         }
 
         // Up to the oldest of the latest reports, so that a reader which has died late in the bake is noticed.
-        _goodSince ??= now;
+        (_goodSince, _waitedAt) = (_goodSince ?? now, null);
         return (until - Math.Max(from, _goodSince.Value) >= plan.Bake.TotalMilliseconds ? Outcome.Advance : Outcome.Bake, null);
     }
 
@@ -129,7 +133,7 @@ internal sealed class RolloutGate(string name, RolloutPlan plan, IReadOnlyList<R
 
     /// <summary>The readers that were healthy until their ring got the change.</summary>
     private IEnumerable<FailedReader> FailuresOf(int ring, RegionEvidence region) => (ReadersOf(ring, region)?.Failures ?? [])
-        .Where(reader => Before(region, reader.Age - (reader.IsSilent ? ReportPeriod : TimeSpan.Zero)) >= steps[ring - 1].Began);
+        .Where(reader => Before(region, reader.Age - (reader.IsSilent ? ReportPeriod : Imprecision)) >= steps[ring - 1].Began);
 
     /// <summary>A reader only seems silent if its reports go to a node that does not answer, or has just lost them.</summary>
     private static bool KnowsSilence(RegionEvidence region) => region.IsComplete && region.CollectedFor >= Silence;

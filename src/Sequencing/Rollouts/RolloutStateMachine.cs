@@ -55,6 +55,7 @@ internal sealed class RolloutStateMachine(string name)
     {
         OrderKind.Set => state with { Phase = RolloutPhase.Preparing, Plan = order.Plan, FormerRings = state.Plan?.Rings.Count ?? 0 },
         OrderKind.Off => state with { Phase = RolloutPhase.Closing },
+        OrderKind.Abort when state.Phase == RolloutPhase.Idle => Abort(state, "it was aborted before any ring had the latest writes"),
         OrderKind.Abort when state.Phase != RolloutPhase.Held => Abort(state, "it was aborted by an operator"),
         OrderKind.Next when state.Phase == RolloutPhase.Baking => Advance(state, facts.Now),
         OrderKind.Next or OrderKind.Resume when state.Phase == RolloutPhase.Held =>
@@ -85,7 +86,7 @@ internal sealed class RolloutStateMachine(string name)
         var state = facts.State;
         if (_gate?.Step != state.Steps[^1])
         {
-            (_gate, _notedAt) = (new(name, state.Plan!, state.Steps, facts.Now), facts.Now);
+            (_gate, _notedAt) = (new(name, state.Plan!, state.Steps), facts.Now);
         }
 
         var (outcome, reason) = _gate!.Judge(facts.Evidence, facts.Now);
@@ -134,7 +135,7 @@ internal sealed class RolloutStateMachine(string name)
             RolloutPhase.Finishing => [new RolloutWork.Copy(rings[^1], name)],
             RolloutPhase.Aborting => [.. Reset(rings)],
             RolloutPhase.Discarding => [.. Reset([.. rings, next])],
-            RolloutPhase.Closing => [new RolloutWork.RequireEqual(next, name)],
+            RolloutPhase.Closing => [new RolloutWork.RequireEqual(next, name), new RolloutWork.RequireNoExpiry(next)],
             RolloutPhase.Removing => [.. Remove([.. rings, next])],
             _ => [],
         };
@@ -155,14 +156,14 @@ internal sealed class RolloutStateMachine(string name)
             Phase = state.Reason is null ? RolloutPhase.Idle : RolloutPhase.Held, Steps = [], History = null, InParts = false, FormerRings = 0,
         };
 
-        // Writers were stopped in these phases, so their keyspace is equal to the stable copy now.
-        var even = resting with { Phase = RolloutPhase.Idle, Reason = null, NextSequence = facts.NextSequence };
         var off = RolloutState.None with { Order = state.Order, Refusal = result.Problem };
         return (state.Phase, result.Problem) switch
         {
             (RolloutPhase.Preparing, not null) or (RolloutPhase.Removing, _) => off,
-            (RolloutPhase.Preparing, _) when state.FormerRings == 0 => even,
-            (RolloutPhase.Discarding, _) => even,
+            (RolloutPhase.Preparing, _) when state.FormerRings == 0 => resting with { NextSequence = facts.NextSequence },
+
+            // Writers were stopped, but a key may have expired since the copy.
+            (RolloutPhase.Discarding, _) => resting with { Phase = RolloutPhase.Idle, Reason = null, NextSequence = Unseen },
             (RolloutPhase.Copying, { } problem) => Abort(state, problem),
             (RolloutPhase.Copying, _) when result.IsUnchanged => WithSource(resting, result) with { Finished = result.Source.Revision },
             (RolloutPhase.Copying, _) => (state.Ring == 1 ? WithSource(state, result) : state) with

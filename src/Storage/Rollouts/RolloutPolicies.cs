@@ -22,11 +22,15 @@ internal sealed class RolloutPolicies
             return view.FindKeyspace(name);
         }
 
-        // A store that does not hold its ring serves the stable copy.
-        var ring = name.Value == staged.Name ? staged.For(region) : default(KeyspaceName?);
-        var found = ring is { } own && view.Progress.Subscription.Includes(own) ? view.FindKeyspace(own) : null;
+        var found = RingOf(view, name.Value, region) is { } ring ? view.FindKeyspace(ring) : null;
         return (found ?? view.FindKeyspace(KeyspaceName.Parse(staged.Name))) is { } keyspace ? keyspace with { Name = name } : null;
     }
+
+    /// <summary>The copy of a staged keyspace that a region reads. Null if the name is not staged, or the store does not hold that copy.</summary>
+    public KeyspaceName? RingOf(View view, string name, string region) =>
+        Of(view).Find(name) is { } staged && staged.Name == name && staged.For(region) is var ring && view.Progress.Subscription.Includes(ring)
+            ? ring
+            : null;
 
     private RolloutPolicy Read(View view)
     {

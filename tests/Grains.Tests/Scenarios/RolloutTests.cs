@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -62,6 +63,10 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
             {
                 await AssertServedAsync(Regions[i], i < ring ? large : null);
             }
+
+            // A client of Consul that comes from another ring must get new data at once, and so another index.
+            var marks = await Task.WhenAll(Regions.Select(ConsulMarkAsync));
+            Assert.Equal(Regions.Length, marks.Distinct().Count());
 
             // A linearizable read has the hub resolve the name, which must be for the region that asked.
             await using var strict = Cluster.Connect("us");
@@ -135,6 +140,8 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         Assert.IsType<WatchEvent.TooOld>(await us.Keyspace("rules").WatchAsync(new() { From = cursor }, Stop).FirstAsync(Stop));
 
         // Large rows, so that few exceed a transaction. They are written during a hold, or a part would start.
+        await RefusedAsync(ExitCodes.ConditionFailed, "has passed all rings", "rollout", "abort", "rules");
+        await QsAsync("put", "rules.next", "a", "2");
         await QsAsync("rollout", "abort", "rules");
         for (var i = 0; i < 5; i++)
         {
@@ -204,6 +211,13 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
             await http.GetStringAsync($"http://127.0.0.1:{Cluster.ConsulPort(region)}/v1/kv/checkout?raw", Stop),
         ];
         Assert.All(answers, answer => Assert.Contains(large is null ? "\"old\"" : "\"new\"", answer, StringComparison.Ordinal));
+    }
+
+    private async Task<long> ConsulMarkAsync(string region)
+    {
+        using var http = new HttpClient();
+        using var answer = await http.GetAsync($"http://127.0.0.1:{Cluster.ConsulPort(region)}/v1/kv/checkout", Stop);
+        return long.Parse(answer.Headers.GetValues("X-Consul-Index").Single(), CultureInfo.InvariantCulture) >> 40;
     }
 
     private static Mutation Flag(string value) => Mutation.Put("checkout", Encoding.UTF8.GetBytes(

@@ -44,7 +44,8 @@ public sealed class RolloutGateTests
     [Theory]
     [InlineData(18, 5, false, true)]
     [InlineData(19, 5, false, false)]
-    [InlineData(1, 41, false, false)]
+    [InlineData(1, 41, false, true)]
+    [InlineData(1, 43, false, false)]
     [InlineData(1, 50, true, true)]
     [InlineData(1, 53, true, false)]
     public void Only_more_than_the_tolerated_readers_that_were_healthy_before_the_step_abort_it(int healthy, int age, bool isSilent, bool aborts)
@@ -66,13 +67,13 @@ public sealed class RolloutGateTests
     [InlineData(2, true)]
     public void A_later_ring_may_lack_a_tenth_of_its_regions(int silent, bool waits)
     {
-        var gate = new RolloutGate("routes", Plan, [new(Began, Revision), new(Began, Revision)], Began);
+        var gate = new RolloutGate("routes", Plan, [new(Began, Revision), new(Began, Revision)]);
         var others = Enumerable.Range(0, 10).Select(i =>
             Canary(0) with { Region = $"r{i}", IsComplete = i >= silent, Rings = [new("routes.ring2", 1, Revision, default, [])] });
         Assert.Equal(waits ? Outcome.Wait : Outcome.Bake, Judge(gate, 0, [Canary(0), .. others]));
     }
 
-    private static RolloutGate Gate(RolloutPlan? plan = null) => new("routes", plan ?? Plan, [new(Began, Revision)], Began);
+    private static RolloutGate Gate(RolloutPlan? plan = null) => new("routes", plan ?? Plan, [new(Began, Revision)]);
 
     private static Outcome Judge(RolloutGate gate, int second, params RegionEvidence[] evidence) => gate.Judge(evidence, Began + (1_000 * second)).Outcome;
 
