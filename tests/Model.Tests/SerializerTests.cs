@@ -81,8 +81,9 @@ public sealed class SerializerTests : IDisposable
         Copy, Scrub, Status with { Condition = NodeCondition.Pulling, ReadsPerSecond = 1.5, Copy = Copy, Scrub = Scrub },
         Disk, Status with { Disk = Disk },
         new AccessVersion(Cluster, Position, Chain), new AccessPage(new(Cluster, Position, Chain), Bytes, Bytes),
-        Requirement with { Credential = "id" }, new CommitManyRequest(Bytes) { Credentials = ["id", null] },
+        Requirement with { Credential = "id", Region = "eu" }, new CommitManyRequest(Bytes) { Credentials = ["id", null] },
         Restore, Status with { Restore = Restore, DismissedRestores = [Position.History], AccessPosition = Position },
+        Status with { Holds = ["routes why"] },
         Context with { Dismissed = Position.History },
         new SourceDescription(Node, Cluster, Position, new(4), null, []) { Dismissed = [Position.History] },
         new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [], Chain)

@@ -67,7 +67,7 @@ internal static class DeleteGuard
     private static async Task<bool> MayBeStagedAsync(Invocation run, string keyspace)
     {
         var (isVisible, state) = await FindRowAsync(run, RolloutNames.Keyspace, keyspace + RolloutNames.StateSuffix);
-        return isVisible ? state is not null : run.Credentials is not null;
+        return isVisible ? state is not null && RolloutState.Read(state.Value.Span)?.Phase != RolloutPhase.Off : run.Credentials is not null;
     }
 
     private static async Task<(bool IsVisible, Entry? Row)> FindRowAsync(Invocation run, KeyspaceName keyspace, string key)

@@ -29,7 +29,7 @@ internal static class StagingCheck
 
         if (run.Credentials is not null)
         {
-            run.Warn("With credentials, qs does not check that the regions exist and that all nodes know rollouts.");
+            run.Warn("With credentials, it is not checked that the regions exist and that all nodes know rollouts.");
             return;
         }
 

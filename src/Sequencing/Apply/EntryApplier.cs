@@ -44,11 +44,10 @@ public sealed class EntryApplier
     /// <summary>When to ask again what found the work of its entry spent. The next entry begins anew.</summary>
     internal static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
-    private readonly int _supportedLevel;
-
     private readonly NodeStore _store;
     private readonly ApplyBatch _batch;
     private readonly IdempotencyTable _recent;
+    private readonly ClusterCommands _cluster;
     private readonly ConditionEvaluator _conditions;
     private readonly PrefixDeleteQuota _prefixes;
     private readonly AccessJudge _access;
@@ -66,12 +65,12 @@ public sealed class EntryApplier
 
         if (store.Progress.FeatureLevel > supportedLevel)
         {
-            throw TooNew(store.Progress.FeatureLevel, supportedLevel);
+            throw ClusterCommands.TooNew(store.Progress.FeatureLevel, supportedLevel);
         }
 
-        _supportedLevel = supportedLevel;
         _store = store;
         _batch = new(store) { IndexesExpiry = true, KeepsRows = true };
+        _cluster = new(_batch, supportedLevel);
         _conditions = new(_batch);
         _prefixes = new(_batch);
         _rollouts = new(_batch);
@@ -237,9 +236,9 @@ public sealed class EntryApplier
         switch (command.Kind)
         {
             case CommandKind.FormCluster:
-                return Form(command);
+                return _cluster.Form(command);
             case CommandKind.RaiseFeatureLevel:
-                return RaiseFeatureLevel(command);
+                return _cluster.RaiseFeatureLevel(command);
         }
 
         // Before the cluster has its uuid there is nothing to write to, and no chain to write on.
@@ -483,43 +482,5 @@ public sealed class EntryApplier
         _rollouts.Policies.Become(rollouts);
         _recent.Remember(operationId, revision, requestHash, now);
         return CommitOutcome.Committed(revision);
-    }
-
-    private CommitOutcome Form(in CommandView command)
-    {
-        if (!_batch.Cluster.IsNone)
-        {
-            return CommitOutcome.Unchanged(_batch.Revision);
-        }
-
-        command.ReadFormCluster(out var cluster, out var history);
-        _batch.Adopt(cluster, history);
-        _batch.SetFeatureLevel(FirstFeatureLevel);
-        return CommitOutcome.Committed(_batch.Revision);
-    }
-
-    private static StorageException TooNew(int level, int supported) =>
-        new(StorageFault.Foreign, $"The hub uses feature level {level}; this build supports up to {supported}. Upgrade this member.");
-
-    private CommitOutcome RaiseFeatureLevel(in CommandView command)
-    {
-        var level = command.ReadFeatureLevel();
-        if (level > _batch.FeatureLevel + 1)
-        {
-            return CommitOutcome.Invalid($"The hub has feature level {_batch.FeatureLevel}; it is raised by one at a time, not to {level}.");
-        }
-
-        if (level > _supportedLevel)
-        {
-            throw TooNew(level, _supportedLevel);
-        }
-
-        if (level <= _batch.FeatureLevel)
-        {
-            return CommitOutcome.Unchanged(_batch.Revision);
-        }
-
-        _batch.SetFeatureLevel(level);
-        return CommitOutcome.Committed(_batch.Revision);
     }
 }
