@@ -310,7 +310,8 @@ public sealed class GuardJudgeTests : IDisposable
         Apply(Commands.Put(Guards, "other", "not-empty\n"), Write(false, Put("k", "v")));
         var batch = new ApplyBatch(_hub.Store);
         batch.Begin();
-        var judge = new GuardJudge(batch, new(batch));
+        var rollouts = new RolloutJudge(batch);
+        var judge = new GuardJudge(batch, new(batch, rollouts), rollouts);
         var put = Write(false, Put("k", ""));
         long JudgeMany()
         {
