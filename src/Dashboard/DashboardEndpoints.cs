@@ -39,6 +39,9 @@ public static class DashboardEndpoints
         services.AddSingleton<HubChanges>();
         services.AddSingleton<ReplicationChanges>();
         services.AddSingleton<FlagRoutes>();
+        services.AddSingleton<RolloutRoutes>();
+        services.AddSingleton<RolloutChanges>();
+        services.AddSingleton<ReaderLists>();
         services.AddSingleton<ClusterClients>();
         services.AddHttpApi<ClusterClients>();
         services.AddSingleton<DashboardSite>();

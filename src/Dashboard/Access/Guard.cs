@@ -37,6 +37,7 @@ internal static class Guard
         keyspace == GuardPolicy.Keyspace.Value && !options.MayWriteGuards ? "This dashboard does not change guards. Use qs guard, or start it with --write-guards."
         : keyspace == AccessPolicy.Keyspace.Value && !options.MayWriteAccess ? "This dashboard does not change access rights. Use qs access, or start it with --write-access."
         : keyspace == ShardTable.Keyspace.Value ? "The dashboard does not change shard tables. Use qs region shard."
+        : keyspace == RolloutNames.Keyspace.Value ? "These rows cannot be edited. Use the page Rollouts, or qs rollout."
         : null;
 
     /// <summary>Why a change is refused, with the status; null where it may be made.</summary>

@@ -24,6 +24,9 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
         _connection = new(options.GivenGateways, options.Certificate, time, loggers) { HubFirst = known };
     }
 
+    /// <summary>For <see cref="ReaderLists"/> alone: a connection has one walk at a time.</summary>
+    public AdminConnection Connection => _connection;
+
     /// <inheritdoc/>
     public async ValueTask<IQuicksilverClient> OpenAsync(HttpContext request, SessionToken? session, int writes)
     {

@@ -15,7 +15,7 @@ namespace Quicksilver.Dashboard;
 internal sealed class DashboardSite(
     DashboardOptions options, SignIn signIn, Page page, OverviewFeed feed, RegionNodes nodes, Everywhere everywhere, Comparison comparison, HubChanges hub, HttpApi http,
     ReplicationChanges replication, FlagApi flags, FlagRoutes flagRoutes, ClusterClients clients, RefusalLog refusals,
-    IHostApplicationLifetime host)
+    RolloutRoutes rollouts, RolloutChanges orders, ReaderLists readers, IHostApplicationLifetime host)
 {
     private const string Data = "/v1";
     private const string Api = "/api";
@@ -164,7 +164,9 @@ internal sealed class DashboardSite(
     /// <summary>What the page asks for beside the public API.</summary>
     private async Task AnswerPageAsync(HttpContext context, string raw, string path, string by)
     {
-        if (!await HasMethodAsync(context, RequestTarget.IsBelow(raw, Hub) || RequestTarget.IsBelow(raw, Replication) ? "POST" : "GET").ConfigureAwait(false))
+        var isChange = RequestTarget.IsBelow(raw, Hub) || RequestTarget.IsBelow(raw, Replication)
+            || RequestTarget.IsBelow(raw, RolloutChanges.Root);
+        if (!await HasMethodAsync(context, isChange ? "POST" : "GET").ConfigureAwait(false))
         {
             return;
         }
@@ -215,10 +217,25 @@ internal sealed class DashboardSite(
             case var _ when RequestTarget.IsBelow(raw, Replication) && RequestTarget.Parse(raw, Replication) is { Keyspace: { } change, Key: null }:
                 await replication.RunAsync(context, change, by).ConfigureAwait(false);
                 break;
+            case var _ when Below(raw, RolloutRoutes.Root) is { } target:
+                var route = target.Key is null ? null : Encoding.UTF8.GetString(target.Key);
+                var answer = await rollouts.AnswerAsync(context, target.Keyspace, route).ConfigureAwait(false);
+                await WriteAsync(context, PageQuery.ToJson(answer)).ConfigureAwait(false);
+                break;
+            case var _ when Below(raw, RolloutChanges.Root) is { Keyspace: { } keyspace, Key: { } order }:
+                await orders.RunAsync(context, keyspace, Encoding.UTF8.GetString(order), by).ConfigureAwait(false);
+                break;
+            case var _ when Below(raw, ReaderLists.Root) is { Keyspace: { } keyspace, Key: null }:
+                var census = await readers.GetAsync(KeyspaceName.Parse(keyspace), cancellation).ConfigureAwait(false);
+                await WriteAsync(context, PageQuery.ToJson(census)).ConfigureAwait(false);
+                break;
             default:
                 throw NotFound("There is nothing here.");
         }
     }
+
+    private static RequestTarget? Below(string raw, string root) =>
+        RequestTarget.IsBelow(raw, root) ? RequestTarget.Parse(raw, root) : null;
 
     private static BadRequestException NotFound(string why) => new(why, StatusCodes.Status404NotFound);
 

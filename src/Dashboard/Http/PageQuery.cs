@@ -46,8 +46,7 @@ internal sealed class PageQuery(
         var result = target is { Keyspace: { } keyspace, Key: { } route }
             ? await answer(new(client, keyspace, Encoding.UTF8.GetString(route), body, context.RequestAborted)).ConfigureAwait(false)
             : null;
-        var json = JsonSerializer.SerializeToUtf8Bytes(
-            result ?? throw new BadRequestException("There is nothing here.", StatusCodes.Status404NotFound), Json);
+        var json = ToJson(result);
         if (client.Session is { } session)
         {
             context.Response.Headers[Parameters.SessionHeader] = session.ToString();
@@ -56,6 +55,10 @@ internal sealed class PageQuery(
         (context.Response.ContentType, context.Response.ContentLength) = (HttpApi.Json, json.Length);
         await context.Response.BodyWriter.WriteAsync(json, context.RequestAborted).ConfigureAwait(false);
     }
+
+    /// <param name="answer">Null for an unknown route, which throws <see cref="BadRequestException"/>.</param>
+    public static byte[] ToJson(object? answer) => JsonSerializer.SerializeToUtf8Bytes(
+        answer ?? throw new BadRequestException("There is nothing here.", StatusCodes.Status404NotFound), Json);
 
     /// <summary>Throws <see cref="BadRequestException"/> if the body has another form.</summary>
     public T Read<T>()

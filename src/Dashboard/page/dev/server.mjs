@@ -6,6 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { createServer, request as send } from 'node:http';
 import { Cluster, trend } from './cluster.mjs';
 import { Keys } from './keys.mjs';
+import { readers, rollouts } from './rollouts.mjs';
 
 const { REGIONS = 3, NODES = 2, TROUBLE = '', READONLY = '', PORT = 8090, DASHBOARD } = process.env;
 const cluster = new Cluster(Number(REGIONS), Number(NODES), TROUBLE !== '');
@@ -98,6 +99,9 @@ async function api(request, response, url, path, body) {
         case 'regions': return json(response, path[3] === undefined ? cluster.nodesOf(path[2]) : trend());
         case 'everywhere': return everywhere(response, path);
         case 'compare': return compare(response);
+        case 'rollouts': return json(response, rollouts(path.slice(2)));
+        case 'readers': return json(response, readers(path[2]));
+        case 'orders': return refuse(response, 409, 'Refused', 'Only the real dashboard steers rollouts.');
         case 'hub': return refuse(response, 409, 'Refused', 'hub-1 is healthy. Nothing was changed.');
         default: return refuse(response, 404, 'NotFound', 'There is nothing here.');
     }

@@ -15,15 +15,19 @@ import { KeysPage } from './pages/keys';
 import { KeyspacesPage } from './pages/keyspaces';
 import { NodePage } from './pages/node';
 import { OverviewPage } from './pages/overview';
+import { ReadersPage } from './pages/readers';
 import { RegionPage } from './pages/region';
+import { RolloutPage, RolloutsPage } from './pages/rollouts';
 import { signIn, SignInPage } from './pages/signin';
 import { WatchPage } from './pages/watch';
 import { go, route, to } from './router';
 import { plainKey } from './shown';
 import { level, lost, now, overview, silence, watchOverview } from './state';
 
-const links: [string, string][] =
-    [['', 'Overview'], ['hub', 'Hub'], ['keyspaces', 'Keyspaces'], ['flags', 'Flags'], ['audit', 'Audit'], ['compare', 'Compare']];
+const links: [string, string][] = [
+    ['', 'Overview'], ['hub', 'Hub'], ['keyspaces', 'Keyspaces'], ['flags', 'Flags'], ['rollouts', 'Rollouts'], ['audit', 'Audit'],
+    ['compare', 'Compare'],
+];
 
 function Page() {
     const [first, second, third, ...rest] = route.value.path;
@@ -36,8 +40,13 @@ function Page() {
         return third === 'key' ? <KeyPage key={route.value.path.join('/')} keyspace={second} id={idOf(bytesOf(rest.join('/')))} />
             : third === 'flag' ? <FlagPage key={route.value.path.join('/')} keyspace={second} id={idOf(bytesOf(rest.join('/')))} />
             : third === 'watch' ? <WatchPage key={second} keyspace={second} />
+            : third === 'readers' ? <ReadersPage key={second} keyspace={second} />
             : third === 'flags' ? <FlagsPage key={second} keyspace={second} />
             : <KeysPage key={second} keyspace={second} />;
+    }
+
+    if (first === 'rollouts') {
+        return second ? <RolloutPage key={second} name={second} /> : <RolloutsPage />;
     }
 
     if (first === 'keyspaces' || first === 'flags') {

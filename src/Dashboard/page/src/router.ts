@@ -58,6 +58,8 @@ export const to = {
         withQuery(`#/keyspaces/${keyspace}/flags`, { prefix, find: idOfText(find) }),
     flag: (keyspace: string, key: KeyId) => `#/keyspaces/${keyspace}/flag/${key}`,
     audit: (keyspace = '', principal = '') => withQuery('#/audit', { keyspace: encodeURIComponent(keyspace), principal: encodeURIComponent(principal) }),
+    rollout: (keyspace: string) => `#/rollouts/${keyspace}`,
+    readers: (keyspace: string) => `#/keyspaces/${keyspace}/readers`,
     watch: (keyspace: string, prefix: KeyId = '') => withQuery(`#/keyspaces/${keyspace}/watch`, { prefix }),
 };
 

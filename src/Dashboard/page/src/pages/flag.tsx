@@ -10,6 +10,7 @@ import { nameOf, Outcome, prefixesOf, UserForm } from '../flags/user';
 import { indented } from '../json';
 import { useLoaded } from '../load';
 import { Fact, Failure } from '../parts';
+import { StagedNotice, useStaged } from '../rollouts';
 import { to } from '../router';
 import { plainKey, Shown, ShownKey } from '../shown';
 import { Everywhere } from './everywhere';
@@ -20,6 +21,7 @@ const dateTime = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeSty
 export function FlagPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
     const draft = useDraft(keyspace, id, null);
     const { preview } = draft;
+    const staged = useStaged(keyspace);
     const mayWrite = me.value?.mayWrite === true;
     const restore = (value: Uint8Array) => {
         draft.replace(toBase64(value));
@@ -33,6 +35,7 @@ export function FlagPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
                 <span class="grow" />
                 <a href={to.key(keyspace, id)}>Open as a key</a>
             </div>
+            <StagedNotice keyspace={keyspace} staged={staged} same={other => to.flag(other, id)} />
             <Failure problem={draft.problem} />
             {preview === null ? draft.problem === null && <p class="none">Reading …</p> : (
                 <div class="flag">
@@ -66,7 +69,7 @@ export function FlagPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
                     <aside>
                         {hasReview(draft) && <section class="review" aria-label="Your change"><Review draft={draft} /></section>}
                         <TryUser keyspace={keyspace} id={id} draft={draft} />
-                        <Everywhere keyspace={keyspace} id={id} saved={draft.written?.revision ?? 0} />
+                        {staged === null && <Everywhere keyspace={keyspace} id={id} saved={draft.written?.revision ?? 0} />}
                     </aside>
                     <History keyspace={keyspace} id={id} revision={draft.entry?.revision ?? 0} restore={mayWrite ? restore : null}
                         describe={value => <Version keyspace={keyspace} name={plainKey(id)} value={toBase64(value)} />} />

@@ -11,6 +11,7 @@ import { nameOf, Outcome, prefixesOf, UserForm } from '../flags/user';
 import { count, many, zone } from '../format';
 import { useLoaded } from '../load';
 import { asProblem, Failure } from '../parts';
+import { StagedNotice, useStaged } from '../rollouts';
 import { go, keyIn, route, textIn, to } from '../router';
 import { plainKey, Shown, ShownKey } from '../shown';
 import { LastChange, type Summary, useSummaries } from '../summaries';
@@ -42,12 +43,14 @@ export function FlagsPage({ keyspace }: { keyspace: string }) {
     const rows = page?.flags.map(flag => ({ ...flag, id: idOfBase64(flag.key) })) ?? [];
     const summaryOf = useSummaries(keyspace, rows);
     const tried = page?.user ?? null;
+    const staged = useStaged(keyspace);
     return (
         <main>
             <nav class="crumbs" aria-label="Where this is"><a href="#/flags">All keyspaces</a></nav>
             <h1>
                 Flags in <a href={to.keys(keyspace)}>{keyspace}</a>{prefix !== '' && <> <span class="soft">›</span> <ShownKey id={prefix} /></>}
             </h1>
+            <StagedNotice keyspace={keyspace} staged={staged} same={other => to.flags(other, prefix)} />
             <div class="bar">
                 <input type="search" aria-label="Find flags" placeholder="Any part of a name" value={find}
                     spellcheck={false} autocapitalize="off"

@@ -6,6 +6,7 @@ import { follow } from '../events';
 import { count, duration, shellWord, size } from '../format';
 import { type Loaded, useLoaded } from '../load';
 import { Command, Fact, Failure } from '../parts';
+import { StagedNotice, useStaged } from '../rollouts';
 import { to } from '../router';
 import { now } from '../state';
 import { Shown, ShownKey } from '../shown';
@@ -74,6 +75,7 @@ export function KeyPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
     const [saved, setSaved] = useState(0);
     const entry = latest?.entry ?? null;
     const folders = foldersOf(id);
+    const staged = useStaged(keyspace);
     return (
         <main>
             <nav class="crumbs" aria-label="Where this is">
@@ -81,6 +83,7 @@ export function KeyPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
                 {folders.map((folder, i) => <a key={folder} href={to.keys(keyspace, folder)}><ShownKey id={folder.slice(folders[i - 1]?.length ?? 0)} /></a>)}
             </nav>
             <h1 class="key"><ShownKey id={id} /></h1>
+            <StagedNotice keyspace={keyspace} staged={staged} same={other => to.key(other, id)} />
             <Failure problem={problem}> <button type="button" onClick={again}>Try again</button></Failure>
             {latest === null ? problem === null && <p class="none">Reading …</p> : (
                 <div class="columns one">
@@ -96,7 +99,7 @@ export function KeyPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
                     </div>
                     <aside>
                         {entry !== null && <Facts entry={entry} />}
-                        <Everywhere key={`${keyspace}/${id}`} keyspace={keyspace} id={id} saved={saved} />
+                        {staged === null && <Everywhere key={`${keyspace}/${id}`} keyspace={keyspace} id={id} saved={saved} />}
                         <section><h2>On the command line</h2><Command line={commandFor(keyspace, id)} /></section>
                     </aside>
                     <History keyspace={keyspace} id={id} revision={entry?.revision ?? 0} restore={me.value?.mayWrite ? setRestored : null} />

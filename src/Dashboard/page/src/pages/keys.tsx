@@ -4,6 +4,7 @@ import { bytesOf, idOf, idOfText, type KeyId } from '../bytes';
 import { type KeyRow, list, type Place, type Row, search } from '../data';
 import { moment } from '../format';
 import { asProblem, Failure } from '../parts';
+import { StagedNotice, useStaged } from '../rollouts';
 import { go, keyIn, route, textIn, to } from '../router';
 import { plainKey, ShownKey } from '../shown';
 import { LastChange, useSummaries, ValueStart } from '../summaries';
@@ -58,12 +59,14 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
     const folder = openFolder(prefix, separator);
     const up = openFolder(idOf(bytesOf(folder).slice(0, -1)), separator);
     const typed = prefix + idOfText(find);
+    const staged = useStaged(keyspace);
     return (
         <main>
             <nav class="crumbs" aria-label="Where this is"><a href="#/keyspaces">Keyspaces</a></nav>
             <h1>
                 <a href={to.keys(keyspace)}>{keyspace}</a>{prefix !== '' && <> <span class="soft">›</span> <ShownKey id={prefix} /></>}
             </h1>
+            <StagedNotice keyspace={keyspace} staged={staged} same={other => to.keys(other, prefix)} />
             <form class="bar" onSubmit={event => {
                 event.preventDefault();
                 if (typed !== '') {
@@ -79,6 +82,7 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
                     {separators.map(([value, name]) => <option key={value} value={value}>{name}</option>)}
                 </select>
                 <a class="button" href={to.flags(keyspace, prefix)}>Flags</a>
+                <a class="button" href={to.readers(staged ?? keyspace)}>Readers</a>
                 <a class="button" href={to.audit(keyspace)} aria-label={`Audit of ${keyspace}`}>Audit</a>
                 <a class="button" href={to.watch(keyspace, prefix)}>Watch changes</a>
             </form>

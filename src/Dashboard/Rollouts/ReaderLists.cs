@@ -1,0 +1,80 @@
+using System.Text.Json;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Dashboard;
+
+/// <summary>
+/// Which instance uses which revision, as <c>qs readers</c>: <c>GET /api/readers/KEYSPACE</c>. A census asks every node, so there is one
+/// at a time, and its viewers share it. Safe for concurrent use.
+/// </summary>
+internal sealed class ReaderLists(ClusterClients clients, TimeProvider time) : IDisposable
+{
+    public const string Root = "/api/readers";
+
+    private const int MaxInstances = 500;
+    private const int MaxNotAsked = 20;
+    private const int MaxKept = 32;
+
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(2);
+
+    private readonly SemaphoreSlim _gate = new(1);
+    private readonly List<(KeyspaceName Keyspace, long At, object Answer)> _kept = [];
+
+    public async Task<object> GetAsync(KeyspaceName keyspace, CancellationToken cancellation)
+    {
+        await _gate.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            _kept.RemoveAll(kept => time.GetElapsedTime(kept.At) > MaxAge);
+            if (_kept.Find(kept => kept.Keyspace == keyspace).Answer is { } known)
+            {
+                return known;
+            }
+
+            var census = await ReaderCensus.TakeAsync(clients.Connection, keyspace, ConnectTimeout, cancellation).ConfigureAwait(false);
+            var answer = Describe(census);
+            if (_kept.Count < MaxKept)
+            {
+                _kept.Add((keyspace, time.GetTimestamp(), answer));
+            }
+
+            return answer;
+        }
+        finally
+        {
+            _gate.Release();
+        }
+    }
+
+    /// <summary>The counts are of all instances. The list has those first that are not healthy, and then those that lag.</summary>
+    private static object Describe(ReaderCensus census) => new
+    {
+        Counts = census.Instances.GroupBy(one => one.Keyspace.Value).Select(readers => new
+        {
+            Keyspace = readers.Key,
+            All = readers.Count(),
+            Healthy = readers.Count(one => one.Health == ReaderHealth.Healthy),
+            Current = readers.Count(one => one.IsCurrent),
+        }).ToList(),
+        Instances = census.Instances.OrderBy(RankOf).Take(MaxInstances).Select(one => new
+        {
+            Region = one.Region.Value,
+            one.Name,
+            one.Principal,
+            Keyspace = one.Keyspace.Value,
+            Revision = one.Revision.Value,
+            one.IsCurrent,
+            Health = JsonNamingPolicy.CamelCase.ConvertName($"{one.Health}"),
+            one.Problem,
+            Age = one.Age.TotalSeconds,
+        }).ToList(),
+        NotAsked = census.NotAsked.Take(MaxNotAsked).Select(node => $"{node.Address}: {node.Why}").ToList(),
+        NotAskedCount = census.NotAsked.Count,
+    };
+
+    private static (bool, bool) RankOf(ReaderInstance one) => (one.Health == ReaderHealth.Healthy, one.IsCurrent);
+
+    public void Dispose() => _gate.Dispose();
+}

@@ -1,0 +1,87 @@
+using Microsoft.AspNetCore.Http;
+using Quicksilver.Api;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Dashboard;
+
+/// <summary>Steers a rollout as <c>qs rollout</c>: <c>POST /api/orders/KEYSPACE/abort</c>, <c>/resume</c> and <c>/next</c>.</summary>
+internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeProvider time)
+{
+    public const string Root = "/api/orders";
+
+    /// <summary>An abort has to copy every ring.</summary>
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(45);
+
+    /// <summary>The orders that make sense in a state.</summary>
+    public static string[] OrdersFor(RolloutState state) => state.Phase switch
+    {
+        RolloutPhase.Copying => ["abort"],
+        RolloutPhase.Baking => ["abort", "next"],
+        RolloutPhase.Held => ["resume"],
+        _ => [],
+    };
+
+    /// <summary>The page sends it with <c>next</c>, so that a user skips only the bake that they have seen.</summary>
+    public static string NameOf(RingStep step) => $"{step.Began}/{step.Revision}";
+
+    /// <summary>Returns when the hub has carried the order out.</summary>
+    public async Task RunAsync(HttpContext context, string keyspace, string what, string by)
+    {
+        var kind = what switch
+        {
+            "abort" => OrderKind.Abort,
+            "resume" => OrderKind.Resume,
+            "next" => OrderKind.Next,
+            _ => throw new BadRequestException($"There is no change '{what}'.", StatusCodes.Status404NotFound),
+        };
+        var name = KeyspaceName.Parse(keyspace).Value;
+        var (again, step) = await JsonBody.ReadAsync(context, fields => (fields.Text("confirm"), fields.Text("step")))
+            .ConfigureAwait(false);
+        if (again != name)
+        {
+            throw new BadRequestException($"'confirm' is not '{name}'. Type the name of the keyspace again to do this.");
+        }
+
+        var rollouts = new RolloutClient(await clients.OpenAsync(context, null, writes: 1).ConfigureAwait(false));
+        var state = await rollouts.ReadAsync(name, ReadOptions.Linearizable, context.RequestAborted).ConfigureAwait(false);
+        var order = new RolloutOrder(kind) { Step = state.Steps.FirstOrDefault(one => NameOf(one) == step) };
+        var change = new UserChange(by, $"rollout {what}", name, [], null);
+
+        // The hub would take a late abort as a hold, and the user would believe that the change was taken back.
+        var refusal = OrdersFor(state).Contains(what)
+            ? await SendAsync(rollouts, order, change, context.RequestAborted).ConfigureAwait(false)
+            : $"Nothing was changed, because the state of '{name}' is now: {RolloutWords.Describe(state)}.";
+        log.Write(change, refusal is null ? nameof(WriteOutcome.Committed) : nameof(WriteOutcome.NotCommitted));
+        if (refusal is not null)
+        {
+            throw new BadRequestException(refusal, StatusCodes.Status409Conflict);
+        }
+
+        context.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
+    /// <summary>Returns why the hub has rejected the order, or null.</summary>
+    private async Task<string?> SendAsync(RolloutClient rollouts, RolloutOrder order, UserChange change, CancellationToken cancellation)
+    {
+        using var limit = new CancellationTokenSource(Limit, time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
+        try
+        {
+            return (await rollouts.OrderAsync(change.Keyspace!, order, stop.Token).ConfigureAwait(false)).Refusal;
+        }
+        catch (QuicksilverException e)
+        {
+            log.Write(change, e.Outcome == WriteOutcome.NotCommitted ? nameof(WriteOutcome.NotCommitted) : nameof(WriteOutcome.Unknown));
+            throw;
+        }
+        catch (OperationCanceledException)
+        {
+            log.Write(change, nameof(WriteOutcome.Unknown));
+            throw new QuicksilverException(
+                QuicksilverErrorCode.OutcomeUnknown,
+                $"The hub has not answered within {Limit.TotalSeconds} s, and may still carry the order out. Check the state.",
+                WriteOutcome.Unknown);
+        }
+    }
+}

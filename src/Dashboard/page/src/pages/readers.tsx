@@ -1,0 +1,79 @@
+// Which instance uses which revision of a keyspace.
+import type { Level } from '../api';
+import { count, duration, many } from '../format';
+import { Command, Failure, LevelMark, Old } from '../parts';
+import { type Instance, type Readers, useReaders } from '../rollouts';
+import { to } from '../router';
+import { Shown } from '../shown';
+
+const levels: Record<Instance['health'], Level> = { healthy: 'ok', unhealthy: 'failed', silent: 'silent' };
+
+export const totalOf = (readers: Readers, what: 'all' | 'healthy' | 'current'): number =>
+    readers.counts.reduce((sum, one) => sum + one[what], 0);
+
+export function ReadersPage({ keyspace }: { keyspace: string }) {
+    const { value: readers, at, problem } = useReaders(keyspace);
+    const all = readers === null ? 0 : totalOf(readers, 'all');
+    return (
+        <main>
+            <nav class="crumbs" aria-label="Where this is">
+                <a href="#/keyspaces">Keyspaces</a><a href={to.keys(keyspace)}>{keyspace}</a>
+            </nav>
+            <h1>Readers of {keyspace}</h1>
+            <Failure problem={problem} />
+            {readers === null ? problem === null && <p class="none">Asking the nodes …</p> : (
+                <>
+                    <NotAsked of={readers} />
+                    <p role="status">
+                        {all === 0
+                            ? 'No instance has reported. The packages for configuration and feature flags report by themselves.'
+                            : `${many(all, 'instance')}: ${count(totalOf(readers, 'healthy'))} healthy, `
+                                + `${count(totalOf(readers, 'current'))} with the latest change.`}
+                        {' '}<Old seconds={0} since={at} />
+                    </p>
+                    {all > 0 && <Instances of={readers.instances} />}
+                    <p>
+                        {all > readers.instances.length && `These are the first ${count(readers.instances.length)}. `}
+                        On the command line: <Command line={`qs readers ${keyspace}`} />
+                    </p>
+                </>
+            )}
+        </main>
+    );
+}
+
+export const NotAsked = ({ of }: { of: Readers }) => of.notAskedCount === 0 ? null : (
+    <div class="notice attention">
+        <div>
+            <p>Not all nodes answered, so readers may be missing, or may wrongly seem silent.</p>
+            {of.notAsked.map(line => <p key={line}><Shown of={line} /></p>)}
+            {of.notAskedCount > of.notAsked.length && <p>And {count(of.notAskedCount - of.notAsked.length)} more.</p>}
+        </div>
+    </div>
+);
+
+export const Instances = ({ of }: { of: Instance[] }) => (
+    <table>
+        <thead>
+            <tr>
+                <th>Instance</th><th>Health</th><th>Region</th><th class="more">Reads</th><th class="n">Revision</th>
+                <th class="n more">Last report</th>
+            </tr>
+        </thead>
+        <tbody>
+            {of.map((one, i) => (
+                <tr key={i} class={levels[one.health]}>
+                    <th scope="row" class="long">
+                        <LevelMark level={levels[one.health]} /><Shown of={one.name} />
+                        {one.principal !== '' && <small> as <Shown of={one.principal} /></small>}
+                    </th>
+                    <td>{one.health}{one.problem !== '' && <>: <Shown of={one.problem} /></>}</td>
+                    <td>{one.region}</td>
+                    <td class="more">{one.keyspace}</td>
+                    <td class="n">{count(one.revision)}{!one.isCurrent && <span class="old"> not the latest</span>}</td>
+                    <td class="n more">{duration(one.age)} ago</td>
+                </tr>
+            ))}
+        </tbody>
+    </table>
+);

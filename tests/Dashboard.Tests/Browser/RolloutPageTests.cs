@@ -1,0 +1,141 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json;
+using Quicksilver.Grains.Tests;
+using Quicksilver.Model;
+
+namespace Quicksilver.Dashboard.Tests;
+
+/// <summary>
+/// Goal: an operator sees a rollout and its readers, and steers it. Method: requests and a story in a real browser, with a cluster of
+/// this class alone, because a hold is a problem of the whole cluster.
+/// </summary>
+public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClassFixture<SharedCluster>
+{
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_change_is_written_to_next_seen_with_its_failing_reader_aborted_and_resumed()
+    {
+        await StageAsync("prices");
+        await using var site = await EnterAsync(mayWrite: true);
+        var page = await browser.EnterAsync(site, "/keyspaces/prices/key/tea", allowed: [409, 422]);
+        await page.SeeAsync("Keyspace prices is staged: changes go to prices.next.");
+        await SaveAsync();
+        await page.SeeAsync("is staged: write to 'prices.next'");
+        Assert.DoesNotContain("Override the guard", await page.TextAsync(), StringComparison.Ordinal);
+        await page.ClickAsync("prices.next");
+        await page.SeeAsync("Changes here reach the readers of prices");
+        await SaveAsync();
+        await page.SeeAsync("Saved as revision");
+        await WaitForBakeAsync(site, "prices", ring: 1);
+        await ReportAsync("prices", "<i>shop-1</i>", "<u>too cheap</u>");
+
+        await page.ClickAsync("Rollouts");
+        await page.SeeAsync("ring 1 of 2 has the change");
+        await page.ClickAsync("prices");
+        await Task.WhenAll(page.SeeAsync("unhealthy: <u>too cheap</u>"), page.SeeAsync("0 of 1 healthy"), page.SeeAsync("<b>free</b>"));
+        await OrderAsync("Abort", "Take the change back");
+        await page.SeeAsync("held, because it was aborted by an operator");
+        await OrderAsync("Resume", "End the hold");
+        await page.MissAsync("held, because");
+        await page.ClickAsync("All readers");
+        await Task.WhenAll(page.SeeAsync("1 instance: 0 healthy"), page.SeeAsync("<i>shop-1</i>"));
+        await page.EndAsync();
+
+        async Task SaveAsync()
+        {
+            await page.TypeAsync("Value as Text", "<b>free</b>");
+            await page.ClickAsync("Save");
+        }
+
+        async Task OrderAsync(string button, string action)
+        {
+            await page.ClickAsync(button);
+            await page.TypeAsync("Type prices to confirm", "prices");
+            await page.ClickAsync(action);
+            await page.MissAsync("to confirm");
+        }
+    }
+
+    [Fact]
+    public async Task Orders_need_the_right_to_write_a_confirmation_and_the_step_that_was_seen_and_the_difference_is_bounded()
+    {
+        await StageAsync("routes");
+        await using var client = own.Cluster.Connect("hub");
+        var puts = Enumerable.Range(0, 101).Select(i => Mutation.Put($"k{i:000}", new byte[i == 0 ? 40_000 : 1]));
+        await client.Keyspace("routes.next").CommitAsync([], [.. puts], cancellation: Stop);
+        await using var site = await EnterAsync(mayWrite: true);
+        await using var viewer = await EnterAsync(mayWrite: false);
+        var step = (await WaitForBakeAsync(site, "routes", ring: 1)).GetProperty("step").GetString();
+
+        var found = await viewer.GetAsync("/api/rollouts/routes/difference");
+        var (differences, large) = (found.GetProperty("differences"), found.GetProperty("differences")[0].GetProperty("after"));
+        Assert.Equal((100, true), (differences.GetArrayLength(), found.GetProperty("hasMore").GetBoolean()));
+        Assert.Equal((40_000, JsonValueKind.Null), (large.GetProperty("length").GetInt32(), large.GetProperty("value").ValueKind));
+        (string, string?)[] names = [("routes.ring2", "routes"), ("routes.stable", "routes"), ("routes.ring3", null), ("other", null)];
+        foreach (var (keyspace, staged) in names)
+        {
+            Assert.Equal(staged, (await viewer.GetAsync($"/api/rollouts/{keyspace}/staging")).GetProperty("staged").GetString());
+        }
+
+        Assert.Equal(HttpStatusCode.Forbidden, await OrderAsync(viewer, "abort"));
+        Assert.Equal(HttpStatusCode.BadRequest, await OrderAsync(site, "abort", confirm: "route"));
+        Assert.Equal(HttpStatusCode.NotFound, await OrderAsync(site, "off"));
+        using var row = await site.SendAsync(
+            HttpMethod.Put, "/v1/quicksilver.rollouts/routes/order", """{"kind":"Discard"}""", Site.Change, ("If-None-Match", "*"));
+        Assert.Equal(HttpStatusCode.Forbidden, row.StatusCode);
+
+        // The second one is late, and must not skip the bake of ring 2.
+        Assert.Equal(HttpStatusCode.NoContent, await OrderAsync(site, "next"));
+        Assert.Equal(HttpStatusCode.Conflict, await OrderAsync(site, "next"));
+        step = (await WaitForBakeAsync(site, "routes", ring: 2)).GetProperty("step").GetString();
+        Assert.Equal(HttpStatusCode.NoContent, await OrderAsync(site, "next"));
+        Assert.Equal(HttpStatusCode.Conflict, await OrderAsync(site, "abort"));
+        Assert.Equal("idle", (await viewer.GetAsync("/api/rollouts/routes")).GetProperty("phase").GetString());
+
+        var logged = site.Log.Where(line => line.StartsWith("""{"by":"operator","what":"rollout """, StringComparison.Ordinal))
+            .Select(line => JsonDocument.Parse(line).RootElement)
+            .Select(line => $"{line.GetProperty("what")} {line.GetProperty("outcome")}");
+        Assert.Equal(
+            ["rollout next Committed", "rollout next NotCommitted", "rollout next Committed", "rollout abort NotCommitted"], logged);
+
+        async Task<HttpStatusCode> OrderAsync(Site by, string what, string confirm = "routes")
+        {
+            using var answer = await by.SendAsync(
+                HttpMethod.Post, $"/api/orders/routes/{what}", JsonSerializer.Serialize(new { confirm, step }), Site.Change);
+            return answer.StatusCode;
+        }
+    }
+
+    private Task<Site> EnterAsync(bool mayWrite) => Site.EnterAsync([own.Cluster.Gateway("hub")], mayWrite, new StagedView(["eu", "us"]));
+
+    private async Task StageAsync(string keyspace)
+    {
+        await using var client = own.Cluster.Connect("hub");
+        await client.Catalog.CreateAsync(keyspace, cancellation: Stop);
+        await client.Keyspace(keyspace).PutAsync("tea", "three euros", cancellation: Stop);
+        var run = await own.Cluster.QsAsync("hub", "rollout", "set", keyspace, "--ring", "eu", "--ring", "us", "--quiet", "0");
+        Assert.True(run.ExitCode == 0, run.Errors);
+    }
+
+    private static Task<JsonElement> WaitForBakeAsync(Site site, string keyspace, int ring) => site.GetAsync(
+        $"/api/rollouts/{keyspace}",
+        seen => (seen.GetProperty("phase").GetString(), seen.GetProperty("ring").GetInt32()) == ("baking", ring),
+        $"the bake of ring {ring}");
+
+    /// <summary>As an instance in region eu that was never healthy, and so aborts nothing.</summary>
+    private async Task ReportAsync(string keyspace, string name, string problem)
+    {
+        await own.Cluster.LevelAsync("eu", Stop);
+        var address = $"http://127.0.0.1:{own.Cluster.HttpPort("eu")}/v1/{keyspace}";
+        using var http = new HttpClient();
+        using var events = new StreamReader(await http.GetStreamAsync(new Uri($"{address}?watch"), Stop));
+        var line = await events.ReadLineAsync(Stop);
+        line = line is "" ? await events.ReadLineAsync(Stop) : line;
+        var cursor = JsonDocument.Parse(line!).RootElement.GetProperty("cursor").GetString();
+        using var answer = await http.PostAsJsonAsync(
+            new Uri($"{address}:report"), new { id = "1", name, cursor, healthy = false, problem }, Stop);
+        Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync(Stop));
+    }
+}
