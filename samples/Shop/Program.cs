@@ -11,6 +11,9 @@ builder.AddQuicksilverConfiguration("shop", options => options.Validate<ShopSett
 // Percentages and variants need a user. WithTargeting takes the one who is signed in.
 builder.AddQuicksilverFeatureManagement("shop-flags").WithTargeting();
 
+// A staged rollout takes a change back if a health check with this tag fails after it.
+builder.Services.AddHealthChecks().AddCheck<PriceCheck>("price", tags: ["rollout"]);
+
 // Nothing below knows Quicksilver: options and YARP follow the configuration as they would follow a file.
 builder.Services.Configure<ShopSettings>(builder.Configuration.GetSection("Shop"));
 builder.Services.AddReverseProxy().LoadFromConfig(builder.Configuration.GetSection("ReverseProxy"));

@@ -144,6 +144,9 @@ public sealed class CommandTests
         ["dotnet run --project samples/PublicSuffix -- import"] = "The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again",
         ["dotnet run --project samples/PublicSuffix -- lookup www.example.co.uk --gateway 127.0.0.1:30001"] = "The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again",
         ["dotnet run --project samples/Shop"] = "The_shop_follows_its_settings_its_flag_and_its_route",
+        ["dotnet run --project samples/Shop --no-build -- --urls http://127.0.0.1:5001 "
+            + "--ConnectionStrings:quicksilver=http://127.0.0.1:8082"] =
+            "A_bad_price_stops_at_the_canary_and_its_correction_reaches_both_regions",
         ["infra/image/build.sh registry.example.com/quicksilver:0.3.0"] = "Needs buildah, and takes a minute.",
         ["kubectl apply -k infra/kubernetes/namespace"] =
             "Nodes_have_known_settings_and_certificates_for_all_pods_and_their_names",
