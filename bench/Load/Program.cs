@@ -26,6 +26,7 @@ var root = new RootCommand("Loads a running Quicksilver cluster from a process o
     scenario, gateways, certificate, observers, concurrency, clients, keys, zipf, single, keyBytes, valueBytes, batch, putShare, seconds, warmup, rate, keyspace, seed, json,
 };
 root.Subcommands.Add(Watches.CreateCommand());
+root.Subcommands.Add(Rollouts.CreateCommand());
 root.Subcommands.Add(Reporters.CreateCommand());
 root.SetAction(async (parsed, stop) =>
 {

@@ -206,6 +206,7 @@ public sealed class CommandTests
         ["bench/plan.sh"] = "Measures for a minute, and nothing else may run meanwhile.",
         ["bench/sizes.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/watches.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
+        ["bench/rollouts.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/shards.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/copies.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["dotnet run -c Release --project bench/Load -- --help"] = "Lists for a person what can be measured.",
