@@ -78,7 +78,10 @@ internal static class RolloutCommands
         {
             var name = parsed.GetRequiredValue(keyspace);
             await ReadAsync(run, name);
-            return await OrderAsync(run, name, new(kind));
+
+            // The state after a resume is "no rollout is running" for a moment, which would mislead.
+            var done = kind == OrderKind.Resume ? $"resumed {name}; follow it with 'qs rollout wait {name}'" : null;
+            return await OrderAsync(run, name, new(kind), done);
         });
     }
 
