@@ -245,6 +245,11 @@ public static class QsCommand
             message += FormattableString.Invariant($" To wait longer than {invocation.Deadline.TotalSeconds:0.###} s, set --timeout.");
         }
 
+        if (e.Code == QuicksilverErrorCode.KeyspaceNotFound && invocation.Credentials is not null)
+        {
+            message += " A keyspace in which these credentials have no right also appears not to exist.";
+        }
+
         if (e.OperationId is not { } id)
         {
             Complain(invocation, message);

@@ -92,6 +92,12 @@ internal static class ApplyCommands
             throw new ArgumentException("The path is empty. Name a file or a directory.");
         }
 
+        if (request.Input.Into is [.., var last] prefix && char.IsLetterOrDigit(last))
+        {
+            throw new ArgumentException(
+                $"--into '{prefix}' would also cover keys such as '{prefix}-eu/a', and delete them. End it with a separator, such as '/'.");
+        }
+
         if (request.Owner.Length is 0 or > MaxOwnerLength
             || !request.Owner.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or '/'))
         {

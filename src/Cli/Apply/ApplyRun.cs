@@ -105,6 +105,20 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             [.. plan.Steps.Where(step => step.Action == action)
                 .Select(step => $"'{step.Key}' {step.Reason}, at revision {step.Revision}.")];
 
+        if (await new RolloutClient(run.Client).FindAsync(request.Keyspace, ReadOptions.Session, run.Cancellation) is var (staged, state))
+        {
+            var next = RolloutNames.Next(staged);
+            if (request.Keyspace != next && transactions > 0)
+            {
+                return new(ExitCodes.Guarded, "refused", [$"keyspace '{staged}' is staged."], $"Use '{next}' instead.");
+            }
+
+            if (state.Phase == RolloutPhase.Held)
+            {
+                run.Warn($"'{staged}' is held, so no change is rolled out until 'qs rollout resume {staged}'.");
+            }
+        }
+
         if (ReasonsOf(ApplyAction.Conflict) is [_, ..] conflicts)
         {
             return new(

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.Import;
 using Quicksilver.Cli.Ndjson;
+using Quicksilver.Client;
 using Quicksilver.Flags;
 using Quicksilver.Model;
 
@@ -142,7 +143,8 @@ internal sealed class DesiredKeys(InputOptions options)
     {
         null => null,
         { IsExcerpt: true } => "it is output of 'qs scan' or 'qs watch', which may lack keys. Keep only key and value",
-        { Metadata.Length: > 0 } => "it has metadata, but the metadata of an applied key is its owner's mark. Remove it",
+        { Metadata.Length: > 0 } when ApplyMark.Read(record.Metadata) is null =>
+            "it has metadata, but the metadata of an applied key is its owner's mark. Remove it",
         { Expires: not null } => "it has an expiry, but an applied key stays until it leaves the file. Remove the expiry",
         _ when Values.ContainsKey(record.Key) => $"the key '{record.Key}' is in the file twice. Remove one",
         _ when Values.Count == InputFiles.MaxKeys => $"the file has more than {InputFiles.MaxKeys} keys. Apply one prefix at a time",

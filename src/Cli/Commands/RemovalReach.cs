@@ -8,14 +8,6 @@ namespace Quicksilver.Cli.Commands;
 /// <summary>Names the nodes at which a committed removal of access is not known to be in force. It never changes the exit code.</summary>
 internal static class RemovalReach
 {
-    /// <summary>Most warnings about single nodes: a cluster can have hundreds.</summary>
-    private const int MaxNamed = 10;
-
-    /// <summary>The time in which a connected node enforces a removal.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
-
-    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(200);
-
     /// <summary>Waits until the connected nodes enforce it, and warns of all others.</summary>
     /// <param name="revision">Of the removal, in the history of the command's session.</param>
     /// <param name="isCertificate">True for a revoked certificate.</param>
@@ -28,18 +20,11 @@ internal static class RemovalReach
             return;
         }
 
-        var (removal, start) = (run.Client.Session!.Value.Position with { Revision = revision }, TimeProvider.System.GetTimestamp());
+        var removal = run.Client.Session!.Value.Position with { Revision = revision };
         try
         {
-            await foreach (var inspection in run.Inspector.WatchStatusAsync(Period, run.Cancellation))
-            {
-                var behind = inspection.Nodes.Where(node => !Enforces(node, removal, isCertificate)).ToList();
-                if (!behind.Exists(MayCatchUp) || TimeProvider.System.GetElapsedTime(start) >= Patience)
-                {
-                    Warn(run, inspection, behind);
-                    return;
-                }
-            }
+            var (inspection, behind) = await NodeReach.WaitAsync(run, node => !Enforces(node, removal, isCertificate), MayCatchUp);
+            Warn(run, inspection, behind);
         }
         catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
         {
@@ -77,14 +62,14 @@ internal static class RemovalReach
             .. inspection.Findings.Where(problem => problem is { Level: HealthLevel.Silent, Region: not null, Node: null })
                 .Select(problem => $"region {problem.Region} was not reached, and may still accept what was removed. {Learns}"),
         ];
-        foreach (var warning in warnings.Take(MaxNamed))
+        foreach (var warning in warnings.Take(NodeReach.MaxNamed))
         {
             run.Warn(warning);
         }
 
-        if (warnings.Count > MaxNamed)
+        if (warnings.Count > NodeReach.MaxNamed)
         {
-            run.Warn($"{warnings.Count - MaxNamed} more nodes or regions may still accept it. See qs status.");
+            run.Warn($"{warnings.Count - NodeReach.MaxNamed} more nodes or regions may still accept it. See qs status.");
         }
     }
 }

@@ -80,9 +80,33 @@ internal static class RolloutCommands
             await ReadAsync(run, name);
 
             // The state after a resume is "no rollout is running" for a moment, which would mislead.
-            var done = kind == OrderKind.Resume ? $"resumed {name}; follow it with 'qs rollout wait {name}'" : null;
+            var done = kind switch
+            {
+                OrderKind.Resume => $"{name} is not held; follow it with 'qs rollout wait {name}'",
+                OrderKind.Discard => await DescribeDiscardAsync(run, name),
+                _ => null,
+            };
             return await OrderAsync(run, name, new(kind), done);
         });
+    }
+
+    private static async Task<string> DescribeDiscardAsync(Invocation run, string name)
+    {
+        const int MaxNamed = 10;
+        var next = RolloutNames.Next(name);
+        var audit = $"'qs audit {next}' has the revisions for 'qs undo'";
+        try
+        {
+            var keys = await new RolloutClient(run.Client).CompareAsync(RolloutNames.Stable(name), next, run.Cancellation)
+                .Select(difference => difference.Key).Take(MaxNamed + 1).ToListAsync(run.Cancellation);
+            var named = string.Join(", ", keys.Take(MaxNamed)) + (keys.Count > MaxNamed ? " and more keys" : "");
+            return keys.Count == 0 ? $"{next} and all rings are as the stable copy" : $"discarded the changes of {named}; {audit}";
+        }
+        catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.KeyspaceNotFound or QuicksilverErrorCode.AccessDenied)
+        {
+            // To steer takes no right to read the stable copy.
+            return $"discarded the changes of {next}; {audit}";
+        }
     }
 
     private static Command Next(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
@@ -140,6 +164,11 @@ internal static class RolloutCommands
         }
 
         RolloutReports.Write(run, name, state, done);
+        if (order.Kind is OrderKind.Abort or OrderKind.Discard or OrderKind.Push)
+        {
+            await RingReach.ReportAsync(run, name, ReadOptions.Linearizable);
+        }
+
         return ExitCodes.Ok;
     }
 }

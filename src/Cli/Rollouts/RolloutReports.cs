@@ -28,6 +28,7 @@ internal static class RolloutReports
                 if (!run.Json)
                 {
                     WriteRings(run, name, state);
+                    await RingReach.ReportAsync(run, name, ReadOptions.Session);
                 }
 
                 return ExitCodes.Ok;
@@ -72,10 +73,17 @@ internal static class RolloutReports
         await rollouts.ReadAsync(name, ReadOptions.Linearizable, run.Cancellation);
         var written = run.Client.Session!.Value.Position.Revision.Value;
         string? said = null;
+        RingStep? compared = null;
         while (true)
         {
             await foreach (var state in rollouts.FollowAsync(name, run.Cancellation))
             {
+                if (state.Source < written && state.Steps is [{ Revision: > 0 } first, ..] && first != compared)
+                {
+                    compared = first;
+                    written = await HasAllWritesAsync(first) ? state.Source : written;
+                }
+
                 switch (state.Phase)
                 {
                     case RolloutPhase.Off:
@@ -85,7 +93,9 @@ internal static class RolloutReports
                         return ExitCodes.ConditionFailed;
                     case var _ when state.Finished >= written:
                     case RolloutPhase.Idle when !await DiffersAsync():
-                        Write(run, name, state, $"all rings of {name} have the change");
+                        Write(run, name, state, state.Finished >= written
+                            ? $"all rings of {name} have the change"
+                            : $"all rings of {name} are as {RolloutNames.Next(name)}");
                         return ExitCodes.Ok;
                     case RolloutPhase.Held:
                         await run.Errors.WriteLineAsync($"qs: Keyspace '{name}' is {RolloutWords.Describe(state)}. {RolloutWords.AdviceFor(name)}");
@@ -96,6 +106,11 @@ internal static class RolloutReports
                 await (text == said ? Task.CompletedTask : run.Errors.WriteLineAsync($"qs: {name}: {said = text}"));
             }
         }
+
+        // True if a rollout that began before this command has all that is written. Then later writes are not waited for.
+        async Task<bool> HasAllWritesAsync(RingStep first) =>
+            !await rollouts.CompareAsync(RolloutNames.Ring(name, 1), RolloutNames.Next(name), run.Cancellation).AnyAsync(run.Cancellation)
+            && (await rollouts.ReadAsync(name, ReadOptions.Linearizable, run.Cancellation)).Steps is [var still, ..] && still == first;
 
         ValueTask<bool> DiffersAsync() =>
             rollouts.CompareAsync(RolloutNames.Stable(name), RolloutNames.Next(name), run.Cancellation).AnyAsync(run.Cancellation);

@@ -72,7 +72,9 @@ internal static class StagingCheck
             bool Writes(AccessRule rule, string keyspace) => rule.Grants.Any(grant => grant.Right == AccessRight.Write && grant.IsFor(keyspace));
             if (AccessRule.TryParse(row.Entry.Value.Span, out var rule, out _) && Writes(rule, name) && !Writes(rule, next))
             {
-                run.Warn($"{row.Key} may write '{name}', but not '{next}'. Give it that right with 'qs access grant'.");
+                var principal = $"{row.Key}".Split('/', 2)[^1];
+                run.Warn($"{principal} may write '{name}', but not '{next}'. For all keys and for 'qs rollout wait', run "
+                    + $"'qs access grant {principal} --read {next} --write {next} --read {RolloutNames.Keyspace}'.");
             }
         }
     }

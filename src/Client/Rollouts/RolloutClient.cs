@@ -46,6 +46,22 @@ internal sealed class RolloutClient(IQuicksilverClient client)
         return row is not null && RolloutState.Read(row.Value.Span) is { Phase: not RolloutPhase.Off } state ? state : throw NotStaged(name);
     }
 
+    /// <summary>The rollout that a keyspace belongs to; null if there is none, or the caller has no right to know.</summary>
+    public async Task<(string Name, RolloutState State)?> FindAsync(string keyspace, ReadOptions options, CancellationToken cancellation)
+    {
+        var ring = RolloutNames.AsRing(keyspace);
+        var name = RolloutNames.AsNext(keyspace) ?? RolloutNames.AsStable(keyspace) ?? ring?.Staged ?? keyspace;
+        try
+        {
+            var state = await ReadAsync(name, options, cancellation).ConfigureAwait(false);
+            return ring?.Number > state.Plan!.Rings.Count ? null : (name, state);
+        }
+        catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.KeyspaceNotFound or QuicksilverErrorCode.AccessDenied)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Returns when the hub has carried the order out, or has refused it: see <see cref="RolloutState.Refusal"/>.</summary>
     public async Task<RolloutState> OrderAsync(string name, RolloutOrder order, CancellationToken cancellation)
     {

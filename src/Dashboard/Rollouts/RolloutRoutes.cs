@@ -34,7 +34,7 @@ internal sealed class RolloutRoutes(ClusterClients clients)
         {
             null => Describe(name, await rollouts.ReadAsync(name, ReadOptions.Eventual, cancellation).ConfigureAwait(false)),
             "difference" => await CompareAsync(rollouts, name, cancellation).ConfigureAwait(false),
-            "staging" => new { Staged = await FindStagedAsync(rollouts, name, cancellation).ConfigureAwait(false) },
+            "staging" => new { Staged = (await rollouts.FindAsync(name, ReadOptions.Eventual, cancellation).ConfigureAwait(false))?.Name },
             _ => null,
         };
     }
@@ -75,20 +75,4 @@ internal sealed class RolloutRoutes(ClusterClients clients)
 
     private static Side? SideOf(Entry? entry) =>
         entry is null ? null : new(entry.Length, entry.IsLeftOut || entry.Length > MaxShownBytes ? null : entry.Value.ToArray());
-
-    /// <summary>The staged keyspace that a name belongs to; null if there is none.</summary>
-    private static async Task<string?> FindStagedAsync(RolloutClient rollouts, string name, CancellationToken cancellation)
-    {
-        var ring = RolloutNames.AsRing(name);
-        var staged = RolloutNames.AsNext(name) ?? RolloutNames.AsStable(name) ?? ring?.Staged ?? name;
-        try
-        {
-            var state = await rollouts.ReadAsync(staged, ReadOptions.Eventual, cancellation).ConfigureAwait(false);
-            return ring?.Number > state.Plan!.Rings.Count ? null : staged;
-        }
-        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound)
-        {
-            return null;
-        }
-    }
 }

@@ -61,7 +61,8 @@ internal sealed class RolloutJudge(ApplyBatch batch)
     /// <summary>Null if a keyspace may be deleted.</summary>
     public CommitOutcome? JudgeDrop(KeyspaceName name) =>
         (name == RolloutPolicy.Keyspace ? Current.Staged.MinBy(one => one.Name, StringComparer.Ordinal) : Current.Find(name.Value)) is { } staged
-            ? CommitOutcome.Guarded($"Keyspace '{staged.Name}' is staged, and needs '{name}'. Run 'qs rollout off {staged.Name}' first")
+            ? CommitOutcome.Guarded(
+                $"Keyspace '{staged.Name}' is staged, so '{name}' cannot be deleted. Run 'qs rollout off {staged.Name}' first")
             : null;
 
     /// <summary>The content of an order is not read here: the leader refuses one that it does not understand.</summary>

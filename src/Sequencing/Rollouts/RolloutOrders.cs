@@ -15,7 +15,7 @@ internal static class RolloutOrders
             { Kind: OrderKind.Set, Plan: var plan } => plan is null ? "The order has no rings." : plan.Problem() ?? RefusalOfSet(name, plan, facts),
             _ when state.Phase == RolloutPhase.Off => $"Keyspace '{name}' is not staged. See 'qs rollout set'.",
             { Kind: OrderKind.Abort } when state.Phase == RolloutPhase.Idle && facts.NextSequence == state.NextSequence =>
-                $"No rollout of '{name}' is running: its last change has passed all rings. Undo that in '{RolloutNames.Next(name)}', "
+                $"No rollout of '{name}' is running. Undo a change that has passed all rings in '{RolloutNames.Next(name)}', "
                 + $"and run 'qs rollout push {name} KEY' if it cannot wait.",
             { Kind: OrderKind.Off } when state.Ring > 0 => Running(name),
             { Kind: OrderKind.Next, InParts: true } when state.Phase == RolloutPhase.Held => null,

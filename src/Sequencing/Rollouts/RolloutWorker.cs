@@ -20,7 +20,7 @@ internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condi
                 return new($"Key '{key}' of '{check.Keyspace}' has a time to live, which its copies cannot have. Put it again without one.");
             case RolloutWork.RequireEqual check when Between(view, check.Keyspace, check.Other).Read(maxCount: 1).Count > 0:
                 return new($"'{check.Keyspace}' has changes that are not rolled out. "
-                    + $"Run 'qs rollout wait {check.Other}' or 'qs rollout discard {check.Other}' first.");
+                    + $"Let them pass all rings (see 'qs rollout status {check.Other}'), or run 'qs rollout discard {check.Other}'.");
             case RolloutWork.Create create when view.FindKeyspace(KeyspaceName.Parse(create.Keyspace)) is null:
                 await writer.CreateAsync(create.Keyspace, Find(view, create.Like).Settings, cancellation).ConfigureAwait(false);
                 break;

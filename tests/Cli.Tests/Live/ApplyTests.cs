@@ -173,7 +173,21 @@ public sealed class ApplyTests(LiveNode node) : IAsyncLifetime
         await QsAsync(0, "apply", Files("a=1"), "--owner", "one", "--into", "p/");
         var taken = await QsAsync(ExitCodes.Error, "apply", Files("a=2"), "--owner", "two", "--into", "p/", "--overwrite-drift");
         Assert.Contains("'p/a' belongs to owner 'one'", taken.Errors, StringComparison.Ordinal);
+        var unended = await QsAsync(ExitCodes.Usage, "apply", Files("a=1"), "--into", "p");
+        Assert.Contains("separator", unended.Errors, StringComparison.Ordinal);
         Assert.Equal("outside=1 p/a=1 p/c=2", await KeysAsync());
+    }
+
+    [Fact]
+    public async Task An_export_of_applied_keys_can_be_applied()
+    {
+        var export = Path.Combine(_directory.Path, "export.ndjson");
+        await QsAsync(0, "apply", Files("a=1"), "--owner", "one", "--into", "dev/");
+        await QsAsync(0, "export", export, "--prefix", "dev/");
+        await QsAsync(0, "apply", export, "--owner", "two", "--into", "test/");
+        var copy = await Keyspace.ScanAsync(new() { Prefix = "test/"u8.ToArray(), Read = ReadOptions.Linearizable }, Stop)
+            .SingleAsync(Stop);
+        Assert.Equal(("1", "two"), (copy.Entry.Text, ApplyMark.Read(copy.Entry.Metadata.Span)?.Owner));
     }
 
     [Fact]

@@ -92,6 +92,9 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         await StageAsync("shop");
         await RefusedAsync(ExitCodes.Guarded, "write to 'shop.next'", "put", "shop", "price", "0", "--override-guard");
         await RefusedAsync(ExitCodes.Guarded, "write to 'shop.next'", "flag", "on", "shop", "sale");
+        using var files = new TempDirectory();
+        await File.WriteAllTextAsync(Path.Combine(files.Path, "title"), "Shop", Stop);
+        await RefusedAsync(ExitCodes.Guarded, "Use 'shop.next'", "plan", "shop", files.Path);
         await RefusedAsync(ExitCodes.Guarded, "not-empty", "put", "shop.next", "price", "");
 
         await QsAsync("put", "shop.next", "price", "-1");
@@ -103,7 +106,10 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         Assert.Equal("no no no no", await CopiesAsync("shop", "open"));
         await RefusedAsync(ExitCodes.NotFound, "No copy of 'shop' has the key 'opn'", "rollout", "push", "shop", "opn");
 
-        await QsAsync("rollout", "abort", "shop");
+        await QsAsync("replication", "pause", "--region", "eu", "--for", "5m");
+        var aborted = await Cluster.QsAsync("hub", "rollout", "abort", "shop");
+        await QsAsync("replication", "resume", "--region", "eu");
+        Assert.Matches(@"older values of 'shop': eu\S* \(paused", aborted.Errors);
         Assert.Equal("10 10 10 10", await CopiesAsync("shop", "price"));
         Assert.Equal("no no no no", await CopiesAsync("shop", "open"));
         Assert.Contains("held, because it was aborted", await QsAsync("rollout", "status", "shop"), StringComparison.Ordinal);
@@ -112,9 +118,37 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
 
         await QsAsync("rollout", "resume", "shop");
         await BakingAsync("shop", 1);
-        await QsAsync("rollout", "discard", "shop");
+        Assert.StartsWith("discarded the changes of price;", await QsAsync("rollout", "discard", "shop"), StringComparison.Ordinal);
         Assert.Equal("10 10 10 10", await CopiesAsync("shop", "price"));
         Assert.Equal("10\n", await QsAsync("get", "shop.next", "price"));
+    }
+
+    [Fact]
+    public async Task Wait_ends_with_the_rollout_of_what_was_written_before_it()
+    {
+        await QsAsync("keyspace", "create", "two");
+        await QsAsync("rollout", "set", "two", "--ring", "eu", "--quiet", "0");
+        await QsAsync("put", "two.next", "a", "first");
+        await BakingAsync("two", 1);
+
+        // Its first line of progress shows that it has started.
+        using var errors = new FirstLine();
+        var waiting = QsCommand.RunAsync(
+            ["rollout", "wait", "two", "--gateway", Cluster.Gateway("hub"), "--timeout", "60"], Stream.Null, errors);
+        await errors.Written.WaitAsync(Eventually.Deadline, Stop);
+        await QsAsync("put", "two.next", "a", "second");
+        await QsAsync("rollout", "next", "two");
+        Assert.Equal(ExitCodes.Ok, await waiting.WaitAsync(Eventually.Deadline, Stop));
+        Assert.Equal("first\n", await QsAsync("get", "two.stable", "a"));
+    }
+
+    private sealed class FirstLine : StringWriter
+    {
+        private readonly TaskCompletionSource _written = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task Written => _written.Task;
+
+        public override void Write(string? value) => _written.TrySetResult();
     }
 
     [Fact]
