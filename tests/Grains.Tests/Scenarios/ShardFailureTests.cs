@@ -35,6 +35,16 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
     private static async Task AssertReadsAsync(IKeyspace keyspace, string[] keys, string version = "first") =>
         Assert.Equal(keys.Select(key => ValueOf(key, version)), (await keyspace.GetManyAsync([.. keys.Select(key => (Key)key)], cancellation: Stop)).Select(entry => entry?.Text));
 
+    /// <summary>After an outage of more than a second, reads fail at once until the link to the source has reconnected.</summary>
+    private static async Task AssertReadsAgainAsync(IKeyspace keyspace, string key)
+    {
+        await Eventually.TrueAsync(
+            async () => await Record.ExceptionAsync(() => keyspace.GetAsync(key, cancellation: Stop).AsTask())
+                is not QuicksilverException { Code: QuicksilverErrorCode.Unavailable },
+            "a source of the value", Stop);
+        await AssertReadsAsync(keyspace, [key]);
+    }
+
     /// <summary>Reads all keys, and leaves the cache of the edge empty.</summary>
     private async Task AssertScansAsync(IKeyspace keyspace, string[] changed)
     {
@@ -76,7 +86,7 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
 
         sharded.CutOff();
         await Cluster.StartAsync("eu-2", Stop);
-        await AssertReadsAsync(keyspace, ofBoth[^1..]);
+        await AssertReadsAgainAsync(keyspace, ofBoth[^1]);
         await AssertUnavailableAsync(async () => await keyspace.GetAsync(missed[0], Briefly, Stop), "The key exists");
         await AssertUnavailableAsync(async () => await keyspace.GetAsync(missed[1], ReadOptions.Eventual with { Deadline = Briefly.Deadline }, Stop), "The key exists");
         await AssertUnavailableAsync(async () => await keyspace.ScanPageAsync(new() { Read = Briefly }, default, Stop), "The key exists");
@@ -146,7 +156,7 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
     {
         sharded.Reconnect();
         var before = sharded.CountsOf(Edge).Sources.Upstream;
-        await AssertReadsAsync(keyspace, orphans[..1]);
+        await AssertReadsAgainAsync(keyspace, orphans[0]);
         Assert.True(sharded.CountsOf(Edge).Sources.Upstream > before);
 
         // More misses than a client has calls in flight, before the hits and between them.
