@@ -36,6 +36,8 @@ public sealed class ApplyKillTests
             await using (var qs = cluster.StartQs("eu-0", apply))
             {
                 await qs.WaitForOutputAsync(LinesOf(round)[^1].Split('=')[0], Stop);
+
+                // Not a wait for anything: it moves the kill through the commit, and any moment must give all or nothing.
                 await Task.Delay(round / 2 % 5 * 40, Stop);
                 await (killsLeader ? cluster.Nodes.KillAsync(leader, Stop) : qs.KillAsync(Stop));
                 await qs.WaitAsync(Stop);
