@@ -59,6 +59,7 @@ internal sealed partial class GatewayConnection(
         builder.Services.Replace(ServiceDescriptor.Singleton<IHostLifetime, OwnedHostLifetime>());
         builder.Services.AddSingleton<ILoggerFactory>(new NestedHostLoggers(loggers));
         builder.Services.TryAddSingleton(time);
+        SharedSerializer.OfClients.AddTo(builder.Services);
 
         // What the gateway calls itself, where it says so; the connection goes where the answer came from.
         var name = hello.Gateways is [var own, ..] && IPEndPoint.TryParse(own, out var parsed) ? parsed : endpoint;

@@ -84,6 +84,7 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
         builder.Services.AddSingleton(Answers.Commits);
         builder.Services.AddSingleton(Answers.Calls);
         _engines.AddTo(builder.Services);
+        SharedSerializer.OfSilos.AddTo(builder.Services);
         builder.UseOrleans(Configure);
         return builder.Build();
     }
