@@ -78,12 +78,13 @@ internal sealed class StartingServer : IAsyncDisposable
         app.MapGrpcService<GrpcHealth>();
         try
         {
-            await app.StartAsync(_end.Token);
+            // Not cancelled when the node is faster: the host would log that as an error.
+            await app.StartAsync(CancellationToken.None);
             return app;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // The node itself says what is wrong with the port, or has taken it over.
+            // The node itself says what is wrong with the port.
             await app.DisposeAsync();
             return null;
         }
