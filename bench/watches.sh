@@ -3,7 +3,7 @@
 # beside puts that they do not follow, the time until all have a put, and its memory.
 #   bench/watches.sh [--no-build] [--node FILE] [--cells equal-5000x5,prefix-5000,principal-500] [--keys 10] [--puts 7] [--unrelated 20]
 # --node adds the executable of another published node, in a cluster of its own; the two take turns.
-# --reports measures the CPU for the reports of 5,000 and 500 readers instead.
+# --reports measures the CPU for the reports of 5,000 readers instead.
 set -euo pipefail
 nodes=(artifacts/peers/node/Quicksilver.Orleans.Silo) options=() build=1 what=watches
 while [ $# -gt 0 ]; do

@@ -83,6 +83,18 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
         Assert.Equal("no instance has reported\n", await node.QsAsync("readers", "shop"));
     }
 
+    [Fact]
+    public void Instances_report_at_common_ticks_and_within_their_period()
+    {
+        var (period, start) = (TimeSpan.FromSeconds(10), DateTimeOffset.UnixEpoch);
+        var reports = Enumerable.Range(0, 250).Select(i => start.AddMilliseconds(i))
+            .Select(now => (Now: now, Delay: StateReporter.NextAfter(period, now))).ToList();
+        Assert.All(reports, report => Assert.InRange(report.Delay, period * 0.875, period));
+        Assert.Equal(
+            [9_000, 9_250, 9_500, 9_750, 10_000],
+            reports.Select(report => (report.Now + report.Delay).ToUnixTimeMilliseconds()).Distinct().Order());
+    }
+
     /// <summary>A watch of other keys delivers its progress after 3 s.</summary>
     [Fact(Explicit = true)]
     public async Task Reported_revision_advances_with_a_change_of_other_keys()

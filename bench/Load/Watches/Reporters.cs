@@ -4,13 +4,18 @@ using System.Text.Json.Nodes;
 
 namespace Quicksilver.Load;
 
-/// <summary>Measures the CPU of a node to which many readers of a ring report, each every 10 s over a connection of its own.</summary>
+/// <summary>
+/// Measures the CPU of a node to which many readers of a ring report, each every 10 s over a connection of its own. As those of the
+/// packages, they report at ticks of their clocks, which differ by up to 10 ms.
+/// </summary>
 internal static class Reporters
 {
     private const string Keyspace = "v1/bench-readers.ring1";
 
-    /// <summary>They open the connections, and let a node that has just started compile its code.</summary>
-    private const int WarmUpPeriods = 4;
+    private const int MaxSkewMilliseconds = 10;
+
+    /// <summary>Short ones, which open the connections, and let a node that has just started compile its code.</summary>
+    private const int WarmUpPeriods = 30;
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
 
@@ -18,8 +23,9 @@ internal static class Reporters
     {
         var url = new Option<string>("--url") { Description = "The node's HTTP port.", DefaultValueFactory = _ => "http://127.0.0.1:8081" };
         var pid = new Option<int>("--pid") { Description = "Process of the node.", Required = true };
-        var counts = new Option<int[]>("--readers") { Description = "One for each round.", DefaultValueFactory = _ => [5_000, 500, 0] };
-        var command = new Command("reports", "Lets many readers report to a node, and prints its CPU.") { url, pid, counts };
+        var counts = new Option<int[]>("--readers") { Description = "One for each round.", DefaultValueFactory = _ => [5_000, 0] };
+        var ticks = new Option<int>("--ticks") { Description = "In a period; 10000 spreads the reports.", DefaultValueFactory = _ => 40 };
+        var command = new Command("reports", "Lets many readers report to a node, and prints its CPU.") { url, pid, counts, ticks };
         command.SetAction(async (parsed, stop) =>
         {
             var node = new Uri(parsed.GetRequiredValue(url));
@@ -35,15 +41,18 @@ internal static class Reporters
             foreach (var count in parsed.GetRequiredValue(counts))
             {
                 var readers = Enumerable.Range(0, count).Select(_ => Connect(node)).ToList();
+                Task RunPeriodAsync(TimeSpan period) => ReportAsync(readers, cursor, period, parsed.GetValue(ticks), stop);
 
                 for (var i = 0; i < WarmUpPeriods; i++)
                 {
-                    await RunPeriodAsync(readers, cursor, stop);
+                    await RunPeriodAsync(Period / 10);
                 }
 
+                await RunPeriodAsync(Period);
                 process.Refresh();
                 var (used, began) = (process.TotalProcessorTime, TimeProvider.System.GetTimestamp());
-                await RunPeriodAsync(readers, cursor, stop);
+                await RunPeriodAsync(Period);
+                await RunPeriodAsync(Period);
                 process.Refresh();
                 var share = (process.TotalProcessorTime - used) / TimeProvider.System.GetElapsedTime(began);
                 Console.WriteLine($"{count,5} readers  CPU {100 * share,4:f1} %  {process.WorkingSet64 >> 20} MiB");
@@ -56,12 +65,12 @@ internal static class Reporters
     private static HttpClient Connect(Uri node) =>
         new(new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 }) { BaseAddress = node };
 
-    private static Task RunPeriodAsync(List<HttpClient> readers, string cursor, CancellationToken stop) => Task.WhenAll(
-        readers.Select(async (reader, i) =>
+    private static Task ReportAsync(List<HttpClient> readers, string cursor, TimeSpan period, int ticks, CancellationToken stop) =>
+        Task.WhenAll(readers.Select(async (reader, i) =>
         {
-            await Task.Delay(Period * i / readers.Count, stop);
+            await Task.Delay((period * (i * ticks / readers.Count) / ticks) + TimeSpan.FromMilliseconds(i % MaxSkewMilliseconds), stop);
             using var body = new StringContent($$"""{"id":"{{i:x32}}","name":"Shop@web-{{i}}","cursor":"{{cursor}}","healthy":true}""");
             using var response = await reader.PostAsync($"{Keyspace}:report", body, stop);
             response.EnsureSuccessStatusCode();
-        }).Append(Task.Delay(Period, stop)));
+        }).Append(Task.Delay(period, stop)));
 }

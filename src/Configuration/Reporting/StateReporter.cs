@@ -12,6 +12,7 @@ namespace Quicksilver.Configuration;
 internal sealed class StateReporter(SourcePlan plan)
 {
     private const int MaxTextLength = 300;
+    private const int TicksPerPeriod = 40;
 
     private static readonly TimeSpan s_requestLimit = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_stopLimit = TimeSpan.FromSeconds(2);
@@ -131,8 +132,17 @@ internal sealed class StateReporter(SourcePlan plan)
         var isFirstUnhealthy = _wasHealthy && state.Problem is not null;
         _wasHealthy = state.Problem is null;
 
-        // Spread, because a change makes all instances report at the same time.
-        return (period / 10, isFirstUnhealthy ? period / 5 : period * (RandomNumberGenerator.GetInt32(900, 1_001) / 1_000.0));
+        return (period / 10, isFirstUnhealthy ? period / 5 : NextAfter(period, plan.Time.GetUtcNow()));
+    }
+
+    /// <summary>
+    /// Between 0.875 and 1 period. It is random, because a change makes all instances report at the same time. It ends at a tick that all
+    /// instances share, because a node spends more on waking up for each report than on the report.
+    /// </summary>
+    internal static TimeSpan NextAfter(TimeSpan period, DateTimeOffset now)
+    {
+        var tick = Math.Max(1, period.Ticks / TicksPerPeriod);
+        return new((tick * RandomNumberGenerator.GetInt32(TicksPerPeriod * 9 / 10, TicksPerPeriod + 1)) - (now.UtcTicks % tick));
     }
 
     /// <summary>Returns the failure, or null. A stop does not cancel it: a late report would undo the shutdown.</summary>
