@@ -1,4 +1,3 @@
-using System.Text;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -33,17 +32,19 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
     /// <summary>Of a rejection; standard output has all keys.</summary>
     private const int MaxReasons = 20;
 
+    /// <summary>With so many, the stored keys are loaded while the files are read.</summary>
+    private const int ManyFiles = 500;
+
     private sealed record Rejection(int ExitCode, string Outcome, List<string> Reasons, string Advice);
 
     public async Task<int> RunAsync()
     {
-        if (await ReadAsync() is not { } desired)
+        if (await ReadAndLoadAsync() is not var (desired, stored))
         {
             return ExitCodes.Error;
         }
 
         var keyspace = run.Client.Keyspace(request.Keyspace);
-        var stored = await StoredKeys.LoadAsync(run, keyspace, Encoding.UTF8.GetBytes(request.Input.Into), request.Owner, desired);
         var plan = ApplyPlanner.Plan(desired, stored, request.Owner, request.OverwritesDrift);
         var printer = new PlanPrinter(run, plan, request.IsKeysOnly);
         var writer = new PlanWriter(plan, request.Note);
@@ -65,8 +66,31 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         return request.IsCheck && plan.Steps.Count > 0 ? ExitCodes.Differs : ExitCodes.Ok;
     }
 
-    /// <summary>Null after it has reported bad input.</summary>
-    private async Task<Dictionary<Key, byte[]>?> ReadAsync()
+    /// <summary>Null after it has reported bad input, which comes before any error of the cluster.</summary>
+    private async Task<(Dictionary<Key, byte[]>, StoredKeys)?> ReadAndLoadAsync()
+    {
+        var isLong = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var reading = Task.Run(() => ReadAsync(isLong));
+        if (await Task.WhenAny(isLong.Task, reading) == reading && await reading is null)
+        {
+            return null;
+        }
+
+        using var needless = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
+        var loading = StoredKeys.LoadAsync(run, request, reading, needless.Token);
+        try
+        {
+            return await reading is { } desired ? (desired, await loading) : null;
+        }
+        finally
+        {
+            await needless.CancelAsync();
+            await ((Task)loading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <param name="isLong">Completed if there are many files.</param>
+    private async Task<Dictionary<Key, byte[]>?> ReadAsync(TaskCompletionSource isLong)
     {
         var desired = new DesiredKeys(request.Input);
         try
@@ -75,6 +99,11 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             if (files.IsDirectory ? request.Input.Format is not null : request.Input.IsRaw)
             {
                 throw new ArgumentException("--format is for one file with many keys, and --raw for a directory with one file per key.");
+            }
+
+            if (files.Files.Count >= ManyFiles)
+            {
+                isLong.SetResult();
             }
 
             await desired.ReadAsync(files, run.Cancellation);

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Text;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -14,30 +15,36 @@ internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries
     /// <summary>Of a key of the owner that is not as in the files.</summary>
     public string HashOf(Key key) => Entries[key] is { IsLeftOut: false } entry ? ApplyMark.HashOf(entry.Value.Span) : _largeHashes[key];
 
+    /// <param name="reading">The keys of the files; null for bad input. Until it ends, only keys of the owner are loaded.</param>
     public static async Task<StoredKeys> LoadAsync(
-        Invocation run, IKeyspace keyspace, byte[] prefix, string owner, Dictionary<Key, byte[]> desired)
+        Invocation run, ApplyRequest request, Task<Dictionary<Key, byte[]>?> reading, CancellationToken cancellation)
     {
-        // A read barrier for the session: a region that lags would hide drift, or report that there is nothing to do.
-        await keyspace.ScanKeysAsync(new() { Prefix = prefix, PageSize = 1, Read = ReadOptions.Linearizable }).AnyAsync(run.Cancellation);
+        var (keyspace, prefix) = (run.Client.Keyspace(request.Keyspace), Encoding.UTF8.GetBytes(request.Input.Into));
 
-        bool IsOwned(Entry entry) => ApplyMark.Read(entry.Metadata.Span)?.Owner == owner;
-        var stored = await WatchAsync(run, keyspace, prefix, put => desired.ContainsKey(put.Key) || IsOwned(put.Entry));
+        // A read barrier for the session: a region that lags would hide drift, or report that there is nothing to do.
+        await keyspace.ScanKeysAsync(new() { Prefix = prefix, PageSize = 1, Read = ReadOptions.Linearizable }).AnyAsync(cancellation);
+
+        bool IsOwned(Entry entry) => ApplyMark.Read(entry.Metadata.Span)?.Owner == request.Owner;
+        async ValueTask<bool> IsWantedAsync(Change.Put put) => IsOwned(put.Entry) || (await reading)?.ContainsKey(put.Key) == true;
+        var stored = await WatchAsync(run, keyspace, prefix, IsWantedAsync, cancellation);
+        var desired = await reading ?? throw new OperationCanceledException();
         foreach (var (key, entry) in stored.Entries)
         {
             if (entry.IsLeftOut && IsOwned(entry) && !(desired.TryGetValue(key, out var value) && entry.HasValue(value)))
             {
                 await using var stream = entry.OpenRead();
-                stored._largeHashes[key] = Convert.ToHexStringLower(await SHA256.HashDataAsync(stream, run.Cancellation));
+                stored._largeHashes[key] = Convert.ToHexStringLower(await SHA256.HashDataAsync(stream, cancellation));
             }
         }
 
         return stored;
     }
 
-    private static async Task<StoredKeys> WatchAsync(Invocation run, IKeyspace keyspace, byte[] prefix, Func<Change.Put, bool> isWanted)
+    private static async Task<StoredKeys> WatchAsync(
+        Invocation run, IKeyspace keyspace, byte[] prefix, Func<Change.Put, ValueTask<bool>> isWanted, CancellationToken cancellation)
     {
         // A watch retries without end, so each of its pages gets the time of one operation.
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(run.Deadline);
         var entries = new Dictionary<Key, Entry>();
         try
@@ -45,7 +52,7 @@ internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries
             var options = new WatchOptions { Prefix = prefix, WithInitialState = true, WithLargeValues = false };
             await foreach (var next in keyspace.WatchAsync(options, timeout.Token))
             {
-                timeout.CancelAfter(run.Deadline);
+                timeout.CancelAfter(Timeout.InfiniteTimeSpan);
                 if (next is WatchEvent.Loaded)
                 {
                     return new(next.Cursor, entries);
@@ -53,11 +60,13 @@ internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries
 
                 foreach (var change in (next as WatchEvent.Loading)?.Changes ?? [])
                 {
-                    Take(entries, change, isWanted);
+                    Take(entries, change, change is Change.Put put && await isWanted(put));
                 }
+
+                timeout.CancelAfter(run.Deadline);
             }
         }
-        catch (OperationCanceledException) when (!run.Cancellation.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw new QuicksilverException(
                 QuicksilverErrorCode.Unavailable,
@@ -69,11 +78,11 @@ internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries
             $"Keyspace '{keyspace.Name}' was deleted, or its log truncated, while it was read. Run the command again.");
     }
 
-    private static void Take(Dictionary<Key, Entry> entries, Change change, Func<Change.Put, bool> isWanted)
+    private static void Take(Dictionary<Key, Entry> entries, Change change, bool isWanted)
     {
         switch (change)
         {
-            case Change.Put put when isWanted(put):
+            case Change.Put put when isWanted:
                 entries[put.Key] = put.Entry;
                 break;
             case Change.Put put:

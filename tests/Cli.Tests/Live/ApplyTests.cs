@@ -60,6 +60,19 @@ public sealed class ApplyTests(LiveNode node) : IAsyncLifetime
     private Task<CommitResult> PutAsync(string key, string value) => Keyspace.PutAsync(key, value, cancellation: Stop).AsTask();
 
     [Fact]
+    public async Task Many_files_that_are_read_during_the_load_still_show_drift_and_bad_input()
+    {
+        var directory = Files([.. Enumerable.Range(0, 500).Select(i => $"k{i}=1")]);
+        await PutAsync("k499", "by hand");
+        await PutAsync("other", "not in the files");
+        var drift = await QsAsync(ExitCodes.ConditionFailed, "plan", directory, "--json");
+        Assert.Equal(("499", "1"), (Last(drift, "create"), Last(drift, "drift")));
+
+        await File.WriteAllTextAsync(Path.Combine(directory, "z.json"), "{", Stop);
+        Assert.Contains("z.json", (await QsAsync(ExitCodes.Error, "apply", directory)).Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Plan_shows_differences_and_apply_makes_them()
     {
         await PutAsync("same", "1");
