@@ -68,9 +68,11 @@ jobs:
           echo "QUICKSILVER_CREDENTIALS=$RUNNER_TEMP/qs.key" >>"$GITHUB_ENV"
       - name: Apply
         run: |
+          set -o pipefail
           commit=$(git rev-parse HEAD)
           qs apply shop shop/appsettings.json --format appsettings --owner "$OWNER" --note "$commit"
-          qs apply routes.next routes/ --owner "$OWNER" --note "$commit"
+          qs apply routes.next routes/ --owner "$OWNER" --note "$commit" | tee "$RUNNER_TEMP/routes"
       - name: Wait for all rings
         run: |
-          qs rollout wait routes
+          revision=$(sed -n '$s/.* revision \([0-9]*\).*/\1/p' "$RUNNER_TEMP/routes")
+          qs rollout wait routes --revision "$revision"

@@ -63,15 +63,30 @@ internal static class RolloutReports
     public static Command Wait(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var keyspace = ValueCommands.KeyspaceArgument();
-        var verb = new Verb("wait", "Waits until all that is written has passed all rings; fails at a hold", "qs rollout wait routes") { keyspace };
-        return add(verb, (parsed, run) => WaitAsync(run, KeyspaceName.Parse(parsed.GetRequiredValue(keyspace)).Value));
+        var revision = new Option<long?>("--revision")
+        {
+            Description = "Of your write. Fails also if it was discarded before this command started", HelpName = "N",
+        };
+        var verb = new Verb("wait", "Waits until all that is written has passed all rings; fails at a hold", "qs rollout wait routes")
+        {
+            keyspace, revision,
+        };
+        return add(
+            verb, (parsed, run) => WaitAsync(run, KeyspaceName.Parse(parsed.GetRequiredValue(keyspace)).Value, parsed.GetValue(revision)));
     }
 
-    private static async Task<int> WaitAsync(Invocation run, string name)
+    private static async Task<int> WaitAsync(Invocation run, string name, long? revision)
     {
         var rollouts = new RolloutClient(run.Client);
         await rollouts.ReadAsync(name, ReadOptions.Linearizable, run.Cancellation);
         var written = run.Client.Session!.Value.Position.Revision.Value;
+        if (revision is <= 0 || revision > written)
+        {
+            throw new ArgumentException($"--revision {revision} does not exist; the hub is at {written}. Use the one that your write printed.");
+        }
+
+        written = revision ?? written;
+        var awaited = written;
         string? said = null;
         RingStep? compared = null;
         while (true)
@@ -88,7 +103,8 @@ internal static class RolloutReports
                 {
                     case RolloutPhase.Off:
                         throw RolloutClient.NotStaged(name);
-                    case RolloutPhase.Discarding:
+                    case RolloutPhase.Discarding when state.Finished < written:
+                    case var _ when state.Discarded is var (start, end) && start <= awaited && awaited < end:
                         await run.Errors.WriteLineAsync($"qs: The change of '{name}' was discarded.");
                         return ExitCodes.ConditionFailed;
                     case var _ when state.Finished >= written:

@@ -105,6 +105,9 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
 /// <param name="Revision">From which on it has all of it; 0 while it is copied.</param>
 internal sealed record RingStep(long Began, long Revision);
 
+/// <summary>The revisions <c>[Start, End)</c>.</summary>
+internal sealed record DiscardedWrites(long Start, long End);
+
 /// <summary>Keys that go to all rings at once.</summary>
 /// <param name="Began">The last revision before any of them was copied.</param>
 internal sealed record RolloutPush(IReadOnlyList<PushedKey> Keys, long Began);
@@ -142,6 +145,9 @@ internal sealed record RolloutState
 
     /// <summary>The <see cref="Source"/> of the last rollout that has reached all rings.</summary>
     public long Finished { get; init; }
+
+    /// <summary>The writes that the last discard has dropped.</summary>
+    public DiscardedWrites? Discarded { get; init; }
 
     /// <summary>Why the keyspace is held.</summary>
     public string? Reason { get; init; }

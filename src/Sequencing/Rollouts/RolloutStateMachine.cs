@@ -163,7 +163,10 @@ internal sealed class RolloutStateMachine(string name)
             (RolloutPhase.Preparing, _) when state.FormerRings == 0 => resting with { NextSequence = facts.NextSequence },
 
             // Writers were stopped, but a key may have expired since the copy.
-            (RolloutPhase.Discarding, _) => resting with { Phase = RolloutPhase.Idle, Reason = null, NextSequence = Unseen },
+            (RolloutPhase.Discarding, _) => resting with
+            {
+                Phase = RolloutPhase.Idle, Reason = null, NextSequence = Unseen, Discarded = new(state.Finished + 1, facts.Revision + 1),
+            },
             (RolloutPhase.Copying, { } problem) => Abort(state, problem),
             (RolloutPhase.Copying, _) when result.IsUnchanged => WithSource(resting, result) with { Finished = result.Source.Revision },
             (RolloutPhase.Copying, _) => (state.Ring == 1 ? WithSource(state, result) : state) with

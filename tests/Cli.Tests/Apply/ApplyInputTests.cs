@@ -130,7 +130,8 @@ public sealed class ApplyInputTests : IDisposable
     {
         var workflow = Repository.PathOf("samples", "ConfigRepository", "quicksilver.yml");
         var qs = QsCommand.Build(Stream.Null, TextWriter.Null);
-        var commands = File.ReadLines(workflow).Select(line => line.Trim().Split(' ')).Where(words => words is ["qs", ..]).ToList();
+        var commands = File.ReadLines(workflow).Select(line => line.Replace("\"$revision\"", "1").Split(" | ")[0].Trim().Split(' '))
+            .Where(words => words is ["qs", ..]).ToList();
         Assert.Equal(5, commands.Count);
         Assert.All(commands, words => Assert.Empty(QsCommand.Parse(qs, words[1..]).Errors));
 

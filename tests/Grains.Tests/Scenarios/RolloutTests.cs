@@ -50,7 +50,7 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
             TimeProvider.System, NullLoggerFactory.Instance);
         await embedded.StartAsync(Stop);
 
-        var large = new byte[3 << 20];
+        var large = new byte[25 << 20];
         new Random(1).NextBytes(large);
         await writer.Keyspace("routes.next").CommitAsync(
             [], [Mutation.DeletePrefix("gone/"), Flag("new"), Mutation.Put("large", large)], cancellation: Stop);
@@ -97,7 +97,8 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         await RefusedAsync(ExitCodes.Guarded, "Use 'shop.next'", "plan", "shop", files.Path);
         await RefusedAsync(ExitCodes.Guarded, "not-empty", "put", "shop.next", "price", "");
 
-        await QsAsync("put", "shop.next", "price", "-1");
+        await using var client = Cluster.Connect("hub");
+        var bad = (await client.Keyspace("shop.next").PutAsync("price", "-1", cancellation: Stop)).Revision;
         await BakingAsync("shop", 1);
         await QsAsync("rollout", "next", "shop");
         await QsAsync("put", "shop.next", "open", "no");
@@ -121,6 +122,47 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         Assert.StartsWith("discarded the changes of price;", await QsAsync("rollout", "discard", "shop"), StringComparison.Ordinal);
         Assert.Equal("10 10 10 10", await CopiesAsync("shop", "price"));
         Assert.Equal("10\n", await QsAsync("get", "shop.next", "price"));
+        await RefusedAsync(ExitCodes.ConditionFailed, "was discarded", "rollout", "wait", "shop", "--revision", $"{bad}");
+        await RefusedAsync(ExitCodes.Usage, "does not exist", "rollout", "wait", "shop", "--revision", "999999999");
+        await QsAsync("rollout", "wait", "shop");
+    }
+
+    /// <summary>A busy machine may delay one push, but a timer or a bake would delay all of them.</summary>
+    [Fact]
+    public async Task A_push_during_a_bake_reaches_all_regions_within_two_seconds_and_survives_the_finish()
+    {
+        await QsAsync("keyspace", "create", "kill");
+        await StageAsync("kill");
+        await QsAsync("put", "kill.next", "other", "1");
+        await BakingAsync("kill", 1);
+        await using var hub = Cluster.Connect("hub");
+        await using var eu = Cluster.Connect("eu");
+        await using var us = Cluster.Connect("us");
+        var (rollouts, pushed) = (new RolloutClient(hub), 0);
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                await hub.Keyspace("kill.next").PutAsync("switch", $"{++pushed}", cancellation: Stop);
+                var start = TimeProvider.System.GetTimestamp();
+                var keys = await rollouts.ReadForPushAsync("kill", ["switch"], Stop);
+                await rollouts.OrderAsync("kill", new(OrderKind.Push) { Keys = keys }, Stop);
+                foreach (var reader in new[] { hub, eu, us })
+                {
+                    var read = await reader.Keyspace("kill").GetAsync("switch", ReadOptions.AtLeast(hub.Session!.Value.Position), Stop);
+                    Assert.Equal($"{pushed}", read?.Text);
+                }
+
+                return TimeProvider.System.GetElapsedTime(start) < TimeSpan.FromSeconds(2);
+            },
+            "a push that takes under 2 s", Stop);
+
+        for (var ring = 1; ring <= Regions.Length; ring++)
+        {
+            await QsAsync("rollout", "next", "kill");
+        }
+
+        Assert.Equal("1 1 1 1", await CopiesAsync("kill", "other"));
+        Assert.Equal($"{pushed} {pushed} {pushed} {pushed}", await CopiesAsync("kill", "switch"));
     }
 
     [Fact]
