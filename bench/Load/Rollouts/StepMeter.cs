@@ -11,7 +11,7 @@ internal sealed record StepResult(TimeSpan Time, long GrownBytes, List<double> B
 internal sealed class StepMeter(IKeyspace others, Process leader, TimeProvider time)
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(4);
-    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(600);
+    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(2);
 
     private readonly byte[] _value = new byte[100];
 
