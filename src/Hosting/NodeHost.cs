@@ -65,6 +65,8 @@ public sealed partial class NodeHost : IAsyncDisposable
 
     internal Storage.NodeStore Store => _engines.Node.Store;
 
+    internal NodeEngines Engines => _engines;
+
     public NodeStatus Status => _engines.Monitor.Status;
 
     /// <summary>Why this node should get no requests now; null while it is ready. As <c>/healthz/ready</c> says it.</summary>

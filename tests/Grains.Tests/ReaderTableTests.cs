@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Contracts;
+using Quicksilver.Hosting;
 using Quicksilver.Model;
+using Quicksilver.Sequencing;
 
 namespace Quicksilver.Grains.Tests;
 
@@ -63,6 +65,34 @@ public sealed class ReaderTableTests
             [{ Healthy: 0, Failures: [var failure] }] => $"{(failure.IsSilent ? "silent" : "unhealthy")} for {failure.Age.TotalSeconds}",
             _ => "counted twice",
         });
+    }
+
+    /// <param name="readers">The reports of each, as above. Their ring gets a change before the fifth.</param>
+    [Theory]
+    [InlineData("hhhhhhhhhhhh hhhhhhs..... hhhhhhhS....", true)] // Scaling down.
+    [InlineData("hhhhhs...... ....uHhhhhhh hhhhhhhs.... ......uuhhhh", true)] // A rolling restart.
+    [InlineData("hhhhhhhhhhhh huuuuuuuuuuu uuuuuuuuuuuu h...........", true)] // Unhealthy or dead before the change.
+    [InlineData("hhhhhhhhhhhh hhhhhhuuuuuu", false)]
+    [InlineData("hhhhhhhhhhhh hhhhhh......", false)]
+    public void Gate_aborts_only_for_readers_that_the_change_has_broken(string readers, bool advances)
+    {
+        const int Step = 4;
+        var began = _time.GetUtcNow().AddSeconds(10 * Step).ToUnixTimeMilliseconds();
+        var gate = new RolloutGate("routes", new(["eu"], TimeSpan.FromSeconds(50)), [new(began, 1)]);
+        var (all, outcomes) = (readers.Split(' '), new List<RolloutGate.Outcome>());
+        for (var i = 0; i < all[0].Length; i++, Pass(10))
+        {
+            foreach (var (id, reports) in all.Index().Where(reader => reader.Item[i] != '.'))
+            {
+                Report($"{id}", char.ToLowerInvariant(reports[i]), char.IsUpper(reports[i]) ? 1 : 0);
+            }
+
+            var now = _time.GetUtcNow().ToUnixTimeMilliseconds();
+            outcomes.AddRange(i < Step ? [] : [gate.Judge([RolloutEvidence.Of("eu", now, default, true, new(1), Summary())], now).Outcome]);
+        }
+
+        var first = outcomes.First(outcome => outcome is RolloutGate.Outcome.Advance or RolloutGate.Outcome.Abort);
+        Assert.Equal(advances ? RolloutGate.Outcome.Advance : RolloutGate.Outcome.Abort, first);
     }
 
     [Fact]

@@ -1,5 +1,10 @@
 using System.Runtime.Loader;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.FeatureManagement;
+using Quicksilver.Client;
 using Quicksilver.Local;
+using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Upgrade.Tests;
@@ -105,6 +110,51 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
         // What it refers to by name is what this process has: today's client.
         var run = application.GetMethod(nameof(Application.RunAsync))!.CreateDelegate<Func<string, string, CancellationToken, Task<string>>>();
         Assert.Equal(Seen, (await run(opened.Cluster.Gateway("eu"), $"compiled-for-{build}", Stop)).TrimEnd());
+    }
+
+    /// <summary><see cref="ReleasedReaderTests"/> adds the released SDK, an abort, and readers that started before the staging.</summary>
+    [Fact]
+    public async Task The_released_packages_get_a_change_when_their_ring_does()
+    {
+        string[] regions = ["eu", "us", "hub"];
+        var (released, cluster, _, _, _) = await data.OfAsync(ReleasedBuild.Names[^1], Stop);
+        await using var admin = cluster.Connect("hub", Eventually.Deadline);
+        await using (var qs = ChildProcess.Start("Quicksilver.Cli", "qs", ["hub", "upgrade", "--gateway", cluster.Gateway("hub"), "--timeout", "60"]))
+        {
+            Assert.True(await qs.WaitAsync(Stop) == 0, qs.Errors);
+        }
+
+        var (rollouts, next) = (new RolloutClient(admin), admin.Keyspace("staged.next"));
+        await admin.Catalog.CreateAsync(RolloutNames.Keyspace.Value, cancellation: Stop);
+        await admin.Catalog.CreateAsync("staged", cancellation: Stop);
+        var plan = new RolloutPlan(regions, TimeSpan.FromHours(1)) { Quiet = TimeSpan.Zero };
+        Assert.Null((await rollouts.OrderAsync("staged", new(OrderKind.Set) { Plan = plan }, Stop)).Refusal);
+        foreach (var region in regions)
+        {
+            await using var reader = cluster.Connect(region, Eventually.Deadline);
+            await reader.Catalog.FindAsync("staged", ReadOptions.AtLeast(admin.Session!.Value.Position), Stop);
+        }
+
+        var hosts = Array.ConvertAll(regions, region => PackageHost.Build(released, cluster.Http(region), "staged"));
+        await next.PutAsync("is-new", "on", cancellation: Stop);
+        var state = await rollouts.FollowAsync("staged", Stop).FirstAsync(one => one.Phase == RolloutPhase.Baking, Stop);
+        for (var ring = 1; ring <= regions.Length; ring++)
+        {
+            // A reader that has the pushed key has all earlier changes of what it follows.
+            var barrier = $"ring-{ring}";
+            await next.PutAsync(barrier, "on", cancellation: Stop);
+            await rollouts.OrderAsync("staged", new(OrderKind.Push) { Keys = await rollouts.ReadForPushAsync("staged", [barrier], Stop) }, Stop);
+            foreach (var (i, host) in hosts.Index())
+            {
+                var (settings, flags) = (host.Services.GetRequiredService<IConfiguration>(), host.Services.GetRequiredService<IFeatureManager>());
+                await Eventually.TrueAsync(async () => settings[barrier] == "on" && await flags.IsEnabledAsync(barrier), barrier, Stop);
+                Assert.Equal((i < ring, i < ring), (settings["is-new"] == "on", await flags.IsEnabledAsync("is-new")));
+            }
+
+            state = await rollouts.OrderAsync("staged", new(OrderKind.Next) { Step = state.Steps[^1] }, Stop);
+        }
+
+        Array.ForEach(hosts, host => host.Dispose());
     }
 
     /// <summary>The fast tests run one command of the newest <c>qs</c>, in <see cref="ReleasedFeatureTests"/>.</summary>

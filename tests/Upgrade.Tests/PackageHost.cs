@@ -2,6 +2,8 @@ using System.Reflection;
 using System.Runtime.Loader;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Upgrade.Tests;
@@ -10,11 +12,12 @@ namespace Quicksilver.Upgrade.Tests;
 internal static class PackageHost
 {
     /// <param name="build">Whose packages it uses; null for today's.</param>
-    public static IHost Build(ReleasedBuild? build, Uri node, string keyspace)
+    public static IHost Build(ReleasedBuild? build, Uri node, string keyspace, ILoggerProvider? log = null)
     {
         var packages = build is null ? AssemblyLoadContext.Default : new ReleasedPackages(build);
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddInMemoryCollection([new("ConnectionStrings:quicksilver", $"{node}")]);
+        builder.Logging.AddProvider(log ?? NullLoggerProvider.Instance);
         Action<dynamic> configure = options =>
         {
             options.StartTimeout = Eventually.Deadline;

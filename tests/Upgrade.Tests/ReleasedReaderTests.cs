@@ -90,6 +90,27 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         }
     }
 
+    [Fact(Explicit = true)]
+    public async Task Todays_packages_follow_a_released_node_that_rejects_their_reports()
+    {
+        await using var old = await ProcessCluster.StartAsync(Stop, hubs: 1, regions: [], under: _ => _build.InPlaceOfNode);
+        using var http = new HttpClient { BaseAddress = new($"http://{old.Nodes["hub-0"].Http}") };
+        async Task PutAsync(string path, string value) =>
+            (await http.PutAsync($"/v1/{path}", new StringContent(value), Stop)).EnsureSuccessStatusCode();
+        await PutAsync(Keyspace, "");
+        await PutAsync($"{Keyspace}/Title", "old");
+
+        var log = new LogLines();
+        using var host = PackageHost.Build(null, http.BaseAddress, Keyspace, log);
+        await host.StartAsync(Stop);
+        int Rejections() => log.Lines.Count(line => line.Contains("Cannot report", StringComparison.Ordinal));
+        await Eventually.TrueAsync(() => Rejections() == 2, "a rejected report of each package", Stop);
+        await PutAsync($"{Keyspace}/Title", "new");
+        await Eventually.TrueAsync(() => TitleOf(host) == "new", "the change", Stop);
+        await host.StopAsync(Stop);
+        Assert.Equal(2, Rejections());
+    }
+
     private static Task SeeAsync(ChildProcess watch, string text) => Eventually.TrueAsync(
         () => watch.Output.Contains(text, StringComparison.Ordinal), text, Stop, found: () => watch.Output + watch.Errors);
 

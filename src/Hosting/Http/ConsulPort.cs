@@ -49,9 +49,9 @@ internal sealed record ConsulPort(int Port, KeyspaceName Keyspace, bool IsLinear
     }
 
     /// <summary>Takes all requests of the port. Must come before the other routes, which are not for it.</summary>
-    public void Map(WebApplication app, NodeEngines engines, TimeProvider time)
+    public void Map(IApplicationBuilder app, NodeEngines engines, TimeProvider time)
     {
-        var services = app.Services;
+        var services = app.ApplicationServices;
         var api = new ConsulApi(
             Keyspace.Value, IsLinearizable, services.GetRequiredService<IApiNode>(), new Node(engines),
             services.GetRequiredService<HttpApi>(), services.GetRequiredService<AnswerMemory>(),

@@ -20,7 +20,7 @@ internal static class RolloutEvidence
             : [.. regions];
     }
 
-    private static RegionEvidence Of(string region, long now, TimeSpan age, bool isWhole, Revision revision, ReaderSummary? readers) => new(
+    public static RegionEvidence Of(string region, long now, TimeSpan age, bool isWhole, Revision revision, ReaderSummary? readers) => new(
         region, now - (long)age.TotalMilliseconds, isWhole && readers is { IsComplete: true }, revision.Value,
         readers?.CollectedFor ?? TimeSpan.Zero, [.. (readers?.Rings ?? []).Select(Of)]);
 

@@ -115,8 +115,9 @@ internal readonly record struct Cell(Caller Caller, Operation Operation, Credent
 
     private bool IsOffered => Caller switch
     {
-        // Its port serves one keyspace.
-        Caller.Consul => !NeedsLeader && Operation is not (Operation.GetElsewhere or Operation.GetStaged or Operation.History),
+        // Its port serves one keyspace. The second port, for the staged one, needs a node that has started.
+        Caller.Consul when Operation == Operation.GetStaged => (Node, State) != (Node.Hub, State.Empty),
+        Caller.Consul => !NeedsLeader && Operation is not (Operation.GetElsewhere or Operation.History),
         Caller.Ofrep or Caller.Configuration when Operation == Operation.GetStaged => true,
         Caller.Ofrep => Operation is Operation.Get or Operation.GetAbsent or Operation.GetUnread or Operation.Scan or Operation.LoadAndFollow,
         Caller.Configuration => Operation is Operation.Get or Operation.GetLarge or Operation.GetUnread or Operation.LoadAndFollow,

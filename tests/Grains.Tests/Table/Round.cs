@@ -139,9 +139,11 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
         }));
     }
 
+    private Identity IdentityOf(Cell cell) => cell.Credential == Credential.Rightful ? _rightful : _revoked;
+
     private ICaller CallerOf(Cell cell) => _callers.GetOrAdd((cell.Node, cell.Caller, cell.Credential), _ => new(() =>
     {
-        var (at, identity) = (cluster.AddressOf(cell.Node), cell.Credential == Credential.Rightful ? _rightful : _revoked);
+        var (at, identity) = (cluster.AddressOf(cell.Node), IdentityOf(cell));
         return cell.Caller switch
         {
             Caller.SdkWithCertificate => SdkCaller.WithCertificate(at, identity),
@@ -200,7 +202,7 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
                 {
                     QuicksilverException refusal => $"{refusal.Code} ({refusal.Message})",
                     _ when limit.IsCancellationRequested => "no answer",
-                    _ => $"{e.GetType().Name} ({e.Message})",
+                    _ => $"{e.GetType().Name} ({e.GetBaseException().Message})",
                 };
                 return $"got {got}; expected {rule.Answer}";
             }
@@ -227,6 +229,9 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
                 return Compare(Rows.ValueOf(key, Recent), await caller.HistoryAsync(keyspace, key, stop));
             case Operation.LoadAndFollow:
                 return await FollowAsync(caller, keyspace, prefix, follows ? $"{prefix}z{cell.Node}" : null, stop);
+            case Operation.GetStaged when cell.Caller == Caller.Consul:
+                var served = await StagedConsulPort.GetAsync(cluster, cell.Node, IdentityOf(cell), key, stop);
+                return Compare(Rows.ValueOf(key, Staging.VersionFor(cell)), served);
             case Operation.GetStaged:
                 return Compare(Rows.ValueOf(key, Staging.VersionFor(cell)), await caller.GetAsync(keyspace, key, stop));
             case Operation.GetStagedLinearizable:
