@@ -5,7 +5,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 if [ "${BUILD:-1}" = 1 ]; then
-    for project in src/Cli src/Silo infra/local/LocalCluster; do dotnet build "$project" -c Release --nologo -v quiet -clp:ErrorsOnly; done
+    for project in src/Silo infra/local/LocalCluster; do dotnet build "$project" -c Release --nologo -v quiet -clp:ErrorsOnly; done
+    dotnet publish src/Cli -c Release --nologo -v quiet -clp:ErrorsOnly -p:PublishReadyToRun=true -o artifacts/peers/qs
 fi
 [ $# -gt 0 ] || set -- 10000 100000
 directory=$(mktemp -d /tmp/quicksilver-bench-XXXXXX)
@@ -14,7 +15,7 @@ trap 'cluster down || true; rm -rf "$directory"' EXIT
 cluster up --hubs 1 --regions eu
 QUICKSILVER_GATEWAY=$(grep -o '"gateway": *"[^"]*"' "$directory/cluster/cluster.json" | sed -n 1p | cut -d'"' -f4)
 export QUICKSILVER_GATEWAY
-qs() { artifacts/bin/Quicksilver.Cli/release/qs "$@" --timeout 60; }
+qs() { artifacts/peers/qs/qs "$@" --timeout 60; }
 
 # KEYS CHANGED: keys of 24 bytes and values of 100; every hundredth value is CHANGED.
 rows() { awk -v keys="$1" -v changed="$2" 'BEGIN { for (i = 0; i < keys; i++) printf "key-%020d %0100d\n", i, i % 100 ? 0 : changed }'; }
@@ -23,7 +24,8 @@ records() { rows "$@" | awk '{ printf "{\"key\":\"%s\",\"value\":\"%s\"}\n", $1,
 measure() {
     local TIMEFORMAT="$1: %R s"
     shift
-    time qs plan "$@" --in-parts >"$directory/plan"
+    sync
+    for _ in 1 2 3; do time qs plan "$@" --in-parts >"$directory/plan"; done
     tail -n 1 "$directory/plan"
 }
 

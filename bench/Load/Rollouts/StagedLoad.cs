@@ -30,6 +30,7 @@ internal sealed class StagedLoad(IQuicksilverClient client, string name)
     /// <summary>Holds the keyspace first, so that all of the change is one rollout.</summary>
     public async Task ChangeAsync(int keys, CancellationToken stop)
     {
+        await WriteAsync($"{name}.next", 1, stop);
         await OrderAsync("""{"kind":"Abort"}""", "Aborting", stop);
         await WriteAsync($"{name}.next", keys, stop);
     }
