@@ -5,14 +5,15 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 if [ "${BUILD:-1}" = 1 ]; then
-    for project in src/Silo infra/local/LocalCluster; do dotnet build "$project" -c Release --nologo -v quiet -clp:ErrorsOnly; done
+    dotnet build infra/local/LocalCluster -c Release --nologo -v quiet -clp:ErrorsOnly
+    dotnet publish src/Silo -c Release --nologo -v quiet -clp:ErrorsOnly -p:PublishReadyToRun=true -o artifacts/peers/node
     dotnet publish src/Cli -c Release --nologo -v quiet -clp:ErrorsOnly -p:PublishReadyToRun=true -o artifacts/peers/qs
 fi
 [ $# -gt 0 ] || set -- 10000 100000
 directory=$(mktemp -d /tmp/quicksilver-bench-XXXXXX)
 cluster() { dotnet run -c Release --no-build --project infra/local/LocalCluster -- "$@" --data "$directory/cluster" >/dev/null; }
 trap 'cluster down || true; rm -rf "$directory"' EXIT
-cluster up --hubs 1 --regions eu
+cluster up --hubs 1 --regions eu --executable artifacts/peers/node/Quicksilver.Orleans.Silo
 QUICKSILVER_GATEWAY=$(grep -o '"gateway": *"[^"]*"' "$directory/cluster/cluster.json" | sed -n 1p | cut -d'"' -f4)
 export QUICKSILVER_GATEWAY
 qs() { artifacts/peers/qs/qs "$@" --timeout 60; }

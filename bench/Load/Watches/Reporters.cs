@@ -23,7 +23,10 @@ internal static class Reporters
     {
         var url = new Option<string>("--url") { Description = "The node's HTTP port.", DefaultValueFactory = _ => "http://127.0.0.1:8081" };
         var pid = new Option<int>("--pid") { Description = "Process of the node.", Required = true };
-        var counts = new Option<int[]>("--readers") { Description = "One for each round.", DefaultValueFactory = _ => [5_000, 0] };
+        var counts = new Option<int[]>("--readers")
+        {
+            Description = "One for each round. In the first, a new node still compiles.", DefaultValueFactory = _ => [5_000, 5_000, 0],
+        };
         var ticks = new Option<int>("--ticks") { Description = "In a period; 10000 spreads the reports.", DefaultValueFactory = _ => 40 };
         var command = new Command("reports", "Lets many readers report to a node, and prints its CPU.") { url, pid, counts, ticks };
         command.SetAction(async (parsed, stop) =>
