@@ -119,7 +119,8 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
         string[] regions = ["eu", "us", "hub"];
         var (released, cluster, _, _, _) = await data.OfAsync(ReleasedBuild.Names[^1], Stop);
         await using var admin = cluster.Connect("hub", Eventually.Deadline);
-        await using (var qs = ChildProcess.Start("Quicksilver.Cli", "qs", ["hub", "upgrade", "--gateway", cluster.Gateway("hub"), "--timeout", "60"]))
+        string[] upgrade = ["hub", "upgrade", "--gateway", cluster.Gateway("hub"), "--timeout", "60"];
+        await using (var qs = ChildProcess.Start("Quicksilver.Cli", "qs", upgrade))
         {
             Assert.True(await qs.WaitAsync(Stop) == 0, qs.Errors);
         }
@@ -143,10 +144,12 @@ public sealed class CompatibilityTests(OpenedData data) : IClassFixture<OpenedDa
             // A reader that has the pushed key has all earlier changes of what it follows.
             var barrier = $"ring-{ring}";
             await next.PutAsync(barrier, "on", cancellation: Stop);
-            await rollouts.OrderAsync("staged", new(OrderKind.Push) { Keys = await rollouts.ReadForPushAsync("staged", [barrier], Stop) }, Stop);
+            var keys = await rollouts.ReadForPushAsync("staged", [barrier], Stop);
+            await rollouts.OrderAsync("staged", new(OrderKind.Push) { Keys = keys }, Stop);
             foreach (var (i, host) in hosts.Index())
             {
-                var (settings, flags) = (host.Services.GetRequiredService<IConfiguration>(), host.Services.GetRequiredService<IFeatureManager>());
+                var settings = host.Services.GetRequiredService<IConfiguration>();
+                var flags = host.Services.GetRequiredService<IFeatureManager>();
                 await Eventually.TrueAsync(async () => settings[barrier] == "on" && await flags.IsEnabledAsync(barrier), barrier, Stop);
                 Assert.Equal((i < ring, i < ring), (settings["is-new"] == "on", await flags.IsEnabledAsync("is-new")));
             }

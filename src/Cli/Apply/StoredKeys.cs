@@ -22,7 +22,8 @@ internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries
         var (keyspace, prefix) = (run.Client.Keyspace(request.Keyspace), Encoding.UTF8.GetBytes(request.Input.Into));
 
         // A read barrier for the session: a region that lags would hide drift, or report that there is nothing to do.
-        await keyspace.ScanKeysAsync(new() { Prefix = prefix, PageSize = 1, Read = ReadOptions.Linearizable }).AnyAsync(cancellation);
+        await keyspace.ScanKeysAsync(new() { Prefix = prefix, PageSize = 1, Read = ReadOptions.Linearizable }, cancellation)
+            .AnyAsync(cancellation);
 
         bool IsOwned(Entry entry) => ApplyMark.Read(entry.Metadata.Span)?.Owner == request.Owner;
         async ValueTask<bool> IsWantedAsync(Change.Put put) => IsOwned(put.Entry) || (await reading)?.ContainsKey(put.Key) == true;

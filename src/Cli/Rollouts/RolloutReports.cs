@@ -82,7 +82,7 @@ internal static class RolloutReports
         var written = run.Client.Session!.Value.Position.Revision.Value;
         if (revision is <= 0 || revision > written)
         {
-            throw new ArgumentException($"--revision {revision} does not exist; the hub is at {written}. Use the one that your write printed.");
+            throw new ArgumentException($"--revision {revision} does not exist; the hub is at {written}. Use that of your write.");
         }
 
         written = revision ?? written;

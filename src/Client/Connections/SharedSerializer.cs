@@ -7,8 +7,9 @@ using Orleans.Serialization.TypeSystem;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// What the serializer of Orleans learns from the assemblies of the process: which of them have serializers, and the names of their types. Finding that
-/// out is most of the start of an Orleans client, and each session has a client of its own. So they share it, until another such assembly is loaded.
+/// What the serializer of Orleans learns from the assemblies of the process: which of them have serializers, and the names of their
+/// types. Finding that out is most of the start of an Orleans client, and each session has a client of its own. So they share it, until
+/// another such assembly is loaded.
 /// </summary>
 /// <remarks>Invariant: nothing that is shared refers to a host. Codecs do, and are not shared.</remarks>
 internal sealed class SharedSerializer
