@@ -66,7 +66,7 @@ install_packages() {
         type -P git >/dev/null || missing+=(git)
         type -P kill >/dev/null || missing+=(procps)
         type -P systemd-analyze >/dev/null || missing+=(systemd)
-        type -P npm >/dev/null || [ "$explicit" = off ] || missing+=(npm)
+        type -P npm >/dev/null || missing+=(npm)
     fi
     command -v promtool >/dev/null || promtool=(prometheus)
     all=("${missing[@]}" "${promtool[@]}")

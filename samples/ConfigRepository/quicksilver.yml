@@ -1,9 +1,8 @@
 # Copy this to .github/workflows of a repository that has configuration. A pull request shows the plan, and its merge applies it.
 #   shop/appsettings.json   settings, for the keyspace shop
 #   routes/                 one file per key, for the staged keyspace routes
-# It needs the variable QUICKSILVER_GATEWAY (HTTP ports of nodes, which the runner must reach) and two secrets from qs access add:
-#   QUICKSILVER_PLAN_KEY    of the repository; it may only read
-#   QUICKSILVER_APPLY_KEY   of the environment production, which only the branch main may use
+# It needs the variable QUICKSILVER_GATEWAY (HTTP ports of nodes, which the runner must reach), the cluster's ca.pem in the repository,
+# and no secret: each job uses its own token. docs/identity.md has the issuer and the two trust rules.
 name: Configuration
 
 on:
@@ -13,9 +12,13 @@ on:
 
 permissions:
   contents: read
+  id-token: write
 
 env:
   QUICKSILVER_GATEWAY: ${{ vars.QUICKSILVER_GATEWAY }}
+  QUICKSILVER_AUTHORITIES: ca.pem
+  QUICKSILVER_TOKEN_COMMAND: >-
+    curl -fsS -H "Authorization: Bearer $ACTIONS_ID_TOKEN_REQUEST_TOKEN" "$ACTIONS_ID_TOKEN_REQUEST_URL&audience=quicksilver" | jq -r .value
   OWNER: ${{ github.repository }}
   QS_VERSION: 0.3.0
 
@@ -30,12 +33,7 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - name: Install qs
-        env:
-          KEY: ${{ secrets.QUICKSILVER_PLAN_KEY }}
-        run: |
-          dotnet tool install --global Quicksilver.Orleans.Cli --version "$QS_VERSION"
-          (umask 077; printenv KEY >"$RUNNER_TEMP/qs.key")
-          echo "QUICKSILVER_CREDENTIALS=$RUNNER_TEMP/qs.key" >>"$GITHUB_ENV"
+        run: dotnet tool install --global Quicksilver.Orleans.Cli --version "$QS_VERSION"
       # Add --keys-only if not all readers of this log may see the values.
       - name: Plan
         run: |
@@ -60,12 +58,7 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - name: Install qs
-        env:
-          KEY: ${{ secrets.QUICKSILVER_APPLY_KEY }}
-        run: |
-          dotnet tool install --global Quicksilver.Orleans.Cli --version "$QS_VERSION"
-          (umask 077; printenv KEY >"$RUNNER_TEMP/qs.key")
-          echo "QUICKSILVER_CREDENTIALS=$RUNNER_TEMP/qs.key" >>"$GITHUB_ENV"
+        run: dotnet tool install --global Quicksilver.Orleans.Cli --version "$QS_VERSION"
       - name: Apply
         run: |
           set -o pipefail

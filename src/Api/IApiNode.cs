@@ -11,7 +11,7 @@ namespace Quicksilver.Api;
 /// <param name="NotReady">Why the node should get no requests now, or null. A principal only hears that it is so.</param>
 public sealed record NodeCaller(INodeCalls Node, string? Principal, GatewayHello Self, string? NotReady)
 {
-    /// <summary>The name of the caller's certificate for the change log; null without one.</summary>
+    /// <summary>The name of the caller's certificate, or of a principal's user, for the change log; null without one.</summary>
     internal string? Writer { get; init; }
 
     /// <summary>The <see cref="CredentialId"/> with which <see cref="Principal"/> was authenticated.</summary>

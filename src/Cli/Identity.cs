@@ -3,30 +3,60 @@ using Quicksilver.Client;
 
 namespace Quicksilver.Cli;
 
-/// <summary>What <c>qs</c> connects with: the file of a certificate, that of a principal's credentials, or neither.</summary>
+/// <summary>What <c>qs</c> connects with: the file of a certificate, that of a principal's credentials, a token, or none.</summary>
 internal sealed record Identity(string? Certificate, string? Credentials)
 {
     /// <summary>The HTTP port of a node on this machine.</summary>
     private const string DefaultHttpPort = "127.0.0.1:8080";
 
-    public string DefaultGateway => Credentials is null ? QuicksilverClientOptions.DefaultGateway : DefaultHttpPort;
+    public OutsideIdentity? Token { get; init; }
 
-    /// <summary>An option replaces both variables.</summary>
-    public static Identity Of(string? certificate, string? credentials, Func<string, string?> variable) => (certificate ?? credentials) is not null
-        ? new(certificate, credentials)
-        : new(variable(QsCommand.CertificateVariable), variable(QsCommand.CredentialsVariable));
+    public string DefaultGateway => Credentials is null && Token is null ? QuicksilverClientOptions.DefaultGateway : DefaultHttpPort;
+
+    /// <summary>An option replaces the variables of all kinds of identity.</summary>
+    /// <param name="token">As the options have it.</param>
+    public static Identity Of(string? certificate, string? credentials, Func<string, string?> variable, OutsideIdentity? token = null)
+    {
+        token ??= new(null, null, null, null);
+        if ((certificate ?? credentials ?? token.File ?? token.Command) is null)
+        {
+            (certificate, credentials) = (variable(QsCommand.CertificateVariable), variable(QsCommand.CredentialsVariable));
+            token = token with { File = variable(OutsideIdentity.FileVariable), Command = variable(OutsideIdentity.CommandVariable) };
+        }
+
+        // --as without a token is kept, so that it is rejected and not ignored.
+        var hasToken = (token.File ?? token.Command ?? token.Principal) is not null;
+        return new(certificate, credentials)
+        {
+            Token = !hasToken ? null : token with
+            {
+                Principal = token.Principal ?? variable(OutsideIdentity.PrincipalVariable),
+                Authorities = token.Authorities ?? variable(OutsideIdentity.AuthoritiesVariable),
+            },
+        };
+    }
 
     /// <summary>Why a command cannot run with it, or null.</summary>
     public string? ProblemWith(Command command)
     {
-        if (Credentials is null)
-        {
-            return null;
-        }
-
-        if (Certificate is not null)
+        if (Certificate is not null && Credentials is not null)
         {
             return $"A certificate and credentials are both set. Use one of --certificate (${QsCommand.CertificateVariable}) and --credentials (${QsCommand.CredentialsVariable}).";
+        }
+
+        if (Token is { File: null, Command: null })
+        {
+            return "--as chooses the principal of a token. Add --token-file or --token-command.";
+        }
+
+        if (Token is not null && new[] { Certificate, Credentials, Token.File, Token.Command }.Count(way => way is not null) > 1)
+        {
+            return "Use only one of --token-file, --token-command, --certificate and --credentials, or of their variables.";
+        }
+
+        if (Credentials is null && Token is null)
+        {
+            return null;
         }
 
         // What the API does not offer to principals.
@@ -37,11 +67,14 @@ internal sealed record Identity(string? Certificate, string? Credentials)
             : null;
     }
 
-    /// <summary>True for a command with a blob storage, and for one that starts a program, which inherits the environment.</summary>
+    /// <summary>
+    /// True for a command with a blob storage or an issuer, and for one that starts a program, which inherits the environment.
+    /// </summary>
     public static bool NeedsSystemAuthorities(ParseResult parsed) => NameOf(parsed.CommandResult.Command).Split(' ')[0] switch
     {
         "backup" or "restore" => parsed.Tokens.Any(token => token.Value.Contains("://", StringComparison.Ordinal)),
         "rollout" => parsed.CommandResult.Command.Name == "probe",
+        "access" => parsed.CommandResult.Command.Name is "explain" || NameOf(parsed.CommandResult.Command) == "access issuer add",
         var name => name == "dashboard",
     };
 

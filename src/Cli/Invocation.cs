@@ -31,7 +31,7 @@ internal sealed class Invocation : IAsyncDisposable
         Cancellation = _end.Token;
         _client = new(() =>
         {
-            var options = new QuicksilverClientOptions { Deadline = Deadline, Certificate = Certificate, Credentials = Credentials };
+            var options = ClientOptions();
             foreach (var gateway in gateways)
             {
                 options.Gateways.Add(gateway);
@@ -48,6 +48,11 @@ internal sealed class Invocation : IAsyncDisposable
 
     /// <summary>The file with the credentials of a principal to connect with, or null. <see cref="Gateways"/> are HTTP ports then.</summary>
     public string? Credentials { get; init; }
+
+    /// <summary>The token of an outside issuer to connect with, or null. As <see cref="Credentials"/> otherwise.</summary>
+    public OutsideIdentity? Token { get; init; }
+
+    public bool IsOfPrincipal => Credentials is not null || Token is not null;
 
     /// <summary>One JSON object per line on standard output, and nothing else there.</summary>
     public bool Json { get; }
@@ -78,6 +83,16 @@ internal sealed class Invocation : IAsyncDisposable
     public ClusterInspector Inspector => new(Gateways, Time, NullLoggerFactory.Instance) { Timeout = Deadline, Certificate = Certificate };
 
     public HubAdministrator HubAdministrator => new(Gateways, Time, NullLoggerFactory.Instance) { Certificate = Certificate };
+
+    /// <summary>Null unless <see cref="IsOfPrincipal"/>. Owned by the caller.</summary>
+    public TokenSource? OpenTokens() => TokenSource.Open(ClientOptions(), Time, NullLoggerFactory.Instance);
+
+    private QuicksilverClientOptions ClientOptions()
+    {
+        var options = new QuicksilverClientOptions { Deadline = Deadline, Certificate = Certificate, Credentials = Credentials };
+        Token?.ApplyTo(options);
+        return options;
+    }
 
     /// <summary>Owned by the caller.</summary>
     public AdminConnection Connect() => new(Gateways, Certificate, Time, NullLoggerFactory.Instance);

@@ -95,6 +95,10 @@ public static class QsCommand
         root.Options.Add(common.Timeout);
         root.Options.Add(common.Certificate);
         root.Options.Add(common.Credentials);
+        root.Options.Add(common.TokenFile);
+        root.Options.Add(common.TokenCommand);
+        root.Options.Add(common.Principal);
+        root.Options.Add(common.Authorities);
 
         Command Add(Command command, Func<ParseResult, Invocation, Task<int>> run)
         {
@@ -146,7 +150,10 @@ public static class QsCommand
 
     internal static async Task<int> InvokeAsync(CommonOptions common, ParseResult parsed, Func<ParseResult, Invocation, Task<int>> run, Surroundings around)
     {
-        var identity = Identity.Of(parsed.GetValue(common.Certificate), parsed.GetValue(common.Credentials), Variables.Find);
+        var token = new OutsideIdentity(
+            parsed.GetValue(common.TokenFile), parsed.GetValue(common.TokenCommand), parsed.GetValue(common.Principal),
+            parsed.GetValue(common.Authorities));
+        var identity = Identity.Of(parsed.GetValue(common.Certificate), parsed.GetValue(common.Credentials), Variables.Find, token);
         if (identity.ProblemWith(parsed.CommandResult.Command) is { } problem)
         {
             await around.Errors.WriteLineAsync($"qs: {problem}");
@@ -172,7 +179,7 @@ public static class QsCommand
 
         await using var invocation = new Invocation(gateways, parsed.GetValue(common.Json), TimeSpan.FromSeconds(parsed.GetValue(common.Timeout)), around)
         {
-            Certificate = identity.Certificate, Credentials = identity.Credentials,
+            Certificate = identity.Certificate, Credentials = identity.Credentials, Token = identity.Token,
         };
         var code = await RunAsync(parsed, run, invocation);
         around.Exit?.Invoke(code);
@@ -245,7 +252,7 @@ public static class QsCommand
             message += FormattableString.Invariant($" To wait longer than {invocation.Deadline.TotalSeconds:0.###} s, set --timeout.");
         }
 
-        if (e.Code == QuicksilverErrorCode.KeyspaceNotFound && invocation.Credentials is not null)
+        if (e.Code == QuicksilverErrorCode.KeyspaceNotFound && invocation.IsOfPrincipal)
         {
             message += " A keyspace in which these credentials have no right also appears not to exist.";
         }
@@ -304,6 +311,21 @@ internal sealed class CommonOptions
         Recursive = true,
         HelpName = "FILE",
     };
+
+    public Option<string?> TokenFile { get; } = Text(
+        "--token-file", "FILE", $"Token of an outside issuer, instead of credentials. Default: ${OutsideIdentity.FileVariable}");
+
+    public Option<string?> TokenCommand { get; } = Text(
+        "--token-command", "COMMAND", $"Shell command that prints such a token. Default: ${OutsideIdentity.CommandVariable}");
+
+    public Option<string?> Principal { get; } = Text(
+        "--as", "PRINCIPAL", $"If that token may stand for several principals. Default: ${OutsideIdentity.PrincipalVariable}");
+
+    public Option<string?> Authorities { get; } = Text(
+        "--authorities", "FILE", $"With such a token: the cluster's ca.pem. Default: ${OutsideIdentity.AuthoritiesVariable}");
+
+    private static Option<string?> Text(string name, string value, string description) =>
+        new(name) { Description = description, Recursive = true, HelpName = value };
 
     public Option<bool> Json { get; } = new("--json") { Description = "Print one JSON object per line, nothing else", Recursive = true };
 

@@ -35,7 +35,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     }
 
     private QuicksilverClient(ILink link, Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
-        : this(link, options, time, options is { FollowLeader: true, Credentials: null } ? NewWriteLink(link, session, links, time, loggers) : null, session)
+        : this(link, options, time, options is { FollowLeader: true, IsOfPrincipal: false } ? NewWriteLink(link, session, links, time, loggers) : null, session)
     {
         _transport = links.Transport;
         session.Writer = () => _transport is null ? null : Author.Of(_transport.Current.Name);
@@ -162,8 +162,8 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     private static GatewayLink StartLink(Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
     {
         links = GatewayLink.Checked(links, time, loggers);
-        IGatewayDialer dialer = options.Credentials is { } file
-            ? new ApiDialer(links, new(file, options.Authorities, time, loggers), time, loggers)
+        IGatewayDialer dialer = TokenSource.Open(options, time, loggers) is { } tokens
+            ? new ApiDialer(links, tokens, time, loggers)
             : new GatewayDialer(links, time, loggers);
 
         // Of a single gateway nothing is asked: there is nothing to choose.

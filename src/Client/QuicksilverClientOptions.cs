@@ -68,6 +68,25 @@ public sealed class QuicksilverClientOptions
     public string? Credentials { get; set; }
 
     /// <summary>
+    /// File with the token of an outside issuer, such as that of a Kubernetes service account, in place of <see cref="Credentials"/>. It
+    /// is read again every 2 s. <see cref="Gateways"/> are HTTP ports then, and <see cref="Authorities"/> checks them. Default none.
+    /// </summary>
+    public string? TokenFile { get; set; }
+
+    /// <summary>
+    /// Returns the token, in place of <see cref="TokenFile"/>. It is called about once a minute, and is given up after 30 s. If it
+    /// throws, the last token stays in use until it expires. Default none.
+    /// </summary>
+    public Func<CancellationToken, ValueTask<string>>? TokenCallback { get; set; }
+
+    /// <summary>The principal to act as, if the token may stand for several. Default: the only one.</summary>
+    public string? Principal { get; set; }
+
+    internal bool HasToken => TokenFile is not null || TokenCallback is not null;
+
+    internal bool IsOfPrincipal => Credentials is not null || HasToken;
+
+    /// <summary>
     /// With <see cref="Credentials"/>: after its first calls the client sends them over one long-lived connection, if node and
     /// proxies permit it. Default true, which is faster. False: each call is a gRPC request, which a proxy can log and balance.
     /// </summary>
@@ -118,7 +137,22 @@ public sealed class QuicksilverClientOptions
             return "CertificateKey belongs to a Certificate, which is not set";
         }
 
-        if ((Certificate ?? Credentials) is null && Authorities is not null)
+        if (HasToken && new object?[] { TokenFile, TokenCallback, Certificate, Credentials }.Count(way => way is not null) > 1)
+        {
+            return "Set only one of TokenFile, TokenCallback, Certificate and Credentials";
+        }
+
+        if (HasToken && Gateways.Count == 0)
+        {
+            return "A token needs Gateways: the HTTP ports of nodes, as HOST:PORT";
+        }
+
+        if (Principal is not null && !(HasToken && Names.IsValid(Principal)))
+        {
+            return "Principal must be the name of a principal, and belongs to TokenFile or TokenCallback";
+        }
+
+        if (Certificate is null && !IsOfPrincipal && Authorities is not null)
         {
             return "Authorities belong to a Certificate or to Credentials, and neither is set";
         }

@@ -11,10 +11,16 @@ public class QuicksilverSourceOptions
     public IList<string> Prefixes { get; } = [];
 
     /// <summary>
-    /// The URL of a node's HTTP port, or <c>Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Authority=FILE</c>. Null, the default: the setting
-    /// <c>ConnectionStrings:quicksilver</c>.
+    /// The URL of a node's HTTP port, or <c>Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Token=FILE;Authority=FILE</c>.
+    /// Null, the default: the setting <c>ConnectionStrings:quicksilver</c>.
     /// </summary>
     public string? ConnectionString { get; set; }
+
+    /// <summary>
+    /// Returns the token of an outside issuer, in place of the part <c>Token</c>. It is called at most once a second, and has 30 s. If it
+    /// throws, the last token stays in use until it expires. Default none.
+    /// </summary>
+    public Func<CancellationToken, ValueTask<string>>? TokenCallback { get; set; }
 
     /// <summary>The longest wait for the first state. Default 5 s.</summary>
     public TimeSpan StartTimeout { get; set; } = TimeSpan.FromSeconds(5);

@@ -27,6 +27,11 @@ public static class DashboardEndpoints
         services.AddLogging();
         services.AddSingleton(options);
         services.AddSingleton<SignIn>();
+        services.AddSingleton<PersonCookie>();
+        services.AddSingleton<PersonSignIn>();
+        services.AddSingleton<PersonGate>();
+        services.AddSingleton<AccessView>();
+        services.AddSingleton<RightsList>();
         services.AddSingleton<AuditLog>();
         services.AddSingleton<RefusalLog>();
         services.AddSingleton<Page>();

@@ -25,8 +25,13 @@ public sealed class DashboardOptions
     /// <summary>Whether <see cref="MayWrite"/> includes the keyspace <c>quicksilver.access</c>, so that users can give themselves any right. Default false.</summary>
     public bool MayWriteAccess { get; set; }
 
-    /// <summary>Who can sign in. At least one.</summary>
+    /// <summary>Who signs in with a key, and has all rights of the certificate. At least one, without <see cref="SignIn"/>.</summary>
     public IList<DashboardUser> Users { get; } = [];
+
+    /// <summary>Lets people sign in at their company's provider, with their own rights. Default none.</summary>
+    public DashboardSignIn? SignIn { get; set; }
+
+    internal IEnumerable<string> AllHosts => SignIn?.Address is { } address ? Hosts.Append(address.Host) : Hosts;
 
     /// <summary>
     /// Names by which browsers reach the dashboard, beside <c>localhost</c> and every IP address. Requests to others are refused, because a page of somebody
@@ -42,7 +47,8 @@ public sealed class DashboardOptions
     /// <summary>Throws <see cref="ArgumentException"/> where they are not usable.</summary>
     internal void ThrowIfUnusable()
     {
-        if (Users.Count == 0)
+        SignIn?.ThrowIfUnusable();
+        if (Users.Count == 0 && SignIn is null)
         {
             throw new ArgumentException("Nobody can sign in to the dashboard: add a user.");
         }

@@ -34,6 +34,8 @@ public sealed class DashboardServer : IAsyncDisposable
     /// <summary>Where it answers.</summary>
     public Uri Address { get; private set; } = null!;
 
+    internal IServiceProvider Services => _app.Services;
+
     /// <summary>
     /// Starts it. Other addresses than loopback need <see cref="DashboardOptions.Certificate"/>, which secures the port then, and its names are
     /// <see cref="DashboardOptions.Hosts"/>. Throws <see cref="ArgumentException"/> for options that are not usable, and <see cref="IOException"/> where it

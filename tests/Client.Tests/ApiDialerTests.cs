@@ -30,7 +30,7 @@ public sealed class ApiDialerTests : IDisposable
         var file = _directory.Sub("shop.key");
         File.WriteAllText(file, credentials.ToString());
         var loggers = NullLoggerFactory.Instance;
-        _dialer = new(options, new(file, authorities: null, TimeProvider.System, loggers), TimeProvider.System, loggers);
+        _dialer = new(options, new CredentialFiles(file, authorities: null, TimeProvider.System, loggers), TimeProvider.System, loggers);
         var hello = new GatewayHello("", "", NodeId.Parse("eu-0"), RegionName.Parse("eu"), NodeRole.Replica, [gateway]);
         _found = new(gateway, new(ProbeResult.Quicksilver, hello, "", new(IPAddress.None, 0)));
     }
@@ -61,7 +61,7 @@ public sealed class ApiDialerTests : IDisposable
         var time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
         var (clock, loggers) = (new StartClock(time), NullLoggerFactory.Instance);
         var options = new GatewayLinkOptions { Gateways = [_found.Gateway!], ProbeTimeout = TimeSpan.FromHours(1) };
-        using var dialer = new ApiDialer(options, new(_directory.Sub("shop.key"), authorities: null, time, loggers), clock, loggers);
+        using var dialer = new ApiDialer(options, new CredentialFiles(_directory.Sub("shop.key"), authorities: null, time, loggers), clock, loggers);
         bool StandsStill()
         {
             var before = clock.GetTimestamp();

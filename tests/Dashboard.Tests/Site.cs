@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Testing;
@@ -62,6 +63,15 @@ internal sealed class Site : IAsyncDisposable
         return site;
     }
 
+    /// <summary>Gives later requests the cookie that a sign-in at the issuer sets.</summary>
+    public void ActAs(Person person)
+    {
+        var context = new DefaultHttpContext { Request = { Host = new(_server.Address.Authority) } };
+        _server.Services.GetRequiredService<PersonCookie>().Set(context, person);
+        _http.DefaultRequestHeaders.Remove("Cookie");
+        _http.DefaultRequestHeaders.Add("Cookie", $"{context.Response.Headers.SetCookie}".Split(';')[0]);
+    }
+
     public Task<HttpResponseMessage> SendAsync(HttpMethod method, string target, string? body = null, params (string Name, string Value)[] headers)
     {
         var request = new HttpRequestMessage(method, new Uri(_server.Address.GetLeftPart(UriPartial.Authority) + target, new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true }))
@@ -97,6 +107,13 @@ internal sealed class Site : IAsyncDisposable
             },
             what, TestContext.Current.CancellationToken, found: () => text);
         return found;
+    }
+
+    public async Task<JsonElement> ReadFirstLineAsync(string target)
+    {
+        using var answer = await SendAsync(HttpMethod.Get, target);
+        using var lines = new StreamReader(await answer.Content.ReadAsStreamAsync(TestContext.Current.CancellationToken));
+        return JsonElement.Parse((await lines.ReadLineAsync(TestContext.Current.CancellationToken))!);
     }
 
     /// <summary>The events of a stream up to the one named <c>end</c>, or as many as are wanted.</summary>

@@ -98,7 +98,8 @@ public sealed class LiveCluster : IAsyncDisposable
     }
 
     /// <summary>With no node running yet.</summary>
-    public static LiveCluster Create(int hubs, bool proxied, Func<NodeSettings, NodeSettings> change) => new(hubs, proxied, change, log: null);
+    public static LiveCluster Create(int hubs, bool proxied, Func<NodeSettings, NodeSettings> change, ILoggerProvider? log = null) =>
+        new(hubs, proxied, change, log);
 
     /// <param name="change">What is other than by default in the settings of each node; null for nothing.</param>
     /// <param name="log">Gets the warnings of all nodes; null where nobody reads them.</param>

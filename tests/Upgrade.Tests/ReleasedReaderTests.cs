@@ -111,6 +111,41 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         Assert.Equal(2, Rejections());
     }
 
+    [Fact(Explicit = true)]
+    public async Task Credentials_work_at_a_released_region_beside_issuers_and_trust_rules()
+    {
+        await using var mixed = await ProcessCluster.StartAsync(
+            Stop, hubs: 1, regions: ["eu"], under: node => node == "eu-0" ? _build.InPlaceOfNode : [], prepare: nodes =>
+            {
+                nodes.Secure("hub-0");
+                nodes.Secure("eu-0");
+                return Task.CompletedTask;
+            });
+        using var directory = new TempDirectory();
+        string[] admin = ["--gateway", mixed.Nodes["hub-0"].Gateway, "--certificate", mixed.Nodes.Administrator, "--timeout", "60"];
+        string[] user = ["--gateway", mixed.Nodes["eu-0"].Http, "--credentials", directory.Sub("web.key"), "--timeout", "60"];
+        async Task<(int Code, string Text)> RunAsync(string line, string[] options)
+        {
+            await using var qs = ChildProcess.Start("Quicksilver.Cli", "qs", [.. line.Split(' '), .. options]);
+            return await qs.WaitAsync(Stop) is var code and not 0 ? (code, qs.Errors) : (0, qs.Output.Trim());
+        }
+
+        await File.WriteAllTextAsync(user[3], (await RunAsync("access add web --read shop --write shop", admin)).Text, Stop);
+        string[] lines =
+        [
+            "access issuer add idp https://127.0.0.1:1 --audience quicksilver", "access trust web --issuer idp --claim sub=web",
+            "keyspace create shop", "put shop a 1",
+        ];
+        foreach (var line in lines)
+        {
+            Assert.True(await RunAsync(line, admin) is (0, _), line);
+        }
+
+        await Eventually.AnswerAsync(() => RunAsync("get shop a", user), "the key at the region", Stop, answer => answer == (0, "1"));
+        Assert.Equal(0, (await RunAsync("put shop b 2", user)).Code);
+        Assert.Equal(0, (await RunAsync("verify", admin)).Code);
+    }
+
     private static Task SeeAsync(ChildProcess watch, string text) => Eventually.TrueAsync(
         () => watch.Output.Contains(text, StringComparison.Ordinal), text, Stop, found: () => watch.Output + watch.Errors);
 

@@ -14,14 +14,17 @@ internal sealed class FrameSender
     private readonly IHttpConnectionFeature _connection;
     private readonly ITlsConnectionFeature _tls;
     private readonly string _scheme;
+    private readonly StringValues _principal;
 
-    private FrameSender(IHttpConnectionFeature connection, ITlsConnectionFeature tls, string scheme, StringValues authorization)
+    private FrameSender(
+        IHttpConnectionFeature connection, ITlsConnectionFeature tls, string scheme, StringValues principal, StringValues authorization)
     {
-        (_connection, _tls, _scheme) = (connection, tls, scheme);
+        (_connection, _tls, _scheme, _principal) = (connection, tls, scheme, principal);
         _features.Set(connection);
         _features.Set(tls);
-        _features.Set<IHttpRequestFeature>(
-            new HttpRequestFeature { Method = HttpMethods.Post, Scheme = scheme, Headers = { Authorization = authorization } });
+        var request = new HttpRequestFeature { Method = HttpMethods.Post, Scheme = scheme, Headers = { Authorization = authorization } };
+        request.Headers[Model.RenewedToken.PrincipalHeader] = principal;
+        _features.Set<IHttpRequestFeature>(request);
     }
 
     /// <summary>Copies from the request that was upgraded, which is not safe for concurrent use.</summary>
@@ -29,9 +32,10 @@ internal sealed class FrameSender
         new HttpConnectionFeature { RemoteIpAddress = upgrade.Connection.RemoteIpAddress, RemotePort = upgrade.Connection.RemotePort },
         new TlsConnectionFeature { ClientCertificate = upgrade.Connection.ClientCertificate },
         upgrade.Request.Scheme,
+        upgrade.Request.Headers[Model.RenewedToken.PrincipalHeader],
         upgrade.Request.Headers.Authorization);
 
-    public FrameSender WithToken(string token) => new(_connection, _tls, _scheme, $"Bearer {token}");
+    public FrameSender WithToken(string token) => new(_connection, _tls, _scheme, _principal, $"Bearer {token}");
 
     /// <param name="response">Collects what is to be done at the end of the call.</param>
     public HttpContext NewRequest(IHttpResponseFeature response)

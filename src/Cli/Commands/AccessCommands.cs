@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Trust;
 using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Policies;
@@ -26,11 +27,15 @@ internal static class AccessCommands
         access.Subcommands.Add(List(add));
         access.Subcommands.Add(Token(add));
         access.Subcommands.Add(SecretCommands.Build(add));
+        access.Subcommands.Add(IssuerCommands.Build(add));
+        access.Subcommands.Add(TrustCommands.Trust(add));
+        access.Subcommands.Add(TrustCommands.Distrust(add));
+        access.Subcommands.Add(ExplainCommand.Build(add));
         access.Subcommands.Add(PrincipalCommands.WhoAmI(add));
         return access;
     }
 
-    private static Argument<string> PrincipalArgument() => new("principal") { Description = "Name of the application or person: a-z, 0-9, '.', '_', '-'; at most 63 characters" };
+    public static Argument<string> PrincipalArgument() => new("principal") { Description = "Name of the application or person: a-z, 0-9, '.', '_', '-'; at most 63 characters" };
 
     /// <summary>The options that say what somebody may do.</summary>
     private sealed class Rights
@@ -118,6 +123,13 @@ internal static class AccessCommands
             var rule = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)), Expires = Expiry(parsed.GetValue(expires)) });
             await run.Client.Catalog.CreateAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation);
             await WarnOfMissingAsync(run, rule);
+            var rows = run.Client.Keyspace(AccessPolicy.Keyspace.Value);
+            Key[] keys = [AccessPolicy.PrincipalPrefix + name, AccessRows.TrustPrefix + name];
+            if (await rows.GetManyAsync(keys, ReadOptions.Linearizable, run.Cancellation) is [null, not null])
+            {
+                await TrustCommands.ForgetAsync(run, name);
+            }
+
             using var credentials = Credentials.Create(name, run.Client.Session!.Value.Cluster, AuthoritiesOf(run));
             var result = await PutAsync(run, AccessPolicy.PrincipalPrefix + name, rule with { Keys = [credentials.PublicKey] }, new() { IfAbsent = true });
             return result.Status == CommitStatus.ConditionFailed
@@ -223,6 +235,7 @@ internal static class AccessCommands
             {
                 var name = Check(parsed.GetRequiredValue(principal));
                 var key = (parsed.GetValue(isRole) ? AccessPolicy.RolePrefix : AccessPolicy.PrincipalPrefix) + name;
+                await (parsed.GetValue(isRole) ? Task.CompletedTask : TrustCommands.ForgetAsync(run, name));
                 return await Removal.RunAsync(
                     run, AccessPolicy.Keyspace, key, $"removed {name}",
                     $"{key} does not exist, so nothing was removed. See qs access list.", removesAccess: true);
@@ -237,12 +250,13 @@ internal static class AccessCommands
             if (await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation) is null)
             {
                 // With credentials the keyspace exists, and is hidden.
-                return run.Credentials is null ? ExitCodes.Ok : await RefuseAsync(run, "These credentials may not read access rights: that takes --access.");
+                return !run.IsOfPrincipal ? ExitCodes.Ok : await RefuseAsync(run, "These credentials may not read access rights: that takes --access.");
             }
 
             await foreach (var row in run.Client.Keyspace(AccessPolicy.Keyspace.Value).ScanAsync(cancellation: run.Cancellation))
             {
-                if (!AccessRule.TryParse(row.Entry.Value.Span, out var rule, out _))
+                var rule = AccessRule.TryParse(row.Entry.Value.Span, out var read, out _) ? read : null;
+                if ((TrustCommands.LinesOf(row.Key, row.Entry.Text) ?? (rule is null ? null : Lines(rule))) is not { } lines)
                 {
                     continue;
                 }
@@ -252,9 +266,9 @@ internal static class AccessCommands
                     run.WriteJson(json =>
                     {
                         json.WriteString("name", row.Key.ToString());
-                        json.WriteNumber("keys", rule.Keys.Count);
+                        json.WriteNumber("keys", rule?.Keys.Count ?? 0);
                         json.WriteStartArray("rights");
-                        foreach (var line in Lines(rule))
+                        foreach (var line in lines)
                         {
                             json.WriteStringValue(line);
                         }
@@ -265,7 +279,7 @@ internal static class AccessCommands
                 else
                 {
                     run.WriteLine(row.Key.ToString());
-                    foreach (var line in Lines(rule))
+                    foreach (var line in lines)
                     {
                         run.WriteLine($"  {line}");
                     }
@@ -309,7 +323,7 @@ internal static class AccessCommands
         }
 
         // Credentials do not see all keyspaces. A right to manage one is there to create it.
-        var keyspaces = rule.Grants.Where(grant => run.Credentials is null && grant.Right is AccessRight.Read or AccessRight.Write or AccessRight.Evaluate).Select(grant => grant.Pattern).Distinct()
+        var keyspaces = rule.Grants.Where(grant => !run.IsOfPrincipal && grant.Right is AccessRight.Read or AccessRight.Write or AccessRight.Evaluate).Select(grant => grant.Pattern).Distinct()
             .Where(name => !name.Contains('*') && name != GuardPolicy.Keyspace.Value && name != ShardTable.Keyspace.Value
                 && !rule.Grants.Any(grant => grant.Right == AccessRight.Manage && grant.IsFor(name)));
         foreach (var keyspace in keyspaces)
@@ -323,7 +337,7 @@ internal static class AccessCommands
 
     private static string[] RolesOf(string[]? roles) => Array.ConvertAll(roles ?? [], Check);
 
-    private static string Check(string name) => NodeId.TryParse(name, out _) ? name : throw new FormatException($"'{name}' is not a name: a-z, 0-9, '.', '_', '-'; at most 63 characters.");
+    public static string Check(string name) => NodeId.TryParse(name, out _) ? name : throw new FormatException($"'{name}' is not a name: a-z, 0-9, '.', '_', '-'; at most 63 characters.");
 
     private static LogTime Expiry(string? expires) => expires is null ? LogTime.None : new((TimeProvider.System.GetUtcNow() + Durations.Parse(expires)).ToUnixTimeMilliseconds());
 

@@ -33,7 +33,7 @@ internal static class AuditCommand
                         throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, "This node is of a version that does not say who made a change. Use another one.");
                     }
 
-                    if (changed.Revision >= first && at >= from && (parsed.GetValue(principal) is not { } who || who == changed.Principal))
+                    if (changed.Revision >= first && at >= from && IsBy(changed.Principal, parsed.GetValue(principal)))
                     {
                         Write(run, changed, at);
                     }
@@ -142,4 +142,7 @@ internal static class AuditCommand
             }
         }
     }
+
+    private static bool IsBy(string? writer, string? wanted) =>
+        wanted is null || (writer is not null && Author.Matches(Encoding.UTF8.GetBytes(writer), Encoding.UTF8.GetBytes(wanted)));
 }

@@ -23,17 +23,63 @@ internal static class DashboardCommand
             Description = "Address to listen on. Another one than loopback needs --certificate", DefaultValueFactory = _ => IPAddress.Loopback.ToString(), HelpName = "ADDRESS",
         };
         var users = new Option<string?>("--users") { Description = "File with a line 'NAME KEY' for each person who can sign in. Default: whoever has the address", HelpName = "FILE" };
+        var signIn = new SignInOptions();
         return add(
             new Verb(
                 "dashboard", "Shows the cluster in a browser until it is interrupted. Starts even if no node can be reached", "qs dashboard", "qs dashboard --write",
-                "qs dashboard --listen 0.0.0.0 --port 8443 --users users --certificate dashboard.pem") { write, writeGuards, writeAccess, port, browser, listen, users },
+                "qs dashboard --listen 0.0.0.0 --port 8443 --users users --certificate dashboard.pem")
+            {
+                write, writeGuards, writeAccess, port, browser, listen, users,
+                signIn.Issuer, signIn.ClientId, signIn.ClientSecret, signIn.Scopes, signIn.Address,
+            },
             (parsed, run) =>
             {
                 var address = IPAddress.TryParse(parsed.GetRequiredValue(listen), out var ip) ? ip : throw new FormatException($"--listen is '{parsed.GetValue(listen)}'; it must be an IP address.");
                 var options = new DashboardOptions { Certificate = run.Certificate, MayWriteGuards = parsed.GetValue(writeGuards), MayWriteAccess = parsed.GetValue(writeAccess) };
+                options.SignIn = signIn.Read(parsed);
                 options.MayWrite = parsed.GetValue(write) || options.MayWriteGuards || options.MayWriteAccess;
                 return RunAsync(run, new(address, parsed.GetValue(port)), parsed.GetValue(users), options, mayOpen: !parsed.GetValue(browser));
             });
+    }
+
+    private sealed class SignInOptions
+    {
+        public Option<string?> Issuer { get; } = Text("--issuer", "NAME", "People sign in at this issuer, and have their own rights");
+
+        public Option<string?> ClientId { get; } = Text("--client-id", "ID", "Of the dashboard at that issuer");
+
+        public Option<string?> ClientSecret { get; } =
+            Text("--client-secret-file", "FILE", "With the secret of that client. Default: none");
+
+        public Option<string[]> Scopes { get; } =
+            new("--scope") { Description = "To ask for beside openid and profile", HelpName = "SCOPE" };
+
+        public Option<string?> Address { get; } = Text("--address", "URL", "Of the dashboard for browsers, if it is behind a proxy");
+
+        private static Option<string?> Text(string name, string value, string about) => new(name) { Description = about, HelpName = value };
+
+        public DashboardSignIn? Read(ParseResult parsed)
+        {
+            var (secret, address, scopes) = (parsed.GetValue(ClientSecret), parsed.GetValue(Address), parsed.GetValue(Scopes) ?? []);
+            if ((parsed.GetValue(Issuer), parsed.GetValue(ClientId)) is not ({ } issuer, { } id))
+            {
+                return (parsed.GetValue(Issuer) ?? parsed.GetValue(ClientId) ?? secret ?? address ?? scopes.FirstOrDefault()) is null
+                    ? null
+                    : throw new FormatException("To sign in at an issuer takes both --issuer and --client-id.");
+            }
+
+            if (secret is not null && !File.Exists(secret))
+            {
+                // Not quoted: it may be the secret itself.
+                throw new FormatException("--client-secret-file must name a file that exists.");
+            }
+
+            return new(issuer, id)
+            {
+                ClientSecret = secret is null ? null : TextFile.Read(secret, isStrict: false).Trim(), Scopes = scopes,
+                Address = address is null ? null : new Uri(address, UriKind.RelativeOrAbsolute),
+            };
+        }
     }
 
     private static async Task<int> RunAsync(Invocation run, IPEndPoint endpoint, string? users, DashboardOptions options, bool mayOpen)
@@ -43,7 +89,8 @@ internal static class DashboardCommand
             options.Gateways.Add(gateway);
         }
 
-        foreach (var user in users is null ? [DashboardUser.Create(NameOfUser())] : DashboardUser.ReadFile(users))
+        var isPersonal = users is null && options.SignIn is null;
+        foreach (var user in isPersonal ? [DashboardUser.Create(NameOfUser())] : users is null ? [] : DashboardUser.ReadFile(users))
         {
             options.Users.Add(user);
         }
@@ -51,7 +98,7 @@ internal static class DashboardCommand
         await using var server = await DashboardServer.StartAsync(options, endpoint, run.Cancellation);
 
         // Keys of a file are for their owners only, and not for a log.
-        var address = (users is null ? server.AddressOf(options.Users[0]) : server.Address).AbsoluteUri;
+        var address = (isPersonal ? server.AddressOf(options.Users[0]) : server.Address).AbsoluteUri;
         if (run.Json)
         {
             run.WriteJson(json => json.WriteString("address", address));
@@ -62,7 +109,7 @@ internal static class DashboardCommand
             run.WriteLine($"{(options.MayWrite ? "It can change keys, keyspaces and hub members." : "It only reads; --write allows changes.")} Ctrl-C stops it.");
         }
 
-        if (mayOpen && users is null)
+        if (mayOpen && isPersonal)
         {
             TryOpen(server.AddressForOnce());
         }

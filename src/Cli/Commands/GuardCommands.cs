@@ -121,7 +121,7 @@ internal static class GuardCommands
             run.EndWithReader();
             if (await run.Client.Catalog.FindAsync(GuardPolicy.Keyspace.Value, cancellation: run.Cancellation) is null)
             {
-                if (run.Credentials is not null)
+                if (run.IsOfPrincipal)
                 {
                     await run.Errors.WriteLineAsync($"qs: There are no guards, or these credentials lack --read {GuardPolicy.Keyspace}.");
                 }

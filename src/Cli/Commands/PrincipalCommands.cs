@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
@@ -74,20 +75,20 @@ internal static class PrincipalCommands
     /// <summary>The answer of each gateway; null for one that gave none, which is reported. Throws if one refuses the credentials.</summary>
     private static async Task<JsonElement?[]> AskAllAsync(Invocation run, string path)
     {
-        using var credentials = Credentials.Read(run.Credentials ?? throw new ArgumentException("This needs --credentials. A certificate of the cluster has all rights."));
+        using var credentials = run.OpenTokens()
+            ?? throw new ArgumentException("This needs --credentials or a token. A certificate of the cluster has all rights.");
         using var http = new HttpClient(new SocketsHttpHandler
         {
             AllowAutoRedirect = false,
             SslOptions = new()
             {
-                RemoteCertificateValidationCallback = (stream, certificate, chain, _) => PeerCertificate.IsOfNode(
-                    certificate, chain, credentials.Authorities, TimeProvider.System.GetUtcNow(), ((SslStream)stream).TargetHostName),
+                RemoteCertificateValidationCallback = (stream, certificate, chain, errors) =>
+                    credentials.Trusts(certificate, chain, errors, ((SslStream)stream).TargetHostName),
             },
         });
         (http.Timeout, http.MaxResponseContentBufferSize) = (run.Deadline, MaxAnswerBytes);
-        http.DefaultRequestHeaders.Authorization = new("Bearer", credentials.CreateToken(TimeProvider.System.GetUtcNow()));
-        var scheme = credentials.Authorities.Count > 0 ? "https" : "http";
-        var answers = await Task.WhenAll(run.Gateways.Select(gateway => AskAsync(http, new($"{scheme}://{gateway}{path}"), run.Cancellation)));
+        var answers = await Task.WhenAll(
+            run.Gateways.Select(gateway => AskAsync(http, credentials, new($"{credentials.Scheme}://{gateway}{path}"), run.Cancellation)));
         foreach (var (gateway, (_, problem)) in run.Gateways.Zip(answers))
         {
             if (problem is not null)
@@ -99,11 +100,14 @@ internal static class PrincipalCommands
         return Array.ConvertAll(answers, answer => answer.Body);
     }
 
-    private static async Task<(JsonElement? Body, string? Problem)> AskAsync(HttpClient http, Uri address, CancellationToken cancellation)
+    private static async Task<(JsonElement? Body, string? Problem)> AskAsync(
+        HttpClient http, TokenSource credentials, Uri address, CancellationToken cancellation)
     {
+        using var request = new HttpRequestMessage(HttpMethod.Get, address);
+        await credentials.AuthorizeAsync(request, cancellation);
         try
         {
-            using var response = await http.GetAsync(address, cancellation);
+            using var response = await http.SendAsync(request, cancellation);
             var body = JsonSerializer.Deserialize<JsonElement>(await response.Content.ReadAsByteArrayAsync(cancellation));
             if (body.ValueKind != JsonValueKind.Object)
             {

@@ -45,7 +45,7 @@ internal sealed class ProbeCommand(Invocation run, ReportSender sender, Uri[] no
         {
             var probed = KeyspaceName.Parse(parsed.GetRequiredValue(keyspace));
             var instance = parsed.GetValue(name) ?? $"probe@{Environment.MachineName}";
-            using var sender = new ReportSender(run.Certificate, run.Credentials, run.Time);
+            using var sender = new ReportSender(run.Certificate, run.OpenTokens(), run.Time);
             var probe = new ProbeCommand(
                 run, sender, NodesOf(run, parsed.GetValue(url), sender.IsSecured ? "https" : "http"), probed,
                 instance[..Math.Min(instance.Length, ReaderReport.MaxNameLength)], parsed.GetValue(prefix) ?? "");
@@ -55,7 +55,7 @@ internal sealed class ProbeCommand(Invocation run, ReportSender sender, Uri[] no
 
     private static Uri[] NodesOf(Invocation run, string? url, string scheme)
     {
-        if (url is null && run.Credentials is not null)
+        if (url is null && run.IsOfPrincipal)
         {
             return [.. run.Gateways.Select(gateway => new Uri($"{scheme}://{gateway}/"))];
         }

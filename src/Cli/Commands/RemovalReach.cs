@@ -13,7 +13,7 @@ internal static class RemovalReach
     /// <param name="isCertificate">True for a revoked certificate.</param>
     public static async Task ReportAsync(Invocation run, Revision revision, bool isCertificate = false)
     {
-        if (run.Credentials is not null)
+        if (run.IsOfPrincipal)
         {
             await run.Errors.WriteLineAsync(
                 "qs: A disconnected node learns of this when it reconnects. To see which are, run qs status with a certificate.");

@@ -20,7 +20,7 @@ internal static class StatusCommand
 
     private static async Task<int> RunAsync(Invocation run, bool showsDisk)
     {
-        if (run.Credentials is not null)
+        if (run.IsOfPrincipal)
         {
             return showsDisk
                 ? throw new ArgumentException("'qs status --disk' needs a certificate of the cluster (--certificate).")

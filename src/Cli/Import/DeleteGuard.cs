@@ -50,7 +50,7 @@ internal static class DeleteGuard
     public static async Task<GuardRule?> ReadAsync(Invocation run, KeyspaceName keyspace, string ifHidden)
     {
         var (isVisible, row) = await FindRowAsync(run, GuardPolicy.Keyspace, keyspace.Value);
-        if (!isVisible && run.Credentials is not null)
+        if (!isVisible && run.IsOfPrincipal)
         {
             await run.Errors.WriteLineAsync($"qs: These credentials see no guards. Without --read {GuardPolicy.Keyspace}, {ifHidden}.");
         }
@@ -67,7 +67,7 @@ internal static class DeleteGuard
     private static async Task<bool> MayBeStagedAsync(Invocation run, string keyspace)
     {
         var (isVisible, state) = await FindRowAsync(run, RolloutNames.Keyspace, keyspace + RolloutNames.StateSuffix);
-        return isVisible ? state is not null && RolloutState.Read(state.Value.Span)?.Phase != RolloutPhase.Off : run.Credentials is not null;
+        return isVisible ? state is not null && RolloutState.Read(state.Value.Span)?.Phase != RolloutPhase.Off : run.IsOfPrincipal;
     }
 
     private static async Task<(bool IsVisible, Entry? Row)> FindRowAsync(Invocation run, KeyspaceName keyspace, string key)

@@ -11,7 +11,7 @@ internal static class RingReach
     /// <param name="options">For the read of the state; nodes are compared with the revision of that read.</param>
     public static async Task ReportAsync(Invocation run, string name, ReadOptions options)
     {
-        if (run.Credentials is not null)
+        if (run.IsOfPrincipal)
         {
             await run.Errors.WriteLineAsync(
                 "qs: A paused or disconnected node keeps its old values. To see which are, run qs status with a certificate.");

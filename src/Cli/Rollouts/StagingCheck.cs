@@ -27,7 +27,7 @@ internal static class StagingCheck
             run.Warn("Applications with the .NET client or an embedded replica keep their present ring until they restart.");
         }
 
-        if (run.Credentials is not null)
+        if (run.IsOfPrincipal)
         {
             run.Warn("With credentials, it is not checked that the regions exist and that all nodes know rollouts.");
             return;

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Net.Sockets;
 using Grpc.Core;
@@ -25,14 +24,14 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(5);
 
     private readonly GatewayLinkOptions _options;
-    private readonly CredentialFiles _credentials;
+    private readonly TokenSource _credentials;
     private readonly TimeProvider _time;
     private readonly ILoggerFactory _loggers;
 
     // Null for an application, and after the first search.
     private StartClock? _start;
 
-    public ApiDialer(GatewayLinkOptions options, CredentialFiles credentials, TimeProvider time, ILoggerFactory loggers)
+    public ApiDialer(GatewayLinkOptions options, TokenSource credentials, TimeProvider time, ILoggerFactory loggers)
     {
         (_options, _credentials, _time, _loggers) = (options, credentials, StartClock.Unpaused(time), loggers);
         _start = time as StartClock;
@@ -48,8 +47,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             ConnectCallback = accepted is null ? null : (context, stop) => ConnectAsync(context.DnsEndPoint, accepted, stop),
             SslOptions = new()
             {
-                RemoteCertificateValidationCallback = (_, certificate, chain, _) => PeerCertificate.IsOfNode(
-                    certificate, chain, _credentials.Authorities, _time.GetUtcNow(), GatewayAddress.Parse(gateway).Host),
+                RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+                    _credentials.Trusts(certificate, chain, errors, GatewayAddress.Parse(gateway).Host),
             },
         };
         return new(new TokenHandler(this) { InnerHandler = handler });
@@ -74,14 +73,14 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
 
     private sealed class TokenHandler(ApiDialer dialer) : DelegatingHandler
     {
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", dialer._credentials.Token);
-            return base.SendAsync(request, cancellationToken);
+            await dialer._credentials.AuthorizeAsync(request, cancellationToken).ConfigureAwait(false);
+            return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private Uri AddressOf(string gateway) => new($"{(_credentials.Authorities.Count > 0 ? "https" : "http")}://{gateway}");
+    private Uri AddressOf(string gateway) => new($"{_credentials.Scheme}://{gateway}");
 
     private CallInvoker UnaryCallsTo(string gateway, HttpClient pool) =>
         GrpcChannel.ForAddress(AddressOf(gateway), new() { HttpClient = pool, MaxReceiveMessageSize = Limits.MaxMessageBytes })
@@ -100,7 +99,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
 
         var probes = await Task.WhenAll(asked).ConfigureAwait(false);
         var isRefused = Array.TrueForAll(probes, probe => probe.Result == ProbeResult.Closed);
-        return new(null, null, string.Join("; ", probes.Select((probe, i) => $"{gateways[i]} {probe.Detail}")), isRefused, isRefused);
+        var problem = string.Join("; ", probes.Select((probe, i) => $"{gateways[i]} {probe.Detail.TrimEnd('.')}"));
+        return new(null, null, problem, isRefused, isRefused) { Failure = isRefused ? $"The client is not admitted: {problem}." : null };
     }
 
     /// <summary>
@@ -129,6 +129,10 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         catch (RpcException e) when (e.StatusCode is StatusCode.Unauthenticated or StatusCode.PermissionDenied)
         {
             return new(ProbeResult.Closed, null, $"refuses the credentials: {e.Status.Detail}");
+        }
+        catch (RpcException e) when (e.Status.DebugException?.GetBaseException() is NoTokenException none)
+        {
+            return new(ProbeResult.Closed, null, $"was not asked. {none.Message}");
         }
         catch (RpcException e) when (e.Status.DebugException?.GetBaseException() is UntrustedNodeException untrusted)
         {

@@ -1,3 +1,4 @@
+using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
@@ -8,7 +9,7 @@ namespace Quicksilver.Client;
 /// The credentials of a client and the authorities that it trusts. Replaced files are used without a restart; while they cannot be used, the previous
 /// ones stay in use. Safe for concurrent use.
 /// </summary>
-internal sealed partial class CredentialFiles : IDisposable
+internal sealed partial class CredentialFiles : TokenSource
 {
     /// <summary>A token is used for this long; the node takes it for a little longer.</summary>
     private static readonly TimeSpan TokenPeriod = Credentials.TokenLife - TimeSpan.FromMinutes(3);
@@ -42,7 +43,11 @@ internal sealed partial class CredentialFiles : IDisposable
     /// <summary>What the certificates of nodes are checked with; empty for a cluster without TLS.</summary>
     public X509Certificate2Collection Authorities => _current.Authorities;
 
-    public string Token
+    /// <inheritdoc/>
+    public override string Scheme => Authorities.Count > 0 ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
+
+    /// <inheritdoc/>
+    public override string Token
     {
         get
         {
@@ -59,6 +64,17 @@ internal sealed partial class CredentialFiles : IDisposable
             }
         }
     }
+
+    /// <inheritdoc/>
+    public override ValueTask AuthorizeAsync(HttpRequestMessage request, CancellationToken cancellation)
+    {
+        request.Headers.Authorization = new("Bearer", Token);
+        return default;
+    }
+
+    /// <inheritdoc/>
+    public override bool Trusts(X509Certificate? shown, X509Chain? sent, SslPolicyErrors errors, string host) =>
+        PeerCertificate.IsOfNode(shown, sent, Authorities, _time.GetUtcNow(), host);
 
     private void Reload()
     {
@@ -123,7 +139,7 @@ internal sealed partial class CredentialFiles : IDisposable
         }
     }
 
-    public void Dispose()
+    public override void Dispose()
     {
         _timer.Dispose();
         lock (_reloading)

@@ -217,7 +217,7 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
         var found = await finding.ConfigureAwait(false);
         if (found.Gateway is not { } gateway)
         {
-            _status = new(found.Problem, null, found.IsWrongCounterpart);
+            _status = new(found.Problem, found.Failure, found.IsWrongCounterpart);
             if (_logged.Add(""))
             {
                 LogNobody(found.Problem);

@@ -16,7 +16,11 @@ internal interface IGatewayConnection : IAsyncDisposable
 /// <param name="Problem">Why there is none, for people.</param>
 /// <param name="IsWrongCounterpart">True where something answers at every address, and none is a gateway for this client.</param>
 /// <param name="IsRefused">True where that is so because of certificates at every address: waiting does not help.</param>
-internal sealed record FoundGateway(string? Gateway, Probe? Probe = null, string Problem = "", bool IsWrongCounterpart = false, bool IsRefused = false);
+internal sealed record FoundGateway(string? Gateway, Probe? Probe = null, string Problem = "", bool IsWrongCounterpart = false, bool IsRefused = false)
+{
+    /// <summary>What a caller is told; null for "no gateway is reachable".</summary>
+    public string? Failure { get; init; }
+}
 
 /// <summary>How a link gets to gateways: a port, so that a test can own how they come and go.</summary>
 internal interface IGatewayDialer

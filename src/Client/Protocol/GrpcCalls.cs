@@ -37,6 +37,10 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
                 };
                 throw new QuicksilverException(code, e.Status.Detail, WriteOutcome.NotCommitted, e);
             }
+            catch (RpcException e) when (e.Status.DebugException?.GetBaseException() is NoTokenException none)
+            {
+                throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, none.Message, WriteOutcome.NotCommitted, e);
+            }
         }
     }
 

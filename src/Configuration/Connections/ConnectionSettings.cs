@@ -12,7 +12,7 @@ internal sealed partial class ConnectionSettings
     /// <summary>The connection string of an application that is to load nothing, as in its tests.</summary>
     public const string None = "none";
 
-    private const string Form = "Write the URL of a node's HTTP port, such as http://127.0.0.1:8081, or Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Authority=FILE.";
+    private const string Form = "Write the URL of a node's HTTP port, such as http://127.0.0.1:8081, or Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Token=FILE;Authority=FILE.";
 
     /// <summary>In the order of preference; each ends with a slash.</summary>
     public Uri[] Endpoints { get; private set; } = [];
@@ -20,6 +20,12 @@ internal sealed partial class ConnectionSettings
     public string? Credentials { get; private set; }
 
     public string? Secret { get; private set; }
+
+    /// <summary>The file with the token of an outside issuer.</summary>
+    public string? Token { get; private set; }
+
+    /// <summary>That the token is to stand for, if it may stand for several.</summary>
+    public string? Principal { get; private set; }
 
     public string? Authority { get; private set; }
 
@@ -46,13 +52,21 @@ internal sealed partial class ConnectionSettings
                 case "ENDPOINT":
                     settings.Endpoints = [.. settings.Endpoints, .. value.Split(',', StringSplitOptions.TrimEntries).Select(EndpointOf)];
                     break;
-                case "CREDENTIALS" or "SECRET" or "AUTHORITY" when value.Length == 0:
+                case "CREDENTIALS" or "SECRET" or "AUTHORITY" or "TOKEN" or "PRINCIPAL" when value.Length == 0:
                     throw Invalid($"its part {char.ToUpperInvariant(name[0])}{name[1..]} is empty.");
                 case "CREDENTIALS":
                     settings.Credentials = Path.GetFullPath(value);
                     break;
                 case "SECRET":
                     settings.Secret = value.All(c => c is > ' ' and <= '~') ? value : throw Invalid("Secret is not what qs access secret add printed.");
+                    break;
+                case "TOKEN":
+                    settings.Token = value.StartsWith("eyJ", StringComparison.Ordinal)
+                        ? throw Invalid("Token must name a file, because a token expires.")
+                        : Path.GetFullPath(value);
+                    break;
+                case "PRINCIPAL":
+                    settings.Principal = value.All(c => c is > ' ' and <= '~') ? value : throw Invalid("Principal is not a name.");
                     break;
                 case "AUTHORITY":
                     settings.Authority = Path.GetFullPath(value);
@@ -66,11 +80,18 @@ internal sealed partial class ConnectionSettings
         {
             { Endpoints: [] } => throw Invalid($"it has no endpoint. {Form}"),
             { Credentials: not null, Secret: not null } => throw Invalid("it has both Credentials and Secret. Remove one."),
+            { Token: not null } when settings.ProblemWithToken() is { } problem => throw Invalid(problem),
             { Secret: not null } or { Authority: not null } when settings.Endpoints.Any(endpoint => endpoint.Scheme != Uri.UriSchemeHttps) =>
                 throw Invalid("Secret and Authority need endpoints with https://."),
             _ => settings,
         };
     }
+
+    /// <summary>Why the token of an outside issuer cannot be used with the other parts, or null.</summary>
+    public string? ProblemWithToken() =>
+        (Credentials ?? Secret) is not null ? "it has Credentials or Secret, and there is a token too. Remove one."
+        : Endpoints.Any(endpoint => endpoint.Scheme != Uri.UriSchemeHttps) ? "a token needs endpoints with https://."
+        : null;
 
     /// <summary>Quotes that do not pair are ignored: connection strings that have them are in use.</summary>
     private static List<(string Name, string Value)> PartsOf(string text) =>

@@ -10,6 +10,9 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
 
     public Uri Endpoint => endpoint;
 
+    /// <summary>What the token of an outside issuer had left at the last request; null without one.</summary>
+    public TimeSpan? TokenLife { get; private set; }
+
     /// <param name="cursor">Null to begin with the whole state.</param>
     public Task<HttpResponseMessage> WatchAsync(string? cursor, CancellationToken stop) => SendAsync(
         $"?watch&{(cursor is null ? "initial" : $"cursor={Uri.EscapeDataString(cursor)}")}"
@@ -36,6 +39,16 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
         // A key can be "..".
         var uri = new Uri($"{endpoint.AbsoluteUri}v1/{Uri.EscapeDataString(plan.Keyspace)}{rest}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
         using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, uri) { Content = body };
+        if (plan.Token is { } token)
+        {
+            request.Headers.Authorization = new("Bearer", await token.GetAsync(stop).ConfigureAwait(false));
+            TokenLife = token.Expires - plan.Time.GetUtcNow();
+            if (plan.Connection.Principal is { } principal)
+            {
+                request.Headers.Add(Model.RenewedToken.PrincipalHeader, principal);
+            }
+        }
+
         var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop).ConfigureAwait(false);
         var type = response.Content.Headers.ContentType?.MediaType;
         if (response.StatusCode == HttpStatusCode.OK && type == contentType)

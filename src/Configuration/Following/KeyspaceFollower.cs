@@ -204,7 +204,10 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
             using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(stop.Token).ConfigureAwait(false), bufferSize: 16 * 1024);
             var loading = isResuming ? null : new RowSet();
             patience = SilenceLimit;
-            for (var isStalled = false; !isFollowing || plan.Time.GetElapsedTime(begun) < StreamLife;)
+
+            // An outside token is renewed before its end, so a later stream finds a new one.
+            var life = node.TokenLife is { } left ? new(Math.Clamp(left.Ticks / 2, TimeSpan.TicksPerSecond, StreamLife.Ticks)) : StreamLife;
+            for (var isStalled = false; !isFollowing || plan.Time.GetElapsedTime(begun) < life;)
             {
                 if (!isStalled)
                 {

@@ -15,6 +15,9 @@ internal sealed record SourcePlan(
     /// <summary>Null if the options have the connection string.</summary>
     public ConfiguredConnection? Configured { get; private init; }
 
+    /// <summary>Null unless the application has the token of an outside issuer.</summary>
+    public RenewedToken? Token { get; private init; }
+
     public bool Reports { get; private init; }
 
     public string InstanceName { get; private init; } = "";
@@ -37,15 +40,28 @@ internal sealed record SourcePlan(
         }
 
         var configured = options.ConnectionString is null ? ConfiguredConnection.Of(earlier) : null;
+        var connection = ConnectionSettings.Parse(options.ConnectionString ?? configured!.Text);
         return new(
-            keyspace, options.Prefixes.Count == 0 ? [""] : [.. options.Prefixes],
-            ConnectionSettings.Parse(options.ConnectionString ?? configured!.Text),
+            keyspace, options.Prefixes.Count == 0 ? [""] : [.. options.Prefixes], connection,
             options.StartTimeout, options.Optional, string.IsNullOrEmpty(options.CacheFile) ? null : Path.GetFullPath(options.CacheFile), options.Time,
             options.LoggerFactory?.CreateLogger(LogCategory) ?? new DeferredLogger())
         {
+            Token = TokenOf(connection, options),
             Configured = configured, Reports = options.ReportState, ReportPeriod = options.ReportPeriod,
             InstanceName = options.InstanceName ?? $"{Assembly.GetEntryAssembly()?.GetName().Name}@{Environment.MachineName}",
         };
+    }
+
+    private static RenewedToken? TokenOf(ConnectionSettings connection, QuicksilverSourceOptions options)
+    {
+        if (options.TokenCallback is not { } callback)
+        {
+            return connection.Token is { } file ? RenewedToken.OfFile(file, options.Time) : null;
+        }
+
+        return (connection.Token is null ? connection.ProblemWithToken() : "it has the part Token too. Remove one.") is { } problem
+            ? throw new ArgumentException($"TokenCallback does not fit the connection string: {problem}", nameof(options))
+            : new(callback, options.Time);
     }
 
     /// <summary>The offset of the longest prefix of a key, or -1.</summary>

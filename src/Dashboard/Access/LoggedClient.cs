@@ -8,6 +8,12 @@ namespace Quicksilver.Dashboard;
 /// <param name="users">Names of all who can write here.</param>
 internal sealed class LoggedClient(IQuicksilverClient client, string by, IReadOnlyCollection<string> users, AuditLog log) : IQuicksilverClient
 {
+    /// <summary>That reads the audit, which nodes show to no principal.</summary>
+    public IQuicksilverClient? Auditor { get; init; }
+
+    /// <summary>False for a user who may not see who changed what.</summary>
+    public bool NamesAuthors { get; init; } = true;
+
     /// <inheritdoc/>
     public ICatalog Catalog => new LoggedCatalog(client.Catalog, this);
 
@@ -25,7 +31,7 @@ internal sealed class LoggedClient(IQuicksilverClient client, string by, IReadOn
     public IKeyspaceHistory Name(IKeyspaceHistory history) => new NamedHistory(history, this);
 
     /// <summary>Who made a change here that this client has read; null for all others.</summary>
-    public string? AuthorOf(Revision revision) => log.AuthorOf(PositionOf(revision));
+    public string? AuthorOf(Revision revision) => NamesAuthors ? log.AuthorOf(PositionOf(revision)) : null;
 
     /// <summary>In the history that this client has seen: it gets no answers of another one.</summary>
     private LogPosition PositionOf(Revision revision) => (client.Session?.Position ?? default) with { Revision = revision };
@@ -35,7 +41,8 @@ internal sealed class LoggedClient(IQuicksilverClient client, string by, IReadOn
     {
         // The cluster cannot look for a name that it does not have.
         var isOwn = filter?.Principal is { } name && users.Contains(name);
-        var page = await client.Catalog.ReadAuditPageAsync(isOwn ? filter! with { Principal = null } : filter, cancellation).ConfigureAwait(false);
+        var page = await (Auditor ?? client).Catalog
+            .ReadAuditPageAsync(isOwn ? filter! with { Principal = null } : filter, cancellation).ConfigureAwait(false);
         var entries = page.Entries.Select(entry => entry.Principal is null ? entry with { Principal = AuthorOf(entry.Revision) } : entry);
         return page with { Entries = [.. isOwn ? entries.Where(entry => entry.Principal == filter!.Principal || entry.Principal?.EndsWith($"/{filter.Principal}", StringComparison.Ordinal) == true) : entries] };
     }

@@ -79,7 +79,7 @@ internal sealed class SignIn(DashboardOptions options, TimeProvider time)
     public static bool HasCookie(HttpRequest request) => request.Cookies.ContainsKey(CookieOf(request));
 
     /// <summary>Browsers send the cookies of one port to all others of the same host.</summary>
-    private static string CookieOf(HttpRequest request) => $"quicksilver-{request.Host.Port ?? (request.IsHttps ? 443 : 80)}";
+    public static string CookieOf(HttpRequest request) => $"quicksilver-{request.Host.Port ?? (request.IsHttps ? 443 : 80)}";
 
     private static string Sign(DashboardUser user, string content) =>
         Convert.ToHexStringLower(HMACSHA256.HashData(Encoding.UTF8.GetBytes(user.Key), Encoding.UTF8.GetBytes(content)));

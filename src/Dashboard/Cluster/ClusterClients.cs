@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 
@@ -12,13 +13,18 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     private readonly QuicksilverClientOptions _options;
     private readonly AdminConnection _connection;
     private readonly SignIn _signIn;
+    private readonly PersonCookie _people;
     private readonly string[] _users;
     private readonly AuditLog _log;
+    private readonly RefusalLog _refusals;
     private readonly TimeProvider _time;
 
-    public ClusterClients(DashboardOptions options, KnownGateways known, SignIn signIn, AuditLog log, TimeProvider time, ILoggerFactory loggers)
+    public ClusterClients(
+        DashboardOptions options, KnownGateways known, SignIn signIn, PersonCookie people, AuditLog log, TimeProvider time,
+        ILoggerFactory loggers)
     {
-        (_signIn, _log, _time) = (signIn, log, time);
+        (_signIn, _people, _log, _time) = (signIn, people, log, time);
+        _refusals = new(time, loggers);
         _users = [.. options.Users.Select(user => user.Name)];
         _options = new() { Deadline = options.Deadline, FollowLeader = false, MaxReadBytes = Limits.MaxReadBytes };
         _connection = new(options.GivenGateways, options.Certificate, time, loggers) { HubFirst = known };
@@ -28,24 +34,48 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     public AdminConnection Connection => _connection;
 
     /// <inheritdoc/>
-    public async ValueTask<IQuicksilverClient> OpenAsync(HttpContext request, SessionToken? session, int writes)
+    public ValueTask<IQuicksilverClient> OpenAsync(HttpContext request, SessionToken? session, int writes) => new(Open(request, session));
+
+    private LoggedClient Open(HttpContext request, SessionToken? session)
     {
-        await CheckAsync(request).ConfigureAwait(false);
-        var user = _signIn.NameOf(request.Request)!;
+        if (_signIn.NameOf(request.Request) is not { } user)
+        {
+            return OpenFor(_people.Find(request) ?? throw SignedOut(), request.Features.Get<Principal>(), session);
+        }
+
         var client = new QuicksilverClient(_connection.Link, _options, _time) { Session = session };
         client.SessionState.Writer = () => _connection.Transport is { } transport ? Author.Of(transport.Current.Name, user) : null;
         return new LoggedClient(client, user, _users, _log);
     }
 
+    /// <summary>The nodes enforce the rights of the person's principal, and check that its trust rule still exists.</summary>
+    private LoggedClient OpenFor(Person person, Principal? rights, SessionToken? session)
+    {
+        var (principal, credential) = person.Matches[0];
+        var state = new Session(_time) { OnBehalf = principal, Credential = credential, Writer = person.Writer };
+        var client = new QuicksilverClient(_connection.Link, _options, _time, session: state) { Session = session };
+        var mayAudit = rights?.May(AccessRight.Access) == true;
+        return new(client, person.Writer(), _users, _log) { Auditor = mayAudit ? OpenOwn() : client, NamesAuthors = mayAudit };
+    }
+
+    /// <summary>With all rights of the dashboard's certificate.</summary>
+    public IQuicksilverClient OpenOwn() => new QuicksilverClient(_connection.Link, _options, _time);
+
     /// <inheritdoc/>
-    public ValueTask CheckAsync(HttpContext request) => _signIn.NameOf(request.Request) is null
-        ? throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "You are not signed in any more. Open the dashboard with its whole address.")
-        : default;
+    public ValueTask CheckAsync(HttpContext request) =>
+        _signIn.NameOf(request.Request) is null && _people.Find(request) is null ? throw SignedOut() : default;
+
+    private static QuicksilverException SignedOut() =>
+        new(QuicksilverErrorCode.CredentialsNeeded, "You are not signed in any more. Open the dashboard with its whole address.");
 
     /// <inheritdoc/>
     public void OnRefused(HttpContext request, string why)
     {
-        // DashboardSite logs what it refuses, and the cluster refuses nothing to a certificate.
+        // DashboardSite and PersonGate log what they refuse, and the cluster refuses nothing to a certificate.
+        if (request.Features.Get<Principal>() is not null && request.Features.Get<Person>() is { } person)
+        {
+            _refusals.Refused(request.Connection.RemoteIpAddress, request.Request.Method, $"'{person.Writer()}': {why}");
+        }
     }
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();

@@ -15,12 +15,13 @@ namespace Quicksilver.Dashboard;
 internal sealed class DashboardSite(
     DashboardOptions options, SignIn signIn, Page page, OverviewFeed feed, RegionNodes nodes, Everywhere everywhere, Comparison comparison, HubChanges hub, HttpApi http,
     ReplicationChanges replication, FlagApi flags, FlagRoutes flagRoutes, ClusterClients clients, RefusalLog refusals,
-    RolloutRoutes rollouts, RolloutChanges orders, ReaderLists readers, IHostApplicationLifetime host)
+    RolloutRoutes rollouts, RolloutChanges orders, ReaderLists readers, PersonCookie people, PersonSignIn personSignIn,
+    PersonGate gate, RightsList rights, IHostApplicationLifetime host)
 {
     private const string Data = "/v1";
     private const string Api = "/api";
     private const string Regions = "/api/regions";
-    private const string Keys = "/api/everywhere";
+    private const string Keys = Everywhere.Root;
     private const string Hub = "/api/hub";
     private const string Replication = "/api/replication";
 
@@ -37,7 +38,7 @@ internal sealed class DashboardSite(
     private async Task RouteAsync(HttpContext context, string raw)
     {
         var request = context.Request;
-        if (!Guard.IsForUs(request, options.Hosts))
+        if (!Guard.IsForUs(request, options.AllHosts))
         {
             throw new BadRequestException(
                 $"This dashboard does not answer to the name '{request.Host.Host}'. Use the address that it has printed, or add the name to its hosts. "
@@ -47,7 +48,9 @@ internal sealed class DashboardSite(
 
         HttpRules.ThrowIfTooLong(raw);
         var path = raw.Split('?')[0];
-        if (path != "/signin" && !RequestTarget.IsBelow(raw, Data) && !RequestTarget.IsBelow(raw, Api) && !FlagApi.IsFor(raw))
+        var isOfPerson = path.StartsWith(PersonSignIn.Root, StringComparison.Ordinal);
+        if (path != "/signin" && !isOfPerson
+            && !RequestTarget.IsBelow(raw, Data) && !RequestTarget.IsBelow(raw, Api) && !FlagApi.IsFor(raw))
         {
             if (await HasMethodAsync(context, "GET").ConfigureAwait(false))
             {
@@ -57,9 +60,20 @@ internal sealed class DashboardSite(
             return;
         }
 
-        if (BrowserGuard.IsForeign(request))
+        // The issuer sends the browser to the callback.
+        if (path != CodeFlow.CallbackPath && BrowserGuard.IsForeign(request))
         {
             throw new BadRequestException($"Pages of other sites cannot use the dashboard.{BrowserGuard.AdviceForProxies(request)}", StatusCodes.Status403Forbidden);
+        }
+
+        if (isOfPerson)
+        {
+            if (await HasMethodAsync(context, PersonSignIn.MethodOf(path)).ConfigureAwait(false))
+            {
+                await personSignIn.AnswerAsync(context, path).ConfigureAwait(false);
+            }
+
+            return;
         }
 
         if (path == "/signin")
@@ -80,7 +94,15 @@ internal sealed class DashboardSite(
             return;
         }
 
-        if (signIn.NameOf(request) is not { } by)
+        if (signIn.NameOf(request) is { } user)
+        {
+            await AnswerUserAsync(context, raw, path, user).ConfigureAwait(false);
+        }
+        else if (people.Find(context) is { } person)
+        {
+            await gate.RunAsync(context, raw, () => AnswerUserAsync(context, raw, path, person.Writer())).ConfigureAwait(false);
+        }
+        else
         {
             // A page that asks before its user has signed in is not worth a line.
             if (SignIn.HasCookie(request))
@@ -88,9 +110,15 @@ internal sealed class DashboardSite(
                 Log(context, "A request to the dashboard has a cookie that has expired, or was made with a wrong key.");
             }
 
-            throw Refuse("You are not signed in");
+            throw options.SignIn is null
+                ? Refuse("You are not signed in")
+                : new(QuicksilverErrorCode.CredentialsNeeded, "You are not signed in. Load the page again.");
         }
+    }
 
+    private async Task AnswerUserAsync(HttpContext context, string raw, string path, string by)
+    {
+        var request = context.Request;
         if (FlagApi.IsFor(raw))
         {
             // An evaluation only reads, although its method is POST.
@@ -186,7 +214,14 @@ internal sealed class DashboardSite(
                 var cluster = (await feed.FindAsync(cancellation).ConfigureAwait(false))?.Context.Cluster;
                 await WriteAsync(context, JsonText.Of(json =>
                 {
-                    json.WriteString("name", by);
+                    var who = context.Features.Get<Principal>();
+                    var person = who is null ? null : context.Features.Get<Person>();
+                    json.WriteString("name", person?.Name ?? by);
+                    json.WriteStartArray("principals");
+                    Array.ForEach(person?.Matches ?? [], match => json.WriteStringValue(match.Principal));
+                    json.WriteEndArray();
+                    json.WriteBoolean("mayOperate", who?.May(AccessRight.Operate) ?? true);
+                    json.WriteBoolean("mayAdminister", who?.May(AccessRight.Access) ?? true);
                     json.WriteBoolean("mayWrite", options.MayWrite);
                     json.WriteString("version", s_version);
                     json.WriteString("cluster", cluster is { IsNone: false } known ? known.ToString() : null);
@@ -197,6 +232,10 @@ internal sealed class DashboardSite(
                 break;
             case "/api/overview":
                 await WriteAsync(context, await feed.GetAsync(cancellation).ConfigureAwait(false)).ConfigureAwait(false);
+                break;
+            case RightsList.Root:
+                var list = await rights.GetAsync(cancellation).ConfigureAwait(false);
+                await WriteAsync(context, PageQuery.ToJson(list)).ConfigureAwait(false);
                 break;
             case "/api/compare":
                 await comparison.RunAsync(context).ConfigureAwait(false);

@@ -7,6 +7,8 @@ namespace Quicksilver.Dashboard;
 /// <summary>Asks every region which revision of a key it serves now: is a change everywhere?</summary>
 internal sealed class Everywhere(OverviewFeed feed, IClusterView view, TimeProvider time)
 {
+    public const string Root = "/api/everywhere";
+
     private const int MaxAtOnce = 10;
 
     /// <summary>How long a region may take to answer, with connecting.</summary>

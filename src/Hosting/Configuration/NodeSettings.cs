@@ -48,6 +48,9 @@ public sealed record NodeSettings
     /// <summary>The port for Consul's KV reads; null, the default, for none.</summary>
     internal ConsulPort? Consul { get; init; }
 
+    /// <summary>For an issuer that gives its keys only to callers with a token; null, the default, for none.</summary>
+    internal DiscoveryAccess? Discovery { get; init; }
+
     /// <summary>Hub only: all members, this one included.</summary>
     public IReadOnlyList<HubMember> HubMembers { get; init; } = [];
 

@@ -34,7 +34,7 @@ public static class SettingsReader
         "Consul:Port", "Consul:Keyspace", "Consul:Reads",
         "Hub:Members", "Hub:RaftLog", "Upstreams", "Membership:Directory", "Membership:Redis", "Membership:RedisFile", "Membership:PostgreSql", "Membership:PostgreSqlFile", "Membership:AzureTable", "Membership:AzureTableFile", "Limits:BlockCacheBytes", "Limits:HotRows", "Limits:MaxQueuedCommands", "Limits:MaxWaiters", "Limits:MaxValueBytes", "Limits:MinFreeDiskBytes",
         "Keyspaces", "Replication:Relays", "Replication:StaleSourceAfter", "Replication:ReturnAfter", "Replication:MaxLag", "Replication:ServeWhenDiverged",
-        "Rollouts:Ignore",
+        "Rollouts:Ignore", "Discovery:Server", "Discovery:TokenFile", "Discovery:Authorities",
         "Scrub:BytesPerSecond", "Scrub:Every", "Retention:MaxAge", "Retention:MaxBytes", "Retention:MaxHoldBytes", "Retention:Period",
         "Flags:AllowedOrigins", "Flags:Keyspace", "Cache:MaxBytes",
     };
@@ -162,6 +162,7 @@ public static class SettingsReader
             AllowsPlain = Plain(section),
             Ports = ports,
             Consul = ConsulPort.Read(section),
+            Discovery = DiscoverySettings.Read(section),
             HubMembers = role == NodeRole.Hub ? Members(section, node) : NotAllowed<HubMember>(section, "Hub:Members", "only hub nodes have members. Remove it."),
             RaftLog = role == NodeRole.Hub ? RaftLog(section) : NotAllowed<RaftLogKind>(section, "Hub:RaftLog", "only hub nodes have a Raft log. Remove it.").FirstOrDefault(),
             Upstreams = role == NodeRole.Replica ? Upstreams(section) : NotAllowed<string>(section, "Upstreams", "a hub node has no upstreams. Remove it."),

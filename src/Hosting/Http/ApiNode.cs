@@ -24,6 +24,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
     private readonly GatewayHello _self;
     private readonly LocalLink _link;
     private readonly TokenReader _tokens;
+    private readonly IssuerKeyRing _issuers;
     private readonly FlagTickets _tickets;
     private readonly RefusalLog _audit;
     private readonly PrincipalLimits _limits;
@@ -43,11 +44,13 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
         _link.Open(calls, settings.ToRuntime());
         _access = new(engines.Node);
         _audit = new(time, loggers);
-        _tokens = new(_access, time);
-        _tickets = new(time);
+        _issuers = new(settings.DataDirectory, settings.Region.Value, _access.Current, settings.Discovery, time, loggers);
+        _tokens = new(_access, time) { Outside = new(_issuers, time) };
+        _tickets = new(time, settings.Region.Value);
         _limits = new(time);
         _readers = new(engines.Node, calls);
         engines.Node.Readers.Start();
+        _issuers.Start();
     }
 
     private static QuicksilverClientOptions OptionsWith(TimeSpan deadline) => new()
@@ -70,7 +73,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
             ThrowIfCannotRead();
         }
 
-        var author = writes > 0 ? AuthorOf(request, caller?.Principal) : null;
+        var author = writes > 0 ? AuthorOf(request, caller) : null;
         var state = new Session(_time)
         {
             OnBehalf = caller?.Principal, Credential = caller?.Credential, Writer = author is null ? null : () => author,
@@ -103,7 +106,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
         // It names files and other nodes.
         return new(_calls, principal, _self, reason is null || principal is null ? reason : $"{Health.ReadyPath} gives the reason to callers with a certificate")
         {
-            Writer = writes > 0 ? AuthorOf(request, principal) : null, Limited = admission?.Limited, Credential = caller?.Credential,
+            Writer = writes > 0 ? AuthorOf(request, caller) : null, Limited = admission?.Limited, Credential = caller?.Credential,
         };
     }
 
@@ -123,7 +126,8 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
         }
     }
 
-    private static string? AuthorOf(HttpContext request, string? principal) => principal is null && NodeSecurity.NameOf(request) is { } name ? Author.Of(name) : null;
+    private static string? AuthorOf(HttpContext request, Authenticated? caller) =>
+        caller is null && NodeSecurity.NameOf(request) is { } name ? Author.Of(name) : caller?.Writer;
 
     /// <summary>Who asks, as <see cref="FindPrincipalAsync"/>; counts until the request ends.</summary>
     private async ValueTask<(Authenticated? Caller, PrincipalLimits.Admission? Admission)> AdmitAsync(HttpContext request, int? writes)
@@ -263,7 +267,8 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
 
             return header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
                 ? await _tokens.AuthenticateAsync(
-                    header[Scheme.Length..].Trim(), _engines.Node.Store.Progress.Cluster, request.Request.IsHttps).ConfigureAwait(false)
+                    header[Scheme.Length..].Trim(), _engines.Node.Store.Progress.Cluster, request.Request.IsHttps,
+                    request.Request.Headers[RenewedToken.PrincipalHeader]).ConfigureAwait(false)
                 : throw new QuicksilverException(
                     QuicksilverErrorCode.CredentialsNeeded,
                     "The header Authorization must be 'Bearer TOKEN'. A proxy that checks passwords itself must remove the header (nginx: proxy_set_header Authorization '').");
@@ -280,5 +285,9 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
                 QuicksilverErrorCode.CredentialsNeeded, "This cluster needs credentials. Send a token in the header Authorization (qs access token), or use a certificate of the cluster.");
     }
 
-    public ValueTask DisposeAsync() => _link.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _issuers.DisposeAsync().ConfigureAwait(false);
+        await _link.DisposeAsync().ConfigureAwait(false);
+    }
 }

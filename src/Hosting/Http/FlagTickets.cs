@@ -14,7 +14,7 @@ namespace Quicksilver.Hosting;
 /// Nodes share no secret for a caller with a token, so only this process accepts that ticket; after a refusal a provider evaluates
 /// again, and gets a new one.
 /// </summary>
-internal sealed class FlagTickets(TimeProvider time)
+internal sealed class FlagTickets(TimeProvider time, string? region = null)
 {
     private const char Separator = '~';
 
@@ -42,7 +42,9 @@ internal sealed class FlagTickets(TimeProvider time)
         if (parts is [_, _, var end] && long.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out var expires))
         {
             isValid = time.GetUtcNow().ToUnixTimeSeconds() < expires
-                && keys.Any(key => Is(ticket, Create(new(principal, CredentialId.Of(key)), expires, keyspace)));
+                && policy?.FindRule(principal) is not null
+                && keys.Select(CredentialId.Of).Concat(policy.Trust.CredentialsOf(principal, region))
+                    .Any(id => Is(ticket, Create(new(principal, id), expires, keyspace)));
         }
         else
         {

@@ -9,8 +9,12 @@ using Quicksilver.Policies;
 
 namespace Quicksilver.Hosting;
 
-/// <summary>A principal, and the <see cref="CredentialId"/> of the key or secret that proved it.</summary>
-internal sealed record Authenticated(string Principal, string Credential);
+/// <summary>A principal, and the <see cref="CredentialId"/> of the key, secret or trust rule that proved it.</summary>
+internal sealed record Authenticated(string Principal, string Credential)
+{
+    /// <summary>The name of its user for the change log; null if it has none.</summary>
+    public string? Writer { get; init; }
+}
 
 /// <summary>Finds out who signed a token, by the public keys in the policies of this node. Safe for concurrent use.</summary>
 /// <param name="maxKnown">Most tokens that are remembered; then all are forgotten.</param>
@@ -27,12 +31,16 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
     // A signature costs more than the read that it is for; what else can change is looked at each time.
     private readonly ConcurrentDictionary<string, (Authenticated Caller, DateTimeOffset Expires)> _known = new();
 
+    /// <summary>Null if no tokens of outside issuers are accepted.</summary>
+    public OutsideTokenReader? Outside { get; init; }
+
     /// <summary>Tokens that are remembered.</summary>
     public int KnownCount => _known.Count;
 
     /// <summary>The principal of a token or static secret. Throws <see cref="QuicksilverException"/> (CredentialsNeeded) for one that is not good now.</summary>
     /// <param name="isTls">Whether it came over TLS.</param>
-    public async ValueTask<Authenticated> AuthenticateAsync(string token, ClusterUuid cluster, bool isTls)
+    /// <param name="chosen">The principal that the caller asks for with the token of an outside issuer, or null.</param>
+    public async ValueTask<Authenticated> AuthenticateAsync(string token, ClusterUuid cluster, bool isTls, string? chosen = null)
     {
         if (access.Current() is not { } policy)
         {
@@ -53,6 +61,11 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
             }
 
             return time.GetUtcNow() < known.Expires ? known.Caller : throw Refuse(Expired);
+        }
+
+        if (Outside is not null && await Outside.AuthenticateAsync(token, chosen, policy, isTls).ConfigureAwait(false) is { } outsider)
+        {
+            return outsider;
         }
 
         var claims = Parse(token);
@@ -77,7 +90,8 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
         }
 
         // Invariant: without a valid signature, the answer does not tell whether the principal exists, or anything else of the cluster.
-        throw Refuse("it was not signed with a key of the principal in 'sub'", "Check that principal and key exist in this cluster, with qs access keys");
+        throw Outside?.RefusalOfUnknown(token)
+            ?? Refuse("it was not signed with a key of the principal in 'sub'", "Check that principal and key exist in this cluster, with qs access keys");
     }
 
     private static Authenticated FindOwner(string secret, AccessPolicy policy, bool isTls) =>
@@ -87,17 +101,19 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
         : throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "The secret is refused: it was removed, or is not of this cluster. Make a new one with qs access secret add.");
 
     /// <summary>Refuses for the form of the token alone, which its sender knows anyway.</summary>
-    private static JsonWebToken Parse(string token)
+    private JsonWebToken Parse(string token)
     {
         if (token.Length > MaxLength)
         {
-            throw Refuse($"it is longer than {MaxLength} characters");
+            throw Outside?.RefusalOfUnknown(token)
+                ?? Refuse($"it is longer than {MaxLength} characters, or {RenewedToken.MaxLength} if it is of an outside issuer");
         }
 
         try
         {
             var claims = s_handler.CanReadToken(token) ? s_handler.ReadJsonWebToken(token) : throw Refuse("it is not a JSON Web Token");
-            return claims.Alg != SecurityAlgorithms.EcdsaSha256 ? throw Refuse("its algorithm is not ES256")
+            return claims.Alg != SecurityAlgorithms.EcdsaSha256
+                ? throw Outside?.RefusalOfUnknown(token) ?? Refuse("its algorithm is not ES256")
                 : string.IsNullOrEmpty(claims.Subject) ? throw Refuse("it has no claim 'sub' with the name of the principal")
                 : claims.EncodedSignature.TrimEnd('=').Length != Base64Url.GetEncodedLength(64) ? throw Refuse("its signature does not have the 64 bytes of ES256: it is cut, or in DER")
                 : claims;

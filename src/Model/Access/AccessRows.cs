@@ -1,10 +1,19 @@
 namespace Quicksilver.Model;
 
-/// <summary>Where principals and roles are stored. The value of each row is an <see cref="AccessRule"/>.</summary>
+/// <summary>Where principals and roles are stored. The value of each of these rows is an <see cref="AccessRule"/>.</summary>
 internal static class AccessRows
 {
     public const string PrincipalPrefix = "principal/";
     public const string RolePrefix = "role/";
+
+    /// <summary>Of the rows that are an <see cref="Issuer"/>. Earlier versions skip them.</summary>
+    public const string IssuerPrefix = "issuer/";
+
+    /// <summary>Of the rows with the <see cref="TrustRule"/>s of a principal. Earlier versions skip them.</summary>
+    public const string TrustPrefix = "trust/";
+
+    /// <summary>From this level on, the policies may have issuers and trust rules, and the log the names of their users.</summary>
+    public const int TrustFeatureLevel = 5;
 
     public static KeyspaceName Keyspace { get; } = KeyspaceName.Parse("quicksilver.access");
 }

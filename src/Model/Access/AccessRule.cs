@@ -66,7 +66,7 @@ internal sealed record AccessGrant(AccessRight Right, string Pattern, ReadOnlyMe
         (Right == narrow.Right || (Right, narrow.Right) is (AccessRight.Read, AccessRight.Evaluate))
         && Subscription.Matches(Pattern, narrow.Pattern) && narrow.Prefix.Span.StartsWith(Prefix.Span);
 
-    private static string Escape(ReadOnlySpan<byte> bytes)
+    internal static string Escape(ReadOnlySpan<byte> bytes)
     {
         var text = new StringBuilder();
         foreach (var letter in bytes)
@@ -78,7 +78,7 @@ internal sealed record AccessGrant(AccessRight Right, string Pattern, ReadOnlyMe
     }
 
     /// <summary>Null where an escape is none, or a letter needs one.</summary>
-    private static byte[]? Unescape(ReadOnlySpan<char> text)
+    internal static byte[]? Unescape(ReadOnlySpan<char> text)
     {
         var bytes = new List<byte>();
         for (var i = 0; i < text.Length; i++)

@@ -23,10 +23,28 @@ internal static class Author
         return Cut(name, Names.MaxLength);
     }
 
+    /// <summary><c>shop-editors/ada</c>, for a user of an outside issuer. Only the part before the slash has rights.</summary>
+    public static string OfUser(string principal, string user) => Cut($"{principal}/{RowWords.Escape(user)}", Names.MaxLength);
+
+    /// <summary>True for a name that <see cref="OfUser"/> makes for a principal.</summary>
+    public static bool IsUserOf(ReadOnlySpan<byte> writer, ReadOnlySpan<byte> principal) =>
+        writer.StartsWith(principal) && writer[principal.Length..] is [(byte)'/', ..];
+
+    /// <summary>For a filter of the audit: the name of a principal also selects its users.</summary>
+    public static bool Matches(ReadOnlySpan<byte> writer, ReadOnlySpan<byte> name) =>
+        writer.SequenceEqual(name) || (IsPrincipal(writer) && IsUserOf(writer, name));
+
+    /// <summary>The name of a principal without that of its user.</summary>
+    public static ReadOnlySpan<byte> PrincipalOf(ReadOnlySpan<byte> writer) =>
+        writer.IndexOf((byte)'/') is >= 0 and var slash ? writer[..slash] : writer;
+
+    public static bool IsOfCertificate(string name) => name.Length > Prefix.Length && name.StartsWith(Prefix, StringComparison.Ordinal);
+
     private static string Cut(string text, int length) => text.Length > length ? text[..length] : text;
 
     /// <summary>Whether a name from another process may go into the log.</summary>
-    public static bool IsValid(string? name) => name is { Length: <= Names.MaxLength } && name.Length > Prefix.Length && name.StartsWith(Prefix, StringComparison.Ordinal)
+    public static bool IsValid(string? name) => name is { Length: <= Names.MaxLength }
+        && (IsOfCertificate(name) || (name.Split('/', 2) is [var principal, _] && Names.IsValid(principal)))
         && !name.AsSpan().ContainsAnyExceptInRange('!', '~');
 
     /// <summary>True if a writer's name is that of a principal, whose rights are judged.</summary>

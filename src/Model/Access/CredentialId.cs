@@ -8,8 +8,13 @@ internal static class CredentialId
 {
     /// <summary>What the caller is told if the policies no longer have its credential.</summary>
     public const string Refusal =
-        "The credentials are refused: their key, secret or principal was removed. Get new ones with qs access key or qs access secret add";
+        "The credentials are refused: their key, secret or principal was removed. Get new ones with qs access key or qs access secret add; "
+        + "for the token of an outside issuer, see qs access explain";
 
     /// <param name="key">One of <see cref="AccessRule.Keys"/>: a public key, or the hash of a static secret.</param>
     public static string Of(string key) => KeyId.Of(key);
+
+    /// <summary>Of the tokens of an outside issuer that are for one audience and match one rule.</summary>
+    public static string Of(Issuer issuer, string audience, TrustRule rule) =>
+        KeyId.Of($"trust {RowWords.Escape(issuer.Url)} {RowWords.Escape(audience)} {rule}");
 }

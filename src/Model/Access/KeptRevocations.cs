@@ -19,6 +19,11 @@ internal static class KeptRevocations
             {
                 changes.Add(new(key, null));
             }
+            else if (key.StartsWith(AccessRows.IssuerPrefix, StringComparison.Ordinal)
+                || key.StartsWith(AccessRows.TrustPrefix, StringComparison.Ordinal))
+            {
+                changes.AddRange(NarrowTrust(key, restored, latest) is var trust && trust != value ? [new PolicyChange(key, trust)] : []);
+            }
             else if (latest[key] != value && RuleOf(restored, key) is { } before && RuleOf(latest, key) is { } after
                 && Narrow(before, after, restored, latest) is var narrowed && narrowed != before.ToString())
             {
@@ -32,6 +37,20 @@ internal static class KeptRevocations
     /// <summary>Null if there is no such row, or it is not a policy.</summary>
     public static AccessRule? RuleOf(IReadOnlyDictionary<string, string> rows, string key) =>
         rows.TryGetValue(key, out var value) && AccessRule.TryParse(Encoding.Latin1.GetBytes(value), out var rule, out _) ? rule : null;
+
+    /// <summary>The row of an issuer or of trust rules; null if nothing is left of it.</summary>
+    private static string? NarrowTrust(string key, IReadOnlyDictionary<string, string> restored, IReadOnlyDictionary<string, string> latest)
+    {
+        var (had, has) = (Encoding.Latin1.GetBytes(restored[key]), Encoding.Latin1.GetBytes(latest[key]));
+        if (key.StartsWith(AccessRows.IssuerPrefix, StringComparison.Ordinal))
+        {
+            return Issuer.Read(has) is { } later ? Issuer.Read(had)?.NarrowedBy(later)?.ToString() : null;
+        }
+
+        return TrustRule.Intersect(TrustRule.ReadAll(had) ?? [], TrustRule.ReadAll(has) ?? []) is [_, ..] rules
+            ? TrustRule.RowOf(rules)
+            : null;
+    }
 
     private static string Narrow(AccessRule before, AccessRule after, IReadOnlyDictionary<string, string> restored, IReadOnlyDictionary<string, string> latest)
     {

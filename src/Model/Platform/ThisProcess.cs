@@ -8,6 +8,10 @@ internal static class ThisProcess
     // M_MMAP_THRESHOLD of malloc.h.
     private const int MapThreshold = -3;
 
+    /// <summary>Runs a command line by the shell of the system.</summary>
+    public static System.Diagnostics.ProcessStartInfo InShell(string line) =>
+        OperatingSystem.IsWindows() ? new("cmd.exe", $"/d /s /c \"{line}\"") : new("/bin/sh", ["-c", line]);
+
     /// <summary>False on Linux without a graphical session, where no browser can be opened.</summary>
     public static bool HasDesktop =>
         !OperatingSystem.IsLinux() || Environment.GetEnvironmentVariable("DISPLAY") is { Length: > 0 } || Environment.GetEnvironmentVariable("WAYLAND_DISPLAY") is { Length: > 0 };

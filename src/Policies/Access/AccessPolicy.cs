@@ -24,7 +24,8 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
 
     /// <inheritdoc/>
     public static AccessPolicy Empty { get; } = new(
-        ImmutableDictionary<string, AccessRule>.Empty.WithComparers(StringComparer.Ordinal), ImmutableDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal));
+        ImmutableDictionary<string, AccessRule>.Empty.WithComparers(StringComparer.Ordinal), ImmutableDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal),
+        TrustPolicy.Empty);
 
     private readonly ImmutableDictionary<string, AccessRule> _rows;
 
@@ -37,17 +38,32 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     // The ids of the keys of the principals that were asked for.
     private ConcurrentDictionary<string, string[]>? _credentials;
 
-    private AccessPolicy(ImmutableDictionary<string, AccessRule> rows, ImmutableDictionary<string, string> owners) => (_rows, _owners) = (rows, owners);
+    private AccessPolicy(ImmutableDictionary<string, AccessRule> rows, ImmutableDictionary<string, string> owners, TrustPolicy trust) =>
+        (_rows, _owners, Trust) = (rows, owners, trust);
+
+    public TrustPolicy Trust { get; }
 
     /// <summary>Names of principals and roles with their rows, in order.</summary>
     public IEnumerable<KeyValuePair<string, AccessRule>> Rows => _rows.OrderBy(row => row.Key, StringComparer.Ordinal);
 
     /// <summary>The same after a put. A row that cannot be read gives nobody a right.</summary>
-    public AccessPolicy WithPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => NameOf(key) is { } name && AccessRule.TryParse(value, out var rule, out _)
-        ? new(_rows.SetItem(name, rule), WithoutKeysOf(name).SetItems(rule.Keys.Select(owned => KeyValuePair.Create(owned, name))))
-        : WithDelete(key);
+    public AccessPolicy WithPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (TrustPolicy.Has(key))
+        {
+            return new(_rows, _owners, Trust.With(key, value));
+        }
 
-    public AccessPolicy WithDelete(ReadOnlySpan<byte> key) => NameOf(key) is { } name && _rows.ContainsKey(name) ? new(_rows.Remove(name), WithoutKeysOf(name)) : this;
+        return NameOf(key) is { } name && AccessRule.TryParse(value, out var rule, out _)
+            ? new(
+                _rows.SetItem(name, rule), WithoutKeysOf(name).SetItems(rule.Keys.Select(owned => KeyValuePair.Create(owned, name))), Trust)
+            : WithDelete(key);
+    }
+
+    public AccessPolicy WithDelete(ReadOnlySpan<byte> key) =>
+        TrustPolicy.Has(key) ? new(_rows, _owners, Trust.With(key, default))
+        : NameOf(key) is { } name && _rows.ContainsKey(name) ? new(_rows.Remove(name), WithoutKeysOf(name), Trust)
+        : this;
 
     private ImmutableDictionary<string, string> WithoutKeysOf(string name) => _rows.TryGetValue(name, out var rule)
         ? _owners.RemoveRange(rule.Keys.Where(key => _owners.TryGetValue(key, out var owner) && owner == name))
@@ -56,7 +72,8 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     public AccessPolicy WithDeletedPrefix(ReadOnlySpan<byte> prefix)
     {
         var text = Encoding.Latin1.GetString(prefix);
-        return _rows.Keys.Where(name => name.StartsWith(text, StringComparison.Ordinal)).Aggregate(this, (policy, name) => policy.WithDelete(Encoding.Latin1.GetBytes(name)));
+        return _rows.Keys.Concat(Trust.Keys).Where(name => name.StartsWith(text, StringComparison.Ordinal))
+            .Aggregate(this, (policy, name) => policy.WithDelete(Encoding.Latin1.GetBytes(name)));
     }
 
     private static string? NameOf(ReadOnlySpan<byte> key)
@@ -70,7 +87,10 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     /// <param name="checksPrincipals">Whether a role must not become too large for a principal who has it. His last rights would not count.</param>
     /// <param name="takesRevocations">Whether <see cref="RevocationRows"/> may be put.</param>
     /// <param name="takesEvaluate">Whether all members know <see cref="AccessRight.Evaluate"/>. Earlier builds reject a row with it.</param>
-    public string? ProblemOf(ReadOnlySpan<byte> mutations, bool checksPrincipals, bool takesRevocations = false, bool takesEvaluate = false)
+    /// <param name="takesTrust">Whether the rows of a <see cref="TrustPolicy"/> may be put.</param>
+    public string? ProblemOf(
+        ReadOnlySpan<byte> mutations, bool checksPrincipals, bool takesRevocations = false, bool takesEvaluate = false,
+        bool takesTrust = false)
     {
         var next = IRowPolicy<AccessPolicy>.WithMutations(this, mutations);
         if (next._rows.Count > MaxRows)
@@ -95,6 +115,17 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
 
             if (takesRevocations && RevocationRows.KeyIdOf(mutation.Key) is not null)
             {
+                continue;
+            }
+
+            if (TrustPolicy.Has(mutation.Key))
+            {
+                const string NeedsLevel = "The hub does not know outside issuers yet. Run qs hub upgrade.";
+                if ((takesTrust ? next.Trust.ProblemOf(mutation.Key, mutation.Value) : NeedsLevel) is { } wrong)
+                {
+                    return wrong;
+                }
+
                 continue;
             }
 
@@ -170,7 +201,7 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
             }
         }
 
-        return new(rows.ToImmutable(), owners.ToImmutable());
+        return new(rows.ToImmutable(), owners.ToImmutable(), Trust.NarrowedBy(later.Trust));
     }
 
     /// <summary>The row of a principal, or null.</summary>
@@ -180,7 +211,7 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     public string? FindOwner(string key) =>
         _owners.TryGetValue(key, out var row) && row.StartsWith(PrincipalPrefix, StringComparison.Ordinal) ? row[PrincipalPrefix.Length..] : null;
 
-    /// <summary>True if a principal has the key or secret with this <see cref="CredentialId"/>.</summary>
+    /// <summary>True if a principal has the key, secret or trust rule with this <see cref="CredentialId"/>.</summary>
     public bool HasCredential(string principal, string credential)
     {
         if (FindRule(principal) is not { } rule)
@@ -189,8 +220,14 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
         }
 
         var known = LazyInitializer.EnsureInitialized(ref _credentials, static () => new(StringComparer.Ordinal));
-        return known.GetOrAdd(principal, static (_, rule) => [.. rule.Keys.Select(CredentialId.Of)], rule).Contains(credential);
+        return known.GetOrAdd(
+            principal, static (name, of) => [.. of.rule.Keys.Select(CredentialId.Of), .. of.Trust.CredentialsOf(name)], (rule, Trust))
+            .Contains(credential);
     }
+
+    /// <summary>As <see cref="TrustPolicy.Match"/>, for principals that exist.</summary>
+    public List<TrustMatch> Match(string issuer, TokenClaims token) =>
+        [.. Trust.Match(issuer, token).Where(match => FindRule(match.Principal) is not null)];
 
     /// <summary>What a principal may do. One that does not exist, or is over, may do nothing.</summary>
     public Principal Of(string principal, LogTime now)

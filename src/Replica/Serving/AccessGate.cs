@@ -89,7 +89,7 @@ internal sealed class AccessGate(NodeContext node)
     public CommitOutcome? Judge(View view, string principal, string? credential, ReadOnlySpan<byte> command) =>
         _policies.Judge(view, principal, credential, CommandView.Parse(command), Now);
 
-    /// <summary>True if the key or secret with which a reader was authenticated, here or at another node, has been removed.</summary>
+    /// <summary>True if the credential with which a reader was authenticated, here or at another node, has been removed.</summary>
     public bool RefusesCredential(View view, in ReadRequirement requirement) =>
         requirement is { OnBehalf: { } principal, Credential: { } credential }
         && _policies.Of(view)?.HasCredential(principal, credential) == false;

@@ -144,7 +144,7 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
         {
             var keyspace = record.Header.Keyspace;
             var (keys, count, name) = keyspace == KeyspaceId.Catalog ? ReadCatalog(record) : default;
-            if (_principal is null || record.Principal.SequenceEqual(_principal))
+            if (_principal is null || Author.Matches(record.Principal, _principal))
             {
                 if (keyspace != KeyspaceId.Catalog)
                 {

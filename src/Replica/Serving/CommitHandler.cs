@@ -49,7 +49,7 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
             CommandWriter.WriteOnBehalf(wrapped, name, command.Span);
             return wrapped.WrittenMemory;
         })];
-        return AuthoredCommands.Of(all, authors: null, AuthoredCommands.CredentialsOf([commands]));
+        return AuthoredCommands.Of(all, AuthoredCommands.AuthorsOf([commands]), AuthoredCommands.CredentialsOf([commands]));
     }
 
     /// <summary>Commits the good ones, each with what it asks for.</summary>

@@ -27,7 +27,9 @@ internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
 
     /// <summary>What a principal may do; null for a writer who is none, and may everything.</summary>
     public Principal? Find(ReadOnlySpan<byte> principal, LogTime now) =>
-        Author.IsPrincipal(principal) ? Policies.Current.Of(Encoding.ASCII.GetString(principal), now).At(batch.FeatureLevel) : null;
+        Author.IsPrincipal(principal)
+            ? Policies.Current.Of(Encoding.ASCII.GetString(Author.PrincipalOf(principal)), now).At(batch.FeatureLevel)
+            : null;
 
     /// <summary>Whether a principal may hear whether a write would change something: that tells him the value.</summary>
     public bool MayCompare(ReadOnlySpan<byte> principal, in CommandView command, LogTime now)
@@ -55,6 +57,6 @@ internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
         keyspace.Name == AccessPolicy.Keyspace
             ? Policies.Current.ProblemOf(
                 command.MutationBytes, batch.FeatureLevel >= EntryApplier.StrictFeatureLevel, takesRevocations: batch.FeatureLevel >= RevocationsFeatureLevel,
-                takesEvaluate: batch.FeatureLevel >= EvaluateFeatureLevel)
+                takesEvaluate: batch.FeatureLevel >= EvaluateFeatureLevel, takesTrust: batch.FeatureLevel >= AccessRows.TrustFeatureLevel)
             : null;
 }

@@ -259,9 +259,10 @@ public sealed class EntryApplier
 
         // After the look for what was done before: a retry of a write that happened hears so, whatever became of the principal's rights.
         var wanted = command.ReadOnBehalf(out var who);
+        var writer = _batch.FeatureLevel >= AccessRows.TrustFeatureLevel && Author.IsUserOf(principal, who) ? principal : who;
         return _batch.FeatureLevel < AccessFeatureLevel
             ? CommitOutcome.Denied(NeedsAccessLevel)
-            : _access.Judge(who, wanted, now) ?? Change(wanted, requestHash, who, now);
+            : _access.Judge(who, wanted, now) ?? Change(wanted, requestHash, writer, now);
     }
 
     /// <summary>What a command of a principal hears before the hub can judge it.</summary>

@@ -125,8 +125,7 @@ internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnatio
             {
                 for (var i = 0; i < submission.Commands.Count; i++)
                 {
-                    // Members of earlier builds would take the name for that of a principal without rights.
-                    var author = progress.FeatureLevel >= Author.FeatureLevel ? AuthoredCommands.AuthorOf(submission.Commands, i) : null;
+                    var author = AuthorOf(submission.Commands, i, progress.FeatureLevel);
                     EntryFormat.WriteCommand(_entry, name[..System.Text.Encoding.ASCII.GetBytes(author.AsSpan(), name)], submission.Commands[i].Span);
                 }
             }
@@ -136,6 +135,15 @@ internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnatio
             return proposal;
         }
     }
+
+    /// <summary>Null if members of earlier builds would take the name for that of a principal, or if it names a user of none.</summary>
+    private static string? AuthorOf(IReadOnlyList<ReadOnlyMemory<byte>> commands, int index, int level) =>
+        AuthoredCommands.AuthorOf(commands, index) switch
+        {
+            null => null,
+            var name when Author.IsOfCertificate(name) => level >= Author.FeatureLevel ? name : null,
+            var name => level >= AccessRows.TrustFeatureLevel && commands[index].Span is [_, (byte)CommandKind.OnBehalf, ..] ? name : null,
+        };
 
     /// <summary>The span of an entry that is on its way from here and is traced, or null.</summary>
     public Activity? SpanOf(ProposalId id)

@@ -26,8 +26,8 @@ public sealed class Browser : IAsyncDisposable
     internal async Task<BrowserPage> OpenAsync(Uri address) => await BrowserPage.OpenAsync(await _chromium.Value, address, Stop);
 
     /// <summary>Opens a dashboard as somebody who only knows where it is.</summary>
-    internal async Task<BrowserPage> VisitAsync(Site site) =>
-        await BrowserPage.OpenAsync(await _chromium.Value, new(site.Entry.GetLeftPart(UriPartial.Path)), Stop, allowed: 401);
+    internal async Task<BrowserPage> VisitAsync(Site site, params int[] allowed) =>
+        await BrowserPage.OpenAsync(await _chromium.Value, new(site.Entry.GetLeftPart(UriPartial.Path)), Stop, allowed: [401, .. allowed]);
 
     /// <summary>Debian's browser without the parts for a window, which costs a fraction of the whole one. No browser is downloaded.</summary>
     private static async Task<IBrowser> LaunchAsync()
@@ -35,6 +35,9 @@ public sealed class Browser : IAsyncDisposable
         var options = new LaunchOptions
         {
             ExecutablePath = Needs.Program("chromium-headless-shell", "chromium-headless-shell"),
+
+            // That of a test's issuer.
+            AcceptInsecureCerts = true,
             HeadlessMode = HeadlessMode.Shell,
             Timeout = (int)Eventually.Deadline.TotalMilliseconds,
             Args =

@@ -47,6 +47,9 @@ internal sealed class BrowserPage
     /// <summary>What <see cref="EndAsync"/> would report, apart from accessibility.</summary>
     public string Faults => string.Join('\n', _faults);
 
+    /// <summary>Another site that the story leads to.</summary>
+    public Uri? OtherSite { get; set; }
+
     /// <summary>Opens a page with cookies of its own.</summary>
     /// <param name="allowed">Statuses of answers that this story is about; others from 400 on are faults.</param>
     public static async Task<BrowserPage> OpenAsync(IBrowser browser, Uri address, CancellationToken stop, int width = 1280, bool isDark = false, params int[] allowed)
@@ -71,7 +74,8 @@ internal sealed class BrowserPage
         // Failed requests are judged by their answers, below.
         _page.Console += (_, e) => FaultIf(e.Message.Text?.StartsWith("Failed to load resource", StringComparison.Ordinal) != true, $"Console: {e.Message.Text}");
         _page.Request += (_, e) => FaultIf(
-            new Uri(e.Request.Url) is { Scheme: not ("data" or "blob") } url && !root.IsBaseOf(url), $"A request to {e.Request.Url}");
+            new Uri(e.Request.Url) is { Scheme: not ("data" or "blob") } url && !root.IsBaseOf(url) && OtherSite?.IsBaseOf(url) != true,
+            $"A request to {e.Request.Url}");
         _page.Response += (_, e) => FaultIf(
             (int)e.Response.Status is var status and >= 400 && !allowed.Contains(status), $"{(int)e.Response.Status} for {e.Response.Url}");
 
@@ -122,6 +126,9 @@ internal sealed class BrowserPage
         Assert.True(place.ValueKind == JsonValueKind.Array, $"'{name}' cannot be clicked: it is {place}");
         await _page.Mouse.ClickAsync(place[0].GetDecimal(), place[1].GetDecimal());
     }
+
+    /// <summary>Clicks what loads another page, and waits for that.</summary>
+    public Task FollowAsync(string name) => Task.WhenAll(_page.WaitForNavigationAsync(), ClickAsync(name));
 
     /// <summary>Replaces the text of a field.</summary>
     public async Task TypeAsync(string name, string text)

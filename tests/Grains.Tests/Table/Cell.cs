@@ -55,6 +55,12 @@ internal enum Credential
 
     /// <summary>A revoked certificate, or a replaced key or secret of a principal that still has its rights.</summary>
     Revoked,
+
+    /// <summary>Of an outside issuer.</summary>
+    OutsideToken,
+
+    /// <summary>A valid one, whose trust rule was removed.</summary>
+    DistrustedToken,
 }
 
 internal enum Node
@@ -109,12 +115,18 @@ internal readonly record struct Cell(Caller Caller, Operation Operation, Credent
 
     public bool IsSharded => Node is Node.Owner or Node.Edge or Node.CacheOnly;
 
+    public bool IsRevoked => Credential is Credential.Revoked or Credential.DistrustedToken;
+
+    public bool IsOutside => Credential is Credential.OutsideToken or Credential.DistrustedToken;
+
     public bool IsWrite => Operation is Operation.Write or Operation.WriteStaged;
 
     public bool NeedsLeader => IsWrite || Operation is Operation.GetLinearizable or Operation.GetStagedLinearizable;
 
     private bool IsOffered => Caller switch
     {
+        Caller.SdkWithCertificate or Caller.Embedded when IsOutside => false,
+
         // Its port serves one keyspace. The second port, for the staged one, needs a node that has started.
         Caller.Consul when Operation == Operation.GetStaged => (Node, State) != (Node.Hub, State.Empty),
         Caller.Consul => !NeedsLeader && Operation is not (Operation.GetElsewhere or Operation.History),

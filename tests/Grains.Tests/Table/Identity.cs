@@ -12,6 +12,11 @@ internal sealed record Identity(string Name, string CertificateFile, string Cred
 
     public string AuthorityFile => Path.Combine(Path.GetDirectoryName(CertificateFile)!, CertificateAuthority.CertificateFile);
 
+    /// <summary>Set if callers are to use the token of an outside issuer, which is then also the token and the secret.</summary>
+    public string? TokenFile { get; private init; }
+
+    private string OutsideFile => Path.ChangeExtension(CredentialsFile, "token");
+
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     public static async Task<Identity> CreateAsync(TableCluster cluster, string name)
@@ -22,12 +27,19 @@ internal sealed record Identity(string Name, string CertificateFile, string Cred
         using var credentials = Credentials.Create(Principal, cluster[Node.Hub].Status.Cluster, authorities);
         var (file, secret) = (cluster.PathOf($"{name}.key"), StaticSecret.Create());
         await File.WriteAllTextAsync(file, credentials.ToString(), Stop);
+        await File.WriteAllTextAsync(Path.ChangeExtension(file, "token"), cluster.Issuer.Sign(name), Stop);
         return new(
             name, cluster.PathOf($"ca/{name}.pem"), file, credentials.CreateToken(TimeProvider.System.GetUtcNow()), secret,
             [credentials.PublicKey, StaticSecret.KeyOf(secret)!]);
     }
 
-    /// <summary>Gives the principal exactly the keys and secrets of these.</summary>
+    public Identity AsOutside()
+    {
+        var token = File.ReadAllText(OutsideFile);
+        return this with { TokenFile = OutsideFile, Token = token, Secret = token };
+    }
+
+    /// <summary>Gives the principal exactly the keys, secrets and trust rules of these.</summary>
     public static async Task GrantAsync(TableCluster cluster, params Identity[] identities)
     {
         var rule = new AccessRule
@@ -35,7 +47,13 @@ internal sealed record Identity(string Name, string CertificateFile, string Cred
             Keys = [.. identities.SelectMany(identity => identity.Keys)],
             Grants = [new(AccessRight.Read, "*", default), new(AccessRight.Write, "*", default)],
         };
-        await cluster.Admin.Keyspace(AccessRows.Keyspace.Value).PutAsync(AccessRows.PrincipalPrefix + Principal, rule.ToString(), cancellation: Stop);
+        static Mutation Put(string key, string row) => Mutation.Put(key, System.Text.Encoding.ASCII.GetBytes(row));
+        Mutation[] rows =
+        [
+            Put(AccessRows.PrincipalPrefix + Principal, rule.ToString()), Put(AccessRows.IssuerPrefix + "idp", cluster.Issuer.Row),
+            Put(AccessRows.TrustPrefix + Principal, string.Concat(identities.Select(identity => $"idp sub={identity.Name}\n"))),
+        ];
+        await cluster.Admin.Keyspace(AccessRows.Keyspace.Value).CommitAsync([], rows, cancellation: Stop);
     }
 
     /// <summary>Revokes the certificate, and leaves the principal only the key and the secret of another identity.</summary>

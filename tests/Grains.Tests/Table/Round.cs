@@ -139,7 +139,11 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
         }));
     }
 
-    private Identity IdentityOf(Cell cell) => cell.Credential == Credential.Rightful ? _rightful : _revoked;
+    private Identity IdentityOf(Cell cell)
+    {
+        var identity = cell.IsRevoked ? _revoked : _rightful;
+        return cell.IsOutside ? identity.AsOutside() : identity;
+    }
 
     private ICaller CallerOf(Cell cell) => _callers.GetOrAdd((cell.Node, cell.Caller, cell.Credential), _ => new(() =>
     {

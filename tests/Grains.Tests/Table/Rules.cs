@@ -18,11 +18,11 @@ internal static class Rules
             "the node has no data, and no upstream that answers for it", QuicksilverErrorCode.Unavailable,
             cell => cell.State == State.Empty || cell is { Caller: Caller.Embedded, Credential: Credential.Revoked }),
         new(
-            "the .NET client connects with a revoked key or certificate", QuicksilverErrorCode.NotAGateway,
-            cell => cell is { Credential: Credential.Revoked, Caller: Caller.SdkWithCertificate or Caller.SdkWithCredentials or Caller.SdkOverFrames }),
+            "the .NET client connects with a revoked key, token or certificate", QuicksilverErrorCode.NotAGateway,
+            cell => cell is { IsRevoked: true, Caller: Caller.SdkWithCertificate or Caller.SdkWithCredentials or Caller.SdkOverFrames }),
         new(
-            "the key or secret was revoked, also while the node was paused or low on disk", QuicksilverErrorCode.CredentialsNeeded,
-            cell => cell.Credential == Credential.Revoked),
+            "the key, secret or trust rule was removed, also while the node was paused or low on disk",
+            QuicksilverErrorCode.CredentialsNeeded, cell => cell.IsRevoked),
         new(
             "a write or a `Linearizable` read, and no leader is reachable", QuicksilverErrorCode.Unavailable,
             cell => cell.NeedsLeader && IsCutOff(cell.State)),

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
@@ -122,7 +123,9 @@ internal sealed class States(TableCluster cluster)
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting);
             stop.Dispose();
         };
-        await Task.Yield();
+        await Eventually.TrueAsync(
+            () => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Any(open => open.Port == settings.Ports.Http),
+            "the HTTP port of the empty member", Stop);
     }
 
     private async Task RestoreAsync(Func<Task> overwrite)

@@ -56,6 +56,8 @@ internal sealed class TableCluster : IAsyncDisposable
 
     public CertificateAuthority Authority { get; }
 
+    public TestIssuer Issuer { get; } = new();
+
     /// <summary>The administrator's.</summary>
     public string Certificate => PathOf("ca/admin.pem");
 
@@ -99,6 +101,7 @@ internal sealed class TableCluster : IAsyncDisposable
     public async Task StartAsync()
     {
         SetNetwork(isOpen: false);
+        await Issuer.StartAsync();
         await Task.WhenAll(Live.Hubs.Concat(Replicas.Select(NameOf)).Select(node => Task.Run(() => Live.StartAsync(node, Stop))));
         foreach (var keyspace in Rows.Keyspaces.Concat([AccessRows.Keyspace.Value, ShardTable.Keyspace.Value]))
         {
@@ -165,6 +168,7 @@ internal sealed class TableCluster : IAsyncDisposable
     {
         await Admin.DisposeAsync();
         await Live.DisposeAsync();
+        await Issuer.DisposeAsync();
         _directory.Dispose();
     }
 }

@@ -15,20 +15,21 @@ internal sealed class ReportSender : IDisposable
 {
     private const int MaxAnswerBytes = 64 * 1024;
 
-    private readonly CredentialFiles? _credentials;
+    private readonly TokenSource? _credentials;
     private readonly PeerTransport? _transport;
     private readonly HttpClient _http;
 
     /// <summary>Throws <see cref="ArgumentException"/> if the files cannot be used.</summary>
-    public ReportSender(string? certificate, string? credentials, TimeProvider time)
+    /// <param name="credentials">Is disposed with this.</param>
+    public ReportSender(string? certificate, TokenSource? credentials, TimeProvider time)
     {
-        _credentials = credentials is null ? null : new(credentials, null, time, NullLoggerFactory.Instance);
+        _credentials = credentials;
         _transport = ClientCertificate.Load(certificate, time, NullLoggerFactory.Instance);
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false, MaxResponseDrainSize = 0 };
         if (_credentials is { } files)
         {
-            handler.SslOptions.RemoteCertificateValidationCallback = (sender, presented, chain, _) => PeerCertificate.IsOfNode(
-                presented, chain, files.Authorities, time.GetUtcNow(), ((System.Net.Security.SslStream)sender).TargetHostName);
+            handler.SslOptions.RemoteCertificateValidationCallback = (sender, presented, chain, errors) =>
+                files.Trusts(presented, chain, errors, ((System.Net.Security.SslStream)sender).TargetHostName);
         }
         else if (_transport is { } transport)
         {
@@ -39,7 +40,7 @@ internal sealed class ReportSender : IDisposable
     }
 
     /// <summary>True if the cluster has TLS, so that addresses must begin with <c>https</c>.</summary>
-    public bool IsSecured => _transport is not null || _credentials is { Authorities.Count: > 0 };
+    public bool IsSecured => _transport is not null || _credentials?.Scheme == Uri.UriSchemeHttps;
 
     /// <summary>The cursor of the state that the node has now.</summary>
     /// <param name="prefix">Of keys that the caller may read; empty for all.</param>
@@ -69,7 +70,18 @@ internal sealed class ReportSender : IDisposable
     /// <summary>Returns a field of the first line of the answer.</summary>
     private async Task<string> SendAsync(HttpRequestMessage request, string field, CancellationToken cancellation)
     {
-        request.Headers.Authorization = _credentials is null ? null : new("Bearer", _credentials.Token);
+        try
+        {
+            if (_credentials is not null)
+            {
+                await _credentials.AuthorizeAsync(request, cancellation).ConfigureAwait(false);
+            }
+        }
+        catch (NoTokenException e)
+        {
+            throw new HttpRequestException(e.Message, e);
+        }
+
         using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
         try
         {

@@ -94,7 +94,10 @@ async function api(request, response, url, path, body) {
     }
 
     switch (path[1]) {
-        case 'me': return json(response, { name: 'operator', mayWrite: READONLY === '', version: '0.1.0', cluster: cluster.uuid });
+        case 'me': return json(response, {
+            name: 'operator', principals: [], mayOperate: true, mayAdminister: true,
+            mayWrite: READONLY === '', version: '0.1.0', cluster: cluster.uuid,
+        });
         case 'overview': return overview(response, url);
         case 'regions': return json(response, path[3] === undefined ? cluster.nodesOf(path[2]) : trend());
         case 'everywhere': return everywhere(response, path);

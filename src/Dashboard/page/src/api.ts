@@ -5,6 +5,10 @@ export type Level = 'unspecified' | 'ok' | 'attention' | 'silent' | 'failed';
 
 export interface Me {
     name: string;
+    /** That a person may act as, the present one first. None for a user with a key, who has all rights. */
+    principals: string[];
+    mayOperate: boolean;
+    mayAdminister: boolean;
     mayWrite: boolean;
     version: string;
     cluster: string | null;

@@ -17,20 +17,35 @@ import { NodePage } from './pages/node';
 import { OverviewPage } from './pages/overview';
 import { ReadersPage } from './pages/readers';
 import { RegionPage } from './pages/region';
+import { RightsPage } from './pages/rights';
 import { RolloutPage, RolloutsPage } from './pages/rollouts';
-import { signIn, SignInPage } from './pages/signin';
+import { signIn, SignInPage, Who } from './pages/signin';
 import { WatchPage } from './pages/watch';
 import { go, route, to } from './router';
 import { plainKey } from './shown';
-import { level, lost, now, overview, silence, watchOverview } from './state';
+import { level, lost, now, overview, silence, watchClock, watchOverview } from './state';
 
 const links: [string, string][] = [
     ['', 'Overview'], ['hub', 'Hub'], ['keyspaces', 'Keyspaces'], ['flags', 'Flags'], ['rollouts', 'Rollouts'], ['audit', 'Audit'],
-    ['compare', 'Compare'],
+    ['compare', 'Compare'], ['rights', 'Rights'],
 ];
+
+/** The server refuses these views to a person without the right. */
+function mayOpen(view: string | undefined): boolean {
+    const { mayOperate, mayAdminister } = me.value!;
+    return view === 'audit' || view === 'rights' ? mayAdminister : mayOperate || ['keyspaces', 'flags', 'rollouts'].includes(view ?? '');
+}
 
 function Page() {
     const [first, second, third, ...rest] = route.value.path;
+    if (!mayOpen(first)) {
+        return <KeyspacesPage key="keyspaces" isForFlags={false} />;
+    }
+
+    if (first === 'rights') {
+        return <RightsPage />;
+    }
+
     if (first === 'regions' && second) {
         return third ? <NodePage key={third} region={second} name={third} /> : <RegionPage key={second} region={second} />;
     }
@@ -66,16 +81,16 @@ function Header() {
     flags.current = isFlags ? to.flags(second!) : flags.current;
     return (
         <header class="top">
-            <a class="status" href="#/"><LevelMark level={level.value} /><b>Quicksilver</b></a>
+            <a class="status" href="#/">{me.value!.mayOperate && <LevelMark level={level.value} />}<b>Quicksilver</b></a>
             <nav aria-label="Pages">
-                {links.map(([path, name]) => (
+                {links.filter(([path]) => mayOpen(path)).map(([path, name]) => (
                     <a key={path} href={path === 'flags' ? flags.current : `#/${path}`} aria-current={here === path ? 'page' : undefined}>
                         {name}
                     </a>
                 ))}
             </nav>
             <span class="grow" />
-            <span class="who" title={`Version ${me.value!.version}`}>{!me.value!.mayWrite && <span class="tag">read only</span>}{me.value!.name}</span>
+            <Who />
         </header>
     );
 }
@@ -107,7 +122,9 @@ function titleOf([first, second, third, ...rest]: string[]): string {
 
 function App({ failure }: { failure: Problem | null }) {
     const isSignedIn = me.value !== null && me.value !== undefined;
-    useEffect(() => isSignedIn ? watchOverview() : undefined, [isSignedIn]);
+    const mayOperate = isSignedIn && me.value!.mayOperate;
+    useEffect(() => isSignedIn ? watchClock() : undefined, [isSignedIn]);
+    useEffect(() => mayOperate ? watchOverview() : undefined, [mayOperate]);
     useEffect(() => {
         document.title = `${isSignedIn ? titleOf(route.value.path) : 'Sign in'} · Quicksilver`;
     }, [isSignedIn, route.value]);

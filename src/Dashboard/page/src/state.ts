@@ -37,6 +37,15 @@ export const byName = new Intl.Collator('en', { numeric: true }).compare;
 /** The server sends at most one a second; more often nobody could read it. */
 const minPauseMs = 900;
 
+export function watchClock(): () => void {
+    const clock = setInterval(() => {
+        if (!document.hidden) {
+            now.value = Date.now();
+        }
+    }, 1000);
+    return () => clearInterval(clock);
+}
+
 export function watchOverview(): () => void {
     let next: Overview | null = null;
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -49,11 +58,6 @@ export function watchOverview(): () => void {
             next = null;
         }
     };
-    const clock = setInterval(() => {
-        if (!document.hidden) {
-            now.value = Date.now();
-        }
-    }, 1000);
     const stop = follow(
         () => 'api/overview?stream',
         event => {
@@ -66,7 +70,6 @@ export function watchOverview(): () => void {
         10);
     return () => {
         stop();
-        clearInterval(clock);
         clearTimeout(timer);
     };
 }

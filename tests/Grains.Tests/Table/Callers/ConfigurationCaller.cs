@@ -33,7 +33,9 @@ internal sealed class ConfigurationCaller(NodeAddress at, Identity identity) : I
             return (ConfigurationRoot)new ConfigurationBuilder().AddQuicksilverConfiguration(keyspace, options =>
             {
                 options.Prefixes.Add(prefix);
-                options.ConnectionString = $"Endpoint=https://127.0.0.1:{at.Http};Credentials={identity.CredentialsFile}";
+                options.ConnectionString = $"Endpoint=https://127.0.0.1:{at.Http};" + (identity.TokenFile is { } file
+                    ? $"Token={file};Authority={identity.AuthorityFile}"
+                    : $"Credentials={identity.CredentialsFile}");
 
                 // Longer than the node takes to refuse.
                 options.StartTimeout = 1.5 * TableCluster.Deadline;

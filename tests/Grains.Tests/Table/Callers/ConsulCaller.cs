@@ -7,7 +7,10 @@ using Quicksilver.Model;
 namespace Quicksilver.Grains.Tests.Table.Callers;
 
 /// <summary>Consul's KV reads, with a static secret. The port serves one keyspace, so the name of the keyspace is not sent.</summary>
-internal sealed class ConsulCaller(NodeAddress at, Identity identity) : WebCaller(at.Consul, identity, "X-Consul-Token", identity.Secret), ICaller
+internal sealed class ConsulCaller(NodeAddress at, Identity identity)
+    : WebCaller(
+        at.Consul, identity, identity.TokenFile is null ? "X-Consul-Token" : "Authorization",
+        identity.TokenFile is null ? identity.Secret : $"Bearer {identity.Token}"), ICaller
 {
     protected override bool IsAbsentKey(string body) => true;
 

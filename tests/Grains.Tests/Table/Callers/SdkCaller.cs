@@ -11,10 +11,19 @@ internal class SdkCaller(IQuicksilverClient client) : ICaller
     public static SdkCaller WithCertificate(NodeAddress at, Identity identity) => Connect(at.Gateway, new() { Certificate = identity.CertificateFile });
 
     public static SdkCaller WithCredentials(NodeAddress at, Identity identity) =>
-        Connect(at.Http, new() { Credentials = identity.CredentialsFile, UseFrames = false });
+        Connect(at.Http, With(identity, new() { UseFrames = false }));
 
     public static SdkCaller OverFrames(NodeAddress at, Identity identity) =>
-        Connect(at.Http, new() { Credentials = identity.CredentialsFile, RequiresFrames = true });
+        Connect(at.Http, With(identity, new() { RequiresFrames = true }));
+
+    private static QuicksilverClientOptions With(Identity identity, QuicksilverClientOptions options)
+    {
+        (options.Credentials, options.TokenFile, options.Authorities) =
+            identity.TokenFile is { } file
+                ? (null, file, identity.AuthorityFile)
+                : (identity.CredentialsFile, (string?)null, (string?)null);
+        return options;
+    }
 
     private static SdkCaller Connect(int port, QuicksilverClientOptions options)
     {

@@ -69,7 +69,8 @@ export function FlagPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
                     <aside>
                         {hasReview(draft) && <section class="review" aria-label="Your change"><Review draft={draft} /></section>}
                         <TryUser keyspace={keyspace} id={id} draft={draft} />
-                        {staged === null && <Everywhere keyspace={keyspace} id={id} saved={draft.written?.revision ?? 0} />}
+                        {staged === null && me.value!.mayOperate
+                            && <Everywhere keyspace={keyspace} id={id} saved={draft.written?.revision ?? 0} />}
                     </aside>
                     <History keyspace={keyspace} id={id} revision={draft.entry?.revision ?? 0} restore={mayWrite ? restore : null}
                         describe={value => <Version keyspace={keyspace} name={plainKey(id)} value={toBase64(value)} />} />

@@ -99,7 +99,8 @@ export function KeyPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
                     </div>
                     <aside>
                         {entry !== null && <Facts entry={entry} />}
-                        {staged === null && <Everywhere key={`${keyspace}/${id}`} keyspace={keyspace} id={id} saved={saved} />}
+                        {staged === null && me.value!.mayOperate
+                            && <Everywhere key={`${keyspace}/${id}`} keyspace={keyspace} id={id} saved={saved} />}
                         <section><h2>On the command line</h2><Command line={commandFor(keyspace, id)} /></section>
                     </aside>
                     <History keyspace={keyspace} id={id} revision={entry?.revision ?? 0} restore={me.value?.mayWrite ? setRestored : null} />

@@ -82,7 +82,7 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
                     {separators.map(([value, name]) => <option key={value} value={value}>{name}</option>)}
                 </select>
                 <a class="button" href={to.flags(keyspace, prefix)}>Flags</a>
-                <a class="button" href={to.readers(staged ?? keyspace)}>Readers</a>
+                {me.value!.mayOperate && <a class="button" href={to.readers(staged ?? keyspace)}>Readers</a>}
                 <a class="button" href={to.audit(keyspace)} aria-label={`Audit of ${keyspace}`}>Audit</a>
                 <a class="button" href={to.watch(keyspace, prefix)}>Watch changes</a>
             </form>

@@ -13,7 +13,7 @@ export function Replication({ region, name, nodes, again }: { region: string; na
     const [chosen, setChosen] = useState<string | null>(null);
     const [problem, setProblem] = useState<Problem | null>(null);
     const steered = nodes.flatMap(node => node.replication ?? []);
-    const mayWrite = me.value?.mayWrite ?? false;
+    const mayWrite = me.value?.mayWrite === true && me.value.mayAdminister;
     const one = name === undefined ? undefined : steered[0];
     if (steered.length === 0 || (one === undefined && !mayWrite)) {
         return null;

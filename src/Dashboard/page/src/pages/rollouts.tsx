@@ -103,7 +103,7 @@ export function RolloutPage({ name }: { name: string }) {
                         </div>
                     )}
                     <Rings of={rollout} readers={readers.value} />
-                    <Failing name={name} readers={readers} />
+                    {me.value!.mayOperate && <Failing name={name} readers={readers} />}
                     <Change name={name} version={rollout.version} />
                 </>
             )}

@@ -1,6 +1,8 @@
 import { useState } from 'preact/hooks';
-import { post, type Problem, whoAmI } from '../api';
+import { get, me, post, type Problem, whoAmI } from '../api';
+import { useLoaded } from '../load';
 import { asProblem, Command, Failure } from '../parts';
+import { Shown } from '../shown';
 
 /** Exchanges a ticket for the cookie. */
 export async function signIn(ticket: string): Promise<void> {
@@ -14,6 +16,7 @@ const ticketIn = (text: string): string => text.trim().replace(/^.*#/s, '');
 export function SignInPage({ failure }: { failure: Problem | null }) {
     const [text, setText] = useState('');
     const [problem, setProblem] = useState(failure);
+    const issuer = useLoaded(stop => get<{ issuer: string | null }>('signin/issuer', stop), []).value?.issuer ?? null;
     const submit = async (event: Event) => {
         event.preventDefault();
         try {
@@ -25,7 +28,8 @@ export function SignInPage({ failure }: { failure: Problem | null }) {
     return (
         <main class="signin">
             <h1>Sign in</h1>
-            <p>On a machine that reaches the cluster, run</p>
+            {issuer !== null && <p><a class="button" href="signin/start">Sign in with {issuer}</a></p>}
+            <p>{issuer === null ? 'On' : 'Or, on'} a machine that reaches the cluster, run</p>
             <Command line="qs dashboard" />
             <p>and open the address that it prints.</p>
             <form onSubmit={event => void submit(event)}>
@@ -36,5 +40,24 @@ export function SignInPage({ failure }: { failure: Problem | null }) {
             </form>
             <Failure problem={problem} />
         </main>
+    );
+}
+
+/** The user, and for a person the choice of their principal. All views change with that, so the page is loaded again. */
+export function Who() {
+    const { name, principals, mayWrite, version } = me.value!;
+    const send = (route: string, body: object) => void post(route, body).finally(() => location.reload());
+    return (
+        <span class="who" title={`Version ${version}`}>
+            {!mayWrite && <span class="tag">read only</span>}
+            <Shown of={name} />
+            {principals.length === 1 && ` as ${principals[0]} `}
+            {principals.length > 1 && (
+                <select aria-label="Act as" onChange={event => send('signin/as', { principal: event.currentTarget.value })}>
+                    {principals.map(principal => <option key={principal}>{principal}</option>)}
+                </select>
+            )}
+            {principals.length > 0 && <button onClick={() => send('signin/out', {})}>Sign out</button>}
+        </span>
     );
 }

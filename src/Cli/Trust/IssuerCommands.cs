@@ -1,0 +1,117 @@
+using System.CommandLine;
+using System.Security.Cryptography;
+using System.Text;
+using Quicksilver.Api;
+using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Commands;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Trust;
+
+/// <summary><c>qs access issuer add|remove</c></summary>
+internal static class IssuerCommands
+{
+    public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) =>
+        new("issuer", "Accepts the tokens of Kubernetes, Entra ID, GitHub Actions or another OpenID Connect provider")
+        {
+            Add(add), Remove(add),
+        };
+
+    private static Argument<string> NameArgument() => new("name") { Description = "Your name for it: a-z, 0-9, '.', '_', '-'" };
+
+    private static Command Add(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var (name, url) = (NameArgument(), new Argument<string>("url") { Description = "Exactly as in the claim 'iss' of its tokens" });
+        var audiences = new Option<string[]>("--audience")
+        {
+            Description = "Of the tokens; repeat it for more", HelpName = "TEXT", Required = true,
+        };
+        var regions = Text("--regions", "REGIONS", "Whose nodes accept them, such as 'eu-*,hub'. Default: all");
+        var keys = Text("--keys-url", "URL", "Of its keys. Default: as its discovery document says");
+        var authorities = Text("--ca", "FILE", "The authorities of its server's certificate. Default: those of the system");
+        var claim = Text("--name-claim", "CLAIM", "That names the user in the audit. Default: sub");
+        var verb = new Verb(
+            "add", "Adds an issuer, or replaces its options. Its tokens need a trust rule",
+            "qs access issuer add github https://token.actions.githubusercontent.com --audience quicksilver")
+        {
+            name, url, audiences, regions, keys, authorities, claim,
+        };
+        return add(verb, (parsed, run) => AddAsync(
+            run, AccessCommands.Check(parsed.GetRequiredValue(name)),
+            new(CheckUrl(parsed.GetRequiredValue(url)), [.. parsed.GetRequiredValue(audiences).Distinct()])
+            {
+                Regions = parsed.GetValue(regions)?.Split(',', StringSplitOptions.TrimEntries) ?? [],
+                KeysUrl = parsed.GetValue(keys) is { } given ? CheckUrl(given) : null,
+                Authorities = parsed.GetValue(authorities) is { } file ? ReadAuthorities(file) : [],
+                NameClaim = parsed.GetValue(claim) ?? Issuer.DefaultNameClaim,
+            }));
+    }
+
+    private static Option<string?> Text(string name, string value, string description) =>
+        new(name) { Description = description, HelpName = value };
+
+    private static string[] ReadAuthorities(string file) =>
+        [.. TextFile.Parse(file, isStrict: false, Pem.RequireCertificates).Select(authority => Convert.ToBase64String(authority.RawData))];
+
+    private static string CheckUrl(string text)
+    {
+        if (!text.StartsWith("https://", StringComparison.Ordinal)
+            || !Uri.TryCreate(text, UriKind.Absolute, out var url) || url.UserInfo != "")
+        {
+            throw new FormatException("The URLs of an issuer must start with https:// and have no user, or its keys could be forged.");
+        }
+
+        return url.Host.StartsWith("login.microsoftonline.", StringComparison.Ordinal)
+            && url.Segments is [_, var tenant, ..] && tenant.TrimEnd('/') is "common" or "organizations" or "consumers"
+            ? throw new FormatException($"'{text}' stands for all tenants. Put the ID of your tenant in place of '{tenant.TrimEnd('/')}'.")
+            : text;
+    }
+
+    private static async Task<int> AddAsync(Invocation run, string name, Issuer issuer)
+    {
+        issuer = issuer with { Id = RandomNumberGenerator.GetHexString(16, lowercase: true) };
+        if (Issuer.Read(Encoding.ASCII.GetBytes(issuer.ToString())) is null)
+        {
+            throw new FormatException(
+                $"An option is empty, --regions is not a list of patterns, or --ca has more than {AccessRule.MaxBytes >> 10} KiB.");
+        }
+
+        try
+        {
+            await new IssuerClient(issuer).FetchKeysAsync(run.Cancellation);
+        }
+        catch (IssuerException e) when (e.IsWrongIssuer)
+        {
+            throw new FormatException(e.Message);
+        }
+        catch (IssuerException e)
+        {
+            run.Warn($"qs cannot get the keys from here: {e.Message.TrimEnd('.')}. The nodes fetch them by themselves, and log a failure.");
+        }
+
+        var result = await TrustRows.ChangeAsync(
+            run, policy => (policy.Trust.Issuers.GetValueOrDefault(name) ?? issuer) is var old && old.Url != issuer.Url
+                ? throw new FormatException($"'{name}' is the issuer {old.Url}. Remove it with its rules, or choose another name.")
+                : [new(AccessRows.IssuerPrefix + name, (issuer with { Id = old.Id }).ToString())]);
+        return run.Report(result!.Value, $"set issuer {name}");
+    }
+
+    private static Command Remove(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var argument = NameArgument();
+        var verb = new Verb("remove", "Removes an issuer and all trust rules for it", "qs access issuer remove github") { argument };
+        return add(verb, async (parsed, run) =>
+        {
+            var name = AccessCommands.Check(parsed.GetRequiredValue(argument));
+            var result = await TrustRows.ChangeAsync(run, policy => !policy.Trust.Issuers.ContainsKey(name) ? [] :
+            [
+                new(AccessRows.IssuerPrefix + name, null),
+                .. policy.Trust.Rules.Where(of => of.Value.Exists(rule => rule.Issuer == name))
+                    .Select(of => TrustRows.RulesOf(of.Key, of.Value.Where(rule => rule.Issuer != name))),
+            ]);
+            return result is { } done
+                ? await Removal.ReportAccessAsync(run, done, $"removed issuer {name}")
+                : Removal.NotFound(run, $"There is no issuer '{name}', so nothing was removed. See qs access list.");
+        });
+    }
+}

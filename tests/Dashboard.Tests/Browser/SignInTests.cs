@@ -1,0 +1,222 @@
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Quicksilver.Grains.Tests;
+using Quicksilver.Policies;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Dashboard.Tests;
+
+/// <summary>
+/// Goal: a person sees and changes only what their principal may, on every route of dashboard and node. Method: a secured cluster; a
+/// browser that signs in at the npm package oidc-provider, which is another site.
+/// </summary>
+public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClassFixture<IssuerCluster>
+{
+    /// <summary>METHOD TARGET [BODY], each aimed at what the user has no right to.</summary>
+    private static readonly string[] s_ofBoth =
+    [
+        "GET /v1", "GET /v1?history", "GET /v1/part", "GET /v1/part?prefix=other/", "GET /v1/part?watch&initial",
+        "GET /v1/part/other/k", "GET /v1/part/other/k?history", """POST /v1/part:get {"keys":["other/k"]}""", "PUT /v1/part/other/new x",
+        "DELETE /v1/part/other/k", """POST /v1/part {"mutations":[{"delete":"other/k"}]}""", "PUT /v1/fresh",
+        "DELETE /v1/part?confirm=part",
+        "GET /v1/hidden/k", "GET /v1/quicksilver.access", "PUT /v1/quicksilver.access/principal/new access",
+        """POST /flags/hidden/ofrep/v1/evaluate/flags {"context":{}}""", """POST /flags/part/ofrep/v1/evaluate/flags {"context":{}}""",
+    ];
+
+    private static readonly string[] s_ofNode = ["GET /status", "GET /metrics"];
+
+    private static readonly string[] s_ofDashboard =
+    [
+        "GET /api/overview", "GET /api/overview?stream", "GET /api/regions/eu", "GET /api/regions/eu/eu", "GET /api/compare",
+        "GET /api/everywhere/part/other/k", "GET /api/readers/part", "GET /api/access", "GET /api/new-route",
+        """POST /api/hub/remove {"node":"hub","confirm":"hub"}""", """POST /api/replication/pause {"region":"eu"}""",
+        "GET /api/rollouts", "GET /api/rollouts/hidden/difference", """POST /api/orders/hidden/abort {"confirm":"hidden"}""",
+        """POST /api/keys/part/find {"prefix":"","find":"k","start":"","limit":9}""",
+        """POST /api/keys/part/summaries {"keys":["b3RoZXIvaw=="]}""",
+        """POST /api/flags/hidden/list {"search":{"prefix":"","find":"","start":"","limit":9},"zone":{"name":"UTC","offsetMinutes":0}}""",
+        """POST /signin/as {"principal":"admins"}""",
+    ];
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    private Task<Site> StartSiteAsync(string issuer, string gateway) => Site.StartAsync(
+        [gateway], mayWrite: true, change: options =>
+        {
+            (options.Certificate, options.MayWriteAccess) = (cluster.Certificate, true);
+            options.SignIn = new(issuer, "dashboard") { ClientSecret = "secret" };
+        });
+
+    private async Task QsAsync(params string[] lines)
+    {
+        foreach (var line in lines)
+        {
+            await cluster.QsAsync(line);
+        }
+    }
+
+    [Fact]
+    public async Task Two_people_sign_in_and_each_sees_and_changes_only_their_own_keyspace()
+    {
+        await using var site = await StartSiteAsync("company", cluster.Live.Gateway("hub"));
+        var (port, pem) = (Ports.Free(), cluster.PathOf("provider.pem"));
+        await using var provider = await StartProviderAsync(port, pem, new Uri(site.Entry, "/signin/callback"));
+        await QsAsync(
+            $"access issuer add company https://localhost:{port} --audience dashboard --ca {pem} --name-claim name",
+            "access trust auditors --issuer company --claim roles=audit", "access grant auditors --access");
+        foreach (var (user, own, other) in new[] { ("ada", "shop", "blog"), ("<b>bo</b>", "blog", "shop") })
+        {
+            await QsAsync(
+                $"keyspace create {own}", $"put {own} title old", $"access trust {own}-editors --issuer company --claim roles={own}",
+                $"access grant {own}-editors --read {own} --write {own}");
+            await Eventually.TrueAsync(async () => await KnowsAsync(site, $"{own}-editors"), "the rule at the dashboard", Stop);
+            var page = await SignInAsync($"{user}:{own}");
+            await page.SeeAsync($"{user} as {own}-editors");
+            await page.WaitAsync($"control('{own}') !== undefined", "the list of keyspaces");
+            Assert.DoesNotMatch($"{other}|Audit|Overview", await page.TextAsync());
+            await page.GoAsync($"/keyspaces/{own}/key/title");
+            await page.TypeAsync("Value as Text", user);
+            await page.ClickAsync("Save");
+            await Eventually.TrueAsync(async () => await cluster.QsAsync($"get {own} title") == $"{user}\n", "the change", Stop);
+            await page.EndAsync();
+        }
+
+        var stranger = await SignInAsync("eve:none");
+        await stranger.SeeAsync("no trust rule of issuer 'company' matches you");
+        await stranger.CloseAsync();
+
+        var auditor = await SignInAsync("cy:audit,shop");
+        await auditor.ClickAsync("Audit");
+        await auditor.SeeAsync("shop-editors/ada");
+        await auditor.SeeAsync("blog-editors/<b>bo</b>");
+        await auditor.ClickAsync("Rights");
+        await auditor.SeeAsync("token of company roles=blog");
+        await auditor.FollowAsync("Sign out");
+        await auditor.SeeAsync("Sign in with company");
+        await auditor.EndAsync();
+        Assert.DoesNotContain(site.Log, line => line.Contains("eyJ", StringComparison.Ordinal));
+
+        async Task<BrowserPage> SignInAsync(string account)
+        {
+            var page = await browser.VisitAsync(site, 403);
+            page.OtherSite = new($"https://localhost:{port}");
+            await page.FollowAsync("Sign in with company");
+            await page.TypeAsync("User", account);
+            await page.FollowAsync("Continue");
+            return page;
+        }
+    }
+
+    private static async Task<bool> KnowsAsync(Site site, string principal)
+    {
+        using var entered = await site.SendAsync(HttpMethod.Post, "/signin", $$"""{"ticket":"{{Site.Key}}"}""");
+        var rights = (await site.GetAsync("/api/access")).GetProperty("principals").EnumerateArray();
+        return rights.Any(one => one.GetProperty("name").GetString() == principal && one.GetProperty("rights").GetArrayLength() > 0);
+    }
+
+    [Theory]
+    [InlineData("nobody", "--max-calls 99")]
+    [InlineData("partial", "--read part/own/ --write part/own/")]
+    public async Task No_route_shows_or_changes_what_the_user_has_no_right_to(string name, string rights)
+    {
+        await QsAsync(
+            "keyspace create part", "keyspace create hidden", "put part own/k mine", "put part other/k classified",
+            "put hidden k classified", $"access trust {name} --issuer idp --claim sub={name}", $"access grant {name} {rights}");
+        var token = cluster.Issuer.Sign(name);
+        await using var site = await StartSiteAsync("idp", cluster.Live.Gateway("hub"));
+        site.ActAs(PersonOf(name));
+        using var node = cluster.OpenHttp(token);
+        await Eventually.TrueAsync(async () => (await cluster.GetAsync(token)).Status == 200, "the issuer's keys", Stop);
+
+        await using var admin = await Site.EnterAsync(
+            [cluster.Live.Gateway("hub")], change: options => options.Certificate = cluster.Certificate);
+        using var read = await admin.SendAsync(HttpMethod.Get, "/v1/part/other/k");
+        var tag = read.Headers.ETag!.Tag;
+        async Task<string> CursorAsync() => $"{(await admin.ReadFirstLineAsync("/v1/hidden?watch")).GetProperty("cursor")}";
+
+        var position = cluster.Live["hub"].Status.Position;
+        var served = new List<string>();
+        foreach (var line in s_ofBoth.Concat(s_ofNode).Append($$"""POST /v1/hidden:report {"id":"a","cursor":"{{await CursorAsync()}}"}"""))
+        {
+            await CheckAsync(line, (method, target, body) => node.SendAsync(
+                new(method, target) { Content = body is null ? null : new StringContent(body) },
+                HttpCompletionOption.ResponseHeadersRead, Stop));
+        }
+
+        foreach (var line in s_ofBoth.Concat(s_ofDashboard))
+        {
+            var isOfKey = line.Split(' ') is ["PUT" or "DELETE", var path, ..] && path.Count('/') > 2;
+            (string, string)[] headers =
+                isOfKey ? [Site.Change, line[0] == 'P' ? ("If-None-Match", "*") : ("If-Match", tag)] : [Site.Change];
+            await CheckAsync(line, (method, target, body) => site.SendAsync(method, target, body, headers));
+        }
+
+        // These answer with what the user may see.
+        string[] filtered = ["GET /v1", "GET /api/rollouts", .. name == "partial" ? new[] { s_ofBoth[^1] } : []];
+        Assert.Equal(filtered.Order(), served.Distinct().Order());
+        Assert.Equal(position, cluster.Live["hub"].Status.Position);
+        using var own = await site.SendAsync(HttpMethod.Get, "/v1/part/own/k");
+        Assert.Equal(name == "partial" ? 200 : 404, (int)own.StatusCode);
+
+        await QsAsync($"access distrust {name} --issuer idp");
+        using var ended = await site.SendAsync(HttpMethod.Get, "/v1/part/own/k");
+        Assert.Equal(401, (int)ended.StatusCode);
+
+        async Task CheckAsync(string line, Func<HttpMethod, string, string?, Task<HttpResponseMessage>> send)
+        {
+            var words = line.Split(' ', 3);
+            using var answer = await send(new(words[0]), words[1], words.ElementAtOrDefault(2));
+            var text = await answer.Content.ReadAsStringAsync(Stop).WaitAsync(Eventually.Deadline, Stop);
+            Assert.True((int)answer.StatusCode is 200 or 401 or 403 or 404, $"{line}: {answer.StatusCode} {text}");
+            Assert.DoesNotMatch(answer.IsSuccessStatusCode ? "classified|hidden|other/" : "classified", text);
+            served.AddRange(answer.IsSuccessStatusCode ? [line] : []);
+        }
+    }
+
+    [Fact]
+    public async Task Removed_rule_ends_a_sign_in_at_a_dashboard_that_was_given_a_paused_node()
+    {
+        await QsAsync("access trust ops --issuer idp --claim sub=ops", "access grant ops --access");
+        await using var site = await StartSiteAsync("idp", cluster.Live.Gateway("eu"));
+        site.ActAs(PersonOf("ops"));
+        await site.GetAsync("/api/access");
+        await QsAsync("replication pause --region eu --for 5m");
+        try
+        {
+            // A request for a page may still be in flight, and the first change answers it.
+            await cluster.RunAsync("keyspace create tick");
+            await cluster.RunAsync("access distrust ops --issuer idp");
+            await Eventually.TrueAsync(
+                async () =>
+                {
+                    using var answer = await site.SendAsync(HttpMethod.Get, "/api/access");
+                    return (int)answer.StatusCode == 401;
+                },
+                "the end of the sign-in", Stop);
+
+            // The rows that the dashboard reads still have the rule.
+            Assert.True(await KnowsAsync(site, "ops"));
+            Assert.Contains("idp sub=ops", $"{await site.GetAsync("/api/access")}", StringComparison.Ordinal);
+        }
+        finally
+        {
+            await QsAsync("replication resume --region eu");
+        }
+    }
+
+    /// <summary>As after a sign-in by the rule <c>sub=NAME</c>.</summary>
+    private Person PersonOf(string name)
+    {
+        var trust = TrustPolicy.Empty.With("issuer/idp"u8, Encoding.ASCII.GetBytes(cluster.Issuer.Row))
+            .With(Encoding.ASCII.GetBytes($"trust/{name}"), Encoding.ASCII.GetBytes($"idp sub={name}"));
+        return new(name, [.. trust.Match("idp", TokenClaims.Read(cluster.Issuer.Sign(name))!)], DateTimeOffset.MaxValue);
+    }
+
+    private async Task<ChildProcess> StartProviderAsync(int port, string pem, Uri redirect)
+    {
+        using var certificate = TestIssuer.NewCertificate();
+        await File.WriteAllTextAsync(pem, certificate.ExportCertificatePem(), Stop);
+        var key = cluster.Save(certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
+        var script = Repository.PathOf("tests", "Dashboard.Tests", "Browser", "provider.mjs");
+        return await NpmPackage.ServeAsync("oidc-provider", "9.13.3", script, [$"{port}", pem, key, redirect.AbsoluteUri], Stop);
+    }
+}
