@@ -110,8 +110,13 @@ restore:
   # Makes another cluster, for a drill or for staging. Use it with a new release.
   copy: false
 
+# Lets pods use the tokens of their service accounts. This cluster becomes the issuer k8s-hub, or k8s-REGION by its first region.
+workloadIdentity: false
+
 dashboard:
   enabled: false
+  # For the options --issuer and --client-id: a Secret with the key "client-secret".
+  clientSecret: ""
   # A Secret with the key "users". By default one with the user "admin" is generated.
   usersSecret: ""
   # Such as [--write].

@@ -95,7 +95,14 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         var regionSets = spec.Sets.Where(set => set.Role != SetRole.Hub).Select(set => set.Name).ToList();
         var formerSets = (state[SetsKey]?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? []).Except(regionSets).ToList();
         await state.WriteAsync([(SetsKey, string.Join(' ', regionSets.Concat(formerSets)))], cancellation);
-        foreach (var step in Planner.Next(sets, view, formerSets, _commands.Succeeded()))
+        var steps = Planner.Next(sets, view, formerSets, _commands.Succeeded());
+        if (steps.Count == 0 && view is not null
+            && IssuerPlanner.Next(spec, () => File.ReadAllText(IssuerPlanner.TokenFile), _commands.Succeeded()) is { } issuer)
+        {
+            steps.Add(issuer);
+        }
+
+        foreach (var step in steps)
         {
             await TryAsync(lines, async () => lines.Add(await ExecuteAsync(step, cancellation)), cancellation);
         }

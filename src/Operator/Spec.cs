@@ -32,6 +32,9 @@ internal sealed record Spec(string Name, IReadOnlyList<SetSpec> Sets)
     /// <summary>Gateways towards a hub that is in another release.</summary>
     public IReadOnlyList<string> Upstreams { get; init; } = [];
 
+    /// <summary>The name of the issuer that this Kubernetes cluster is to be for the regions of these sets; null for none.</summary>
+    public string? Issuer { get; init; }
+
     /// <summary>A Secret that gets the dashboard's first user, if it does not exist.</summary>
     public string? DashboardUsers { get; init; }
 

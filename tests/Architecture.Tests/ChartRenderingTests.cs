@@ -12,7 +12,8 @@ namespace Quicksilver.Architecture.Tests;
 public sealed class ChartRenderingTests
 {
     private const string Everything = "regions.ap.owners=3,regions.ap.edges=2,regions.ap.edge.storage=4Gi,dashboard.enabled=true,"
-        + "backup.enabled=true,backup.url=s3://b/p,restore.name=first,restore.at=5,hub.external.domain=example.com,tls.applications={shop}";
+        + "backup.enabled=true,backup.url=s3://b/p,restore.name=first,restore.at=5,hub.external.domain=example.com,tls.applications={shop},"
+        + "workloadIdentity=true,dashboard.clientSecret=company";
 
     private const string OtherKinds = "podMonitor.enabled=true,prometheusRule.enabled=true,tls.certManager.issuerRef.name=company";
 
@@ -36,6 +37,12 @@ public sealed class ChartRenderingTests
         var settings = Document.TablesWith("key", "default").SelectMany(table => table.Rows).Select(row => $"Quicksilver:{row[0].Trim('`')}");
         var variables = sets.SelectMany(set => set.Spec.Template.Spec.Containers[0].Env).Select(one => one.Name.Replace("__", ":", StringComparison.Ordinal));
         Assert.Empty(variables.Where(name => name.StartsWith("Quicksilver:", StringComparison.Ordinal)).Except(settings));
+
+        var token = $"e30.{System.Buffers.Text.Base64Url.EncodeToString("""{"iss":"https://k8s"}"""u8)}.x";
+        var issuer = IssuerPlanner.Next(spec, () => token, new HashSet<string>())!.Line;
+        Assert.StartsWith("access issuer add k8s-hub https://k8s --audience quicksilver --regions hub,ap,local ", issuer);
+        Assert.Empty(Cli.QsCommand.Parse(Cli.QsCommand.Build(Stream.Null, TextWriter.Null), issuer.Split(' ')).Errors);
+        Assert.Contains("Quicksilver:Discovery:TokenFile", variables);
 
         var backup = objects.OfType<V1CronJob>().Single().Spec.JobTemplate.Spec.Template.Spec;
         Assert.Empty(Cli.QsCommand.Parse(Cli.QsCommand.Build(Stream.Null, TextWriter.Null), [.. backup.Containers[0].Command.Skip(1)]).Errors);

@@ -4,6 +4,9 @@
 {{- $tls := .Values.tls -}}
 name: {{ $prefix }}operator
 revision: {{ include "quicksilver.revision" . | quote }}
+{{- if .Values.workloadIdentity }}
+issuer: k8s-{{ .Values.hub.enabled | ternary "hub" (include "quicksilver.sets" . | fromYamlArray | first).region }}
+{{- end }}
 sets:
   {{- range include "quicksilver.sets" . | fromYamlArray }}
   - name: {{ .name | quote }}

@@ -2,6 +2,9 @@
 {{- $name := print (include "quicksilver.prefix" .) "dashboard" }}
 {{- $selector := dict "app.kubernetes.io/name" "quicksilver-dashboard" "app.kubernetes.io/instance" .Release.Name }}
 {{- $command := list "/qs/qs" "dashboard" "--listen" "0.0.0.0" "--port" "8443" "--users" "/etc/quicksilver/users" }}
+{{- if .Values.dashboard.clientSecret }}
+  {{- $command = concat $command (list "--client-secret-file" "/etc/quicksilver/client-secret") }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -41,6 +44,9 @@ spec:
             sources:
               - secret: { name: {{ $name }}-certificate }
               - secret: { name: {{ .Values.dashboard.usersSecret | default (print $name "-users") | quote }} }
+              {{- with .Values.dashboard.clientSecret }}
+              - secret: { name: {{ . | quote }} }
+              {{- end }}
 ---
 apiVersion: v1
 kind: Service

@@ -4,6 +4,11 @@
 {{- $labels := dict "app.kubernetes.io/component" .region "quicksilver-orleans/role" .role }}
 {{- $selector := merge $labels (include "quicksilver.nodeLabels" $ | fromYaml) }}
 {{- $settings := dict "BindAddress" "0.0.0.0" }}
+{{- if $.Values.workloadIdentity }}
+  {{- $_ := set $settings "Discovery:Server" "https://kubernetes.default.svc" }}
+  {{- $_ := set $settings "Discovery:TokenFile" "/var/run/discovery/token" }}
+  {{- $_ := set $settings "Discovery:Authorities" "/var/run/discovery/ca.crt" }}
+{{- end }}
 {{- if and $isHub $.Values.hub.external.domain }}
   {{- $_ := set $settings "AdvertisedGateway" (printf "$(POD_NAME).%s:30000" $.Values.hub.external.domain) }}
 {{- end }}
@@ -124,7 +129,19 @@ spec:
             - { name: data, mountPath: /data }
             - { name: secrets, mountPath: /etc/quicksilver, readOnly: true }
             - { name: tmp, mountPath: /tmp }
+            {{- if $.Values.workloadIdentity }}
+            - { name: discovery, mountPath: /var/run/discovery, readOnly: true }
+            {{- end }}
       volumes:
+        {{- if $.Values.workloadIdentity }}
+        # Every service account may read the keys of the cluster.
+        - name: discovery
+          projected:
+            defaultMode: 288
+            sources:
+              - serviceAccountToken: { path: token, expirationSeconds: 3600 }
+              - configMap: { name: kube-root-ca.crt }
+        {{- end }}
         - { name: tmp, emptyDir: {} }
         # 288 is 0440.
         - { name: secrets, secret: { secretName: {{ .name }}-certificates, defaultMode: 288 } }
