@@ -135,6 +135,10 @@ public sealed class OutsideTokenReaderTests : IAsyncLifetime
         _issuer.Rotate();
         _time.Advance(IssuerKeys.RetryPeriod);
         Assert.Equal("web/web", await AskAsync(_issuer.Sign("web")));
+
+        _issuer.Rotate(keepsId: true);
+        _time.Advance(IssuerKeys.RetryPeriod);
+        Assert.Equal("web/web", await AskAsync(_issuer.Sign("web")));
     }
 
     [Theory]

@@ -87,7 +87,8 @@ internal sealed class TestIssuer : IAsyncDisposable
     }
 
     /// <summary>Retires its key for ES256.</summary>
-    public void Rotate() => (_key, _generation) = (ECDsa.Create(ECCurve.NamedCurves.nistP256), _generation + 1);
+    public void Rotate(bool keepsId = false) =>
+        (_key, _generation) = (ECDsa.Create(ECCurve.NamedCurves.nistP256), keepsId ? _generation : _generation + 1);
 
     /// <param name="more">Members of JSON with single quotes, which replace the usual claims. <c>null</c> removes one.</param>
     public string Sign(string subject, string more = "", string algorithm = "ES256", string? keyId = null, int seconds = 3_600)

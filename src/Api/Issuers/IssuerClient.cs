@@ -21,7 +21,8 @@ internal sealed class IssuerClient(Issuer issuer, DiscoveryAccess? access = null
 
     /// <summary>It follows no redirect, and bounds the time and the size of each answer. Owned by the caller.</summary>
     /// <param name="trusted">Null for the authorities of the issuer.</param>
-    public HttpClient Open(Uri address, X509Certificate2Collection? trusted = null)
+    /// <param name="outer">Gets each request first; null for none.</param>
+    public HttpClient Open(Uri address, X509Certificate2Collection? trusted = null, DelegatingHandler? outer = null)
     {
         var handler = new SocketsHttpHandler
         {
@@ -38,7 +39,8 @@ internal sealed class IssuerClient(Issuer issuer, DiscoveryAccess? access = null
             policy.CustomTrustStore.AddRange(trusted);
         }
 
-        return new(handler) { Timeout = s_limit, MaxResponseContentBufferSize = MaxBytes };
+        outer?.InnerHandler = handler;
+        return new((HttpMessageHandler?)outer ?? handler) { Timeout = s_limit, MaxResponseContentBufferSize = MaxBytes };
     }
 
     /// <summary>Throws <see cref="IssuerException"/>.</summary>

@@ -106,6 +106,12 @@ internal static class DashboardCommand
         else
         {
             run.WriteLine($"The dashboard is at {address}");
+            if (options.SignIn is { } signIn)
+            {
+                var root = (signIn.Address ?? server.Address).AbsoluteUri.TrimEnd('/');
+                run.WriteLine($"Its redirect URI for issuer '{signIn.Issuer}' is {root}/signin/callback");
+            }
+
             run.WriteLine($"{(options.MayWrite ? "It can change keys, keyspaces and hub members." : "It only reads; --write allows changes.")} Ctrl-C stops it.");
         }
 

@@ -61,6 +61,11 @@ internal static class RestoredAccessReport
             run.WriteLine($"brings back principal {name}, {withKeys}{(secrets.Count == 0 ? "" : $"; with secrets {string.Join(", ", secrets)}")}");
         }
 
+        foreach (var (key, rules) in access.Rows.Where(row => row.Key.StartsWith(AccessRows.TrustPrefix, StringComparison.Ordinal)))
+        {
+            run.WriteLine($"brings back {key}, which accepts tokens of: {rules.TrimEnd().Replace("\n", "; ", StringComparison.Ordinal)}");
+        }
+
         var until = access.KnownUntil!;
         run.WriteLine(
             $"Revocations after revision {until.Position.Revision} ({DateTimeOffset.FromUnixTimeMilliseconds(until.LogTime.Value):u}) are not restored: repeat them, also those of certificates.");

@@ -69,6 +69,11 @@ internal static class IssuerCommands
 
     private static async Task<int> AddAsync(Invocation run, string name, Issuer issuer)
     {
+        if (issuer.Url.Contains("/.well-known/", StringComparison.Ordinal))
+        {
+            throw new FormatException("That is the URL of a document of the issuer. Leave out '/.well-known/' and what follows it.");
+        }
+
         issuer = issuer with { Id = RandomNumberGenerator.GetHexString(16, lowercase: true) };
         if (Issuer.Read(Encoding.ASCII.GetBytes(issuer.ToString())) is null)
         {

@@ -93,7 +93,9 @@ internal static class TrustCommands
         HelpName = "NAME=VALUE",
     };
 
-    private static TrustRule RuleOf(string issuer, string[] claims) => TrustRule.Of(AccessCommands.Check(issuer), claims)
+    /// <summary>An escape stays one, because <c>qs access list</c> shows it.</summary>
+    private static TrustRule RuleOf(string issuer, string[] claims) =>
+        TrustRule.Of(AccessCommands.Check(issuer), claims.Select(claim => Uri.UnescapeDataString(claim)))
         ?? throw new FormatException("Each --claim must be NAME=VALUE, such as sub=system:serviceaccount:shop:checkout.");
 
     private static void Warn(Invocation run, TrustRule rule)

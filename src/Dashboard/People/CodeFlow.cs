@@ -23,6 +23,7 @@ internal sealed class CodeFlow : IDisposable
 
     private readonly ServiceProvider _services;
     private readonly HttpClient _http;
+    private readonly ClientAuthentication _authentication;
 
     /// <summary>Of one callback. The token counts only once the handler has made all its checks.</summary>
     public sealed class Outcome
@@ -37,7 +38,7 @@ internal sealed class CodeFlow : IDisposable
     public CodeFlow(Issuer issuer, DashboardSignIn signIn, IDataProtectionProvider keys, TimeProvider time)
     {
         Row = issuer.ToString();
-        _http = new IssuerClient(issuer).Open(new(issuer.Url));
+        _http = new IssuerClient(issuer).Open(new(issuer.Url), outer: _authentication = new(signIn));
         var services = new ServiceCollection().AddSingleton(keys).AddSingleton(time)
             .AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance).AddLogging();
         services.AddAuthentication().AddOpenIdConnect(options => Configure(options, issuer, signIn));
@@ -69,6 +70,7 @@ internal sealed class CodeFlow : IDisposable
             message.RedirectUri = signIn.Address is { } address ? address.AbsoluteUri.TrimEnd('/') + CallbackPath : message.RedirectUri;
             return Task.CompletedTask;
         };
+        options.Events.OnAuthorizationCodeReceived = _authentication.ChooseAsync;
         options.Events.OnTokenValidated = validated =>
             Note(validated.HttpContext, outcome => outcome.Token = validated.TokenEndpointResponse?.IdToken);
         options.Events.OnTicketReceived = received =>
@@ -79,9 +81,13 @@ internal sealed class CodeFlow : IDisposable
         options.Events.OnRemoteFailure = failed =>
         {
             failed.HandleResponse();
-            return Note(failed.HttpContext, outcome => outcome.Problem = failed.Failure?.Message ?? outcome.Problem);
+            return Note(failed.HttpContext, outcome => outcome.Problem = ProblemOf(failed.Failure) ?? outcome.Problem);
         };
     }
+
+    private static string? ProblemOf(Exception? failure) => failure?.Data["error"] is string error
+        ? $"the issuer answers '{error}'{(failure.Data["error_description"] is string { Length: > 0 } detail ? $": {detail}" : "")}"
+        : failure?.Message;
 
     private static Task Note(HttpContext context, Action<Outcome> change)
     {
@@ -129,5 +135,6 @@ internal sealed class CodeFlow : IDisposable
     {
         _services.Dispose();
         _http.Dispose();
+        _authentication.Dispose();
     }
 }

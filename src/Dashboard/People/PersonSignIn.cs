@@ -108,7 +108,9 @@ internal sealed class PersonSignIn(DashboardOptions options, AccessView view, Pe
         var issuer = policy.Trust.Issuers[name];
         if (claims is null || claims.Issuer != issuer.Url)
         {
-            return $"the token is longer than {RenewedToken.MaxLength} characters, or is not of {issuer.Url}";
+            return claims is null
+                ? $"the token is longer than {RenewedToken.MaxLength} characters. Let the issuer leave out groups that no rule needs"
+                : $"the token is of {claims.Describe("iss")}, not of {issuer.Url}";
         }
 
         if (claims.ProblemWith(issuer, now) is { } problem)

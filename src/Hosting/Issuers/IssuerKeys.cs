@@ -54,7 +54,7 @@ internal sealed partial class IssuerKeys(
     }
 
     /// <summary>Starts a fetch if one is due. Returns the one that runs, if any.</summary>
-    /// <param name="isMissed">True if a token names a key that is not among them.</param>
+    /// <param name="isMissed">True if none of them has signed a token.</param>
     public Task Refresh(Issuer issuer, bool isMissed)
     {
         lock (_gate)

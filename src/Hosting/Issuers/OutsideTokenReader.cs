@@ -45,7 +45,7 @@ internal sealed class OutsideTokenReader(IssuerKeyRing ring, TimeProvider time)
     {
         { Issuer: { } url } claims when claims.Algorithm != "ES256" || url.StartsWith("https://", StringComparison.Ordinal) => Refuse(
             $"its issuer {claims.Describe("iss")} is not one of region '{ring.Region}'.{claims.AdviceOnIssuer} "
-            + "Add it with qs access issuer add"),
+            + "Compare its URL and its regions with qs access list"),
         _ => null,
     };
 
@@ -92,14 +92,17 @@ internal sealed class OutsideTokenReader(IssuerKeyRing ring, TimeProvider time)
     /// <summary>Null if none of the issuer's keys has signed the token.</summary>
     private async Task<SigningKeys?> FindSignerAsync(string token, TokenClaims claims, Issuer issuer, IssuerKeys own)
     {
-        if (own.Keys?.Has(claims.KeyId) != true)
+        async Task<bool> IsSignerAsync(SigningKeys? keys) =>
+            keys?.Has(claims.KeyId) == true && await keys.HaveSignedAsync(token, claims.KeyId).ConfigureAwait(false);
+        var known = own.Keys;
+        if (await IsSignerAsync(known).ConfigureAwait(false))
         {
-            await own.Refresh(issuer, isMissed: true).WaitAsync(s_patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return known;
         }
 
-        return own.Keys is { } keys && keys.Has(claims.KeyId) && await keys.HaveSignedAsync(token, claims.KeyId).ConfigureAwait(false)
-            ? keys
-            : null;
+        // Also for a known id: some issuers keep it when they replace the key.
+        await own.Refresh(issuer, isMissed: true).WaitAsync(s_patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return own.Keys is var fetched && fetched != known && await IsSignerAsync(fetched).ConfigureAwait(false) ? fetched : null;
     }
 
     /// <summary>Invariant: a rejection names only the caller's own claims and principals. Anyone can get a token of some issuers.</summary>
@@ -119,6 +122,7 @@ internal sealed class OutsideTokenReader(IssuerKeyRing ring, TimeProvider time)
             _ when matches.Count == 0 => throw Refuse(
                 $"no trust rule of issuer '{name}' matches it; its claim 'sub' is {claims.Describe("sub")}."
                 + $"{claims.AdviceOnRules} {Explain}"),
+            [] => throw Refuse($"it stands for {names}, and not for the principal that was asked for"),
             _ => throw Refuse(
                 $"it stands for {names}. Choose one of these with --as, Principal or the header {RenewedToken.PrincipalHeader}"),
         };

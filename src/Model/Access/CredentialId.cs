@@ -8,8 +8,8 @@ internal static class CredentialId
 {
     /// <summary>What the caller is told if the policies no longer have its credential.</summary>
     public const string Refusal =
-        "The credentials are refused: their key, secret or principal was removed. Get new ones with qs access key or qs access secret add; "
-        + "for the token of an outside issuer, see qs access explain";
+        "The credentials are refused: their key, secret or principal was removed, or the trust rule of their token. "
+        + "Get new ones with qs access key or qs access secret add, or see qs access explain";
 
     /// <param name="key">One of <see cref="AccessRule.Keys"/>: a public key, or the hash of a static secret.</param>
     public static string Of(string key) => KeyId.Of(key);

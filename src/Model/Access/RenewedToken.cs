@@ -103,7 +103,8 @@ internal sealed class RenewedToken(Func<CancellationToken, ValueTask<string>> so
     {
         try
         {
-            if (token.Length <= MaxLength && token.Split('.') is [[_, ..], var claims, [_, ..]] && token.All(c => c is > ' ' and <= '~'))
+            if (token.Length <= MaxLength && token.Split('.') is [[_, ..], var claims, [_, ..]]
+                && token.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or '='))
             {
                 var padded = claims.Replace('-', '+').Replace('_', '/').PadRight((claims.Length + 3) / 4 * 4, '=');
                 using var json = JsonDocument.Parse(Convert.FromBase64String(padded));
@@ -117,6 +118,6 @@ internal sealed class RenewedToken(Func<CancellationToken, ValueTask<string>> so
         }
 
         throw new FormatException(
-            $"the text is not a JSON Web Token with the claim 'exp' and at most {MaxLength} characters. It must have the token alone.");
+            $"the text is not a JSON Web Token with the claim 'exp' and at most {MaxLength} characters. Remove quotes and other text.");
     }
 }

@@ -43,7 +43,7 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         [gateway], mayWrite: true, change: options =>
         {
             (options.Certificate, options.MayWriteAccess) = (cluster.Certificate, true);
-            options.SignIn = new(issuer, "dashboard") { ClientSecret = "secret" };
+            options.SignIn = new(issuer, "dashboard") { ClientSecret = "se+cr:et" };
         });
 
     private async Task QsAsync(params string[] lines)

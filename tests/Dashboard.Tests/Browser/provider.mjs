@@ -5,9 +5,8 @@ import Provider from 'oidc-provider';
 
 const [port, certificate, key, redirect] = process.argv.slice(2);
 const provider = new Provider(`https://localhost:${port}`, {
-    clients: [{
-        client_id: 'dashboard', client_secret: 'secret', redirect_uris: [redirect], token_endpoint_auth_method: 'client_secret_post',
-    }],
+    clients: [{ client_id: 'dashboard', client_secret: 'se+cr:et', redirect_uris: [redirect] }],
+    clientAuthMethods: ['client_secret_basic'],
     pkce: { required: () => true },
     conformIdTokenClaims: false,
     claims: { openid: ['sub'], profile: ['name', 'roles'] },

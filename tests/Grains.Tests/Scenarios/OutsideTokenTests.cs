@@ -49,14 +49,14 @@ public sealed class OutsideTokenTests(IssuerCluster cluster) : IClassFixture<Iss
         Assert.Contains("exit code 3", await AsUserAsync(ExitCodes.Unavailable, "get shop own/a", "--token-command", "exit 3"));
         Assert.Contains("shop/ada", await cluster.QsAsync("audit shop --principal shop"));
 
-        await cluster.QsAsync("access trust blog --issuer idp --claim roles=blog --claim tenant=t1");
+        await cluster.QsAsync("access trust blog --issuer idp --claim roles=blog --claim tenant=t%201");
         var explained = await cluster.QsAsync($"access explain {file}");
-        Assert.Contains("rule of blog: needs tenant=t1, but that claim is missing", explained);
+        Assert.Contains("rule of blog: needs tenant=t%201, but that claim is missing", explained);
         Assert.EndsWith("The token stands for shop.\n", explained);
         await cluster.QsAsync("access trust blog --issuer idp --claim roles=blog");
         Assert.Contains("stands for blog, shop", await AsUserAsync(ExitCodes.Unavailable, "get shop own/a", "--token-file", file));
         Assert.Equal("1\n", await AsUserAsync(ExitCodes.Ok, "get shop own/a", "--token-file", file, "--as", "shop"));
-        Assert.Contains("trust/blog\n  idp roles=blog tenant=t1\n  idp roles=blog\n", await cluster.QsAsync("access list"));
+        Assert.Contains("trust/blog\n  idp roles=blog tenant=t%201\n  idp roles=blog\n", await cluster.QsAsync("access list"));
 
         // A principal of the same name does not inherit the rules.
         await cluster.QsAsync("access remove blog");
@@ -74,6 +74,7 @@ public sealed class OutsideTokenTests(IssuerCluster cluster) : IClassFixture<Iss
         [
             ("issuer add a http://127.0.0.1:1 --audience x", "must start with https://"),
             ($"issuer add a {Issuer.Url}/ --audience x --ca {Issuer.AuthorityFile}", "Use exactly that URL"),
+            ($"issuer add a {Issuer.Url}/.well-known/openid-configuration --audience x", "Leave out"),
             ("issuer add idp https://127.0.0.1:1 --audience x", "choose another name"),
             ("trust a --issuer idp --claim sub", "NAME=VALUE"), ("trust a --issuer idp --claim aud=quicksilver", "Every token"),
             ("trust a --issuer none --claim sub=a", "There is no issuer"),
@@ -200,7 +201,8 @@ public sealed class OutsideTokenTests(IssuerCluster cluster) : IClassFixture<Iss
         await ApplicationOutlivesItsTokenAsync();
 
         var restore = await QsRun.StartAsync("restore", cluster.PathOf("backup"), cluster.PathOf("restored"), "--at", $"{before}");
-        Assert.Contains("trust/gone is removed", restore.Output + restore.Errors);
+        Assert.Contains("trust/gone is removed", restore.Output);
+        Assert.Contains("brings back trust/kept, which accepts tokens of: idp roles=kept", restore.Output);
         cluster.Live.Change("hub", settings => settings with { DataDirectory = cluster.PathOf("restored") });
         await Task.WhenAll(cluster.Live.StartAsync("hub", Stop), Issuer.StartAsync());
         var rules = await cluster.QsAsync("access list");
