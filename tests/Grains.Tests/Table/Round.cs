@@ -232,7 +232,7 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
             case Operation.History:
                 return Compare(Rows.ValueOf(key, Recent), await caller.HistoryAsync(keyspace, key, stop));
             case Operation.LoadAndFollow:
-                return await FollowAsync(caller, keyspace, prefix, follows ? $"{prefix}z{cell.Node}" : null, stop);
+                return await FollowAsync(caller, keyspace, prefix, follows ? $"{prefix}z{cell.Node}{cell.Credential}" : null, stop);
             case Operation.GetStaged when cell.Caller == Caller.Consul:
                 var served = await StagedConsulPort.GetAsync(cluster, cell.Node, IdentityOf(cell), key, stop);
                 return Compare(Rows.ValueOf(key, Staging.VersionFor(cell)), served);
