@@ -8,7 +8,7 @@ namespace Quicksilver.Dashboard;
 /// <param name="users">Names of all who can write here.</param>
 internal sealed class LoggedClient(IQuicksilverClient client, string by, IReadOnlyCollection<string> users, AuditLog log) : IQuicksilverClient
 {
-    /// <summary>That reads the audit, which nodes show to no principal.</summary>
+    /// <summary>Reads the audit, which nodes show to no principal, if the node lets this client see the access rights.</summary>
     public IQuicksilverClient? Auditor { get; init; }
 
     /// <summary>False for a user who may not see who changed what.</summary>
@@ -41,7 +41,10 @@ internal sealed class LoggedClient(IQuicksilverClient client, string by, IReadOn
     {
         // The cluster cannot look for a name that it does not have.
         var isOwn = filter?.Principal is { } name && users.Contains(name);
-        var page = await (Auditor ?? client).Catalog
+        var mayAudit = Auditor is not null
+            && await client.Catalog.FindAsync(AccessRows.Keyspace.Value, ReadOptions.Eventual, cancellation)
+                .ConfigureAwait(false) is not null;
+        var page = await (mayAudit ? Auditor! : client).Catalog
             .ReadAuditPageAsync(isOwn ? filter! with { Principal = null } : filter, cancellation).ConfigureAwait(false);
         var entries = page.Entries.Select(entry => entry.Principal is null ? entry with { Principal = AuthorOf(entry.Revision) } : entry);
         return page with { Entries = [.. isOwn ? entries.Where(entry => entry.Principal == filter!.Principal || entry.Principal?.EndsWith($"/{filter.Principal}", StringComparison.Ordinal) == true) : entries] };

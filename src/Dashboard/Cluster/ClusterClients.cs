@@ -54,8 +54,7 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
         var (principal, credential) = person.Matches[0];
         var state = new Session(_time) { OnBehalf = principal, Credential = credential, Writer = person.Writer };
         var client = new QuicksilverClient(_connection.Link, _options, _time, session: state) { Session = session };
-        var mayAudit = rights?.May(AccessRight.Access) == true;
-        return new(client, person.Writer(), _users, _log) { Auditor = mayAudit ? OpenOwn() : client, NamesAuthors = mayAudit };
+        return new(client, person.Writer(), _users, _log) { Auditor = OpenOwn(), NamesAuthors = rights?.May(AccessRight.Access) == true };
     }
 
     /// <summary>With all rights of the dashboard's certificate.</summary>

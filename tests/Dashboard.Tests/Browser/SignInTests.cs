@@ -192,6 +192,8 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
                     return (int)answer.StatusCode == 401;
                 },
                 "the end of the sign-in", Stop);
+            using var audit = await site.SendAsync(HttpMethod.Get, "/v1?history");
+            Assert.Equal(401, (int)audit.StatusCode);
 
             // The rows that the dashboard reads still have the rule.
             Assert.True(await KnowsAsync(site, "ops"));
