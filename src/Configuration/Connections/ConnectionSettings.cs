@@ -12,7 +12,8 @@ internal sealed partial class ConnectionSettings
     /// <summary>The connection string of an application that is to load nothing, as in its tests.</summary>
     public const string None = "none";
 
-    private const string Form = "Write the URL of a node's HTTP port, such as http://127.0.0.1:8081, or Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Token=FILE;Authority=FILE.";
+    private const string Form = "Write the URL of a node's HTTP port, such as http://127.0.0.1:8081, "
+        + "or Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Token=FILE;Authority=FILE.";
 
     /// <summary>In the order of preference; each ends with a slash.</summary>
     public Uri[] Endpoints { get; private set; } = [];

@@ -91,7 +91,9 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
 
         // Invariant: without a valid signature, the answer does not tell whether the principal exists, or anything else of the cluster.
         throw Outside?.RefusalOfUnknown(token)
-            ?? Refuse("it was not signed with a key of the principal in 'sub'", "Check that principal and key exist in this cluster, with qs access keys");
+            ?? Refuse(
+                "it was not signed with a key of the principal in 'sub'",
+                "Check that principal and key exist in this cluster, with qs access keys");
     }
 
     private static Authenticated FindOwner(string secret, AccessPolicy policy, bool isTls) =>

@@ -24,8 +24,8 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
 
     /// <inheritdoc/>
     public static AccessPolicy Empty { get; } = new(
-        ImmutableDictionary<string, AccessRule>.Empty.WithComparers(StringComparer.Ordinal), ImmutableDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal),
-        TrustPolicy.Empty);
+        ImmutableDictionary<string, AccessRule>.Empty.WithComparers(StringComparer.Ordinal),
+        ImmutableDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal), TrustPolicy.Empty);
 
     private readonly ImmutableDictionary<string, AccessRule> _rows;
 

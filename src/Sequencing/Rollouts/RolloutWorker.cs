@@ -17,7 +17,8 @@ internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condi
         switch (work)
         {
             case RolloutWork.RequireNoExpiry check when FindExpiring(view, IdOf(view, check.Keyspace)) is { } key:
-                return new($"Key '{key}' of '{check.Keyspace}' has a time to live, which its copies cannot have. Put it again without one.");
+                return new($"Key '{key}' of '{check.Keyspace}' has a time to live, which its copies cannot have. "
+                    + "Put it again without one.");
             case RolloutWork.RequireEqual check when Between(view, check.Keyspace, check.Other).Read(maxCount: 1).Count > 0:
                 return new($"'{check.Keyspace}' has changes that are not rolled out. "
                     + $"Let them pass all rings (see 'qs rollout status {check.Other}'), or run 'qs rollout discard {check.Other}'.");
@@ -52,9 +53,9 @@ internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condi
             reversal.Read();
             if (!change.IsAtEnd || !reversal.IsAtEnd)
             {
-                return new($"the change or its reversal exceeds one transaction ({Limits.MaxMutations} keys, {Limits.MaxTransactionBytes >> 20} MiB, "
-                    + $"{Limits.MaxLargeValueBytes >> 20} MiB of large values), so readers would see a part of it. "
-                    + $"To accept that, run 'qs rollout next {start.Stable} --in-parts'");
+                return new($"the change or its reversal exceeds one transaction ({Limits.MaxMutations} keys, "
+                    + $"{Limits.MaxTransactionBytes >> 20} MiB, {Limits.MaxLargeValueBytes >> 20} MiB of large values), "
+                    + $"so readers would see a part of it. To accept that, run 'qs rollout next {start.Stable} --in-parts'");
             }
         }
 

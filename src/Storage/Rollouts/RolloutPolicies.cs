@@ -26,9 +26,10 @@ internal sealed class RolloutPolicies
         return (found ?? view.FindKeyspace(KeyspaceName.Parse(staged.Name))) is { } keyspace ? keyspace with { Name = name } : null;
     }
 
-    /// <summary>The copy of a staged keyspace that a region reads. Null if the name is not staged, or the store does not hold that copy.</summary>
+    /// <summary>The copy of a staged keyspace that a region reads. Null if the name is not staged, or the store lacks that copy.</summary>
     public KeyspaceName? RingOf(View view, string name, string region) =>
-        Of(view).Find(name) is { } staged && staged.Name == name && staged.For(region) is var ring && view.Progress.Subscription.Includes(ring)
+        Of(view).Find(name) is { } staged && staged.Name == name && staged.For(region) is var ring
+        && view.Progress.Subscription.Includes(ring)
             ? ring
             : null;
 
