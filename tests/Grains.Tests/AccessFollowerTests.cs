@@ -205,8 +205,8 @@ public sealed class AccessFollowerTests : IDisposable
     public void File_has_its_golden_bytes_and_every_changed_byte_is_found()
     {
         var rows = new ByteWriter();
-        AccessCopy.WriteRow(rows, "certificate/0123456789abcdef"u8, "shop"u8);
-        AccessCopy.WriteRow(rows, "principal/web"u8, "key a\nread flags\n"u8);
+        AccessRowBlock.WriteRow(rows, "certificate/0123456789abcdef"u8, "shop"u8);
+        AccessRowBlock.WriteRow(rows, "principal/web"u8, "key a\nread flags\n"u8);
         var version = new AccessVersion(new(1, 2), new(LogId.Main, new(3, 4), new(5)), new(6, 7));
         var golden = Golden.Check("access-copy", AccessCopy.Of(version, rows.WrittenMemory).ToFile().Span);
         Assert.Equal(version, AccessCopy.FromFile(golden).Version);

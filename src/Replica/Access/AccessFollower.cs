@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
-using Orleans.Runtime;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -23,8 +22,6 @@ internal sealed partial class AccessFollower(
 
     /// <summary>Between two scans through an older upstream, and the lag below which there is none.</summary>
     private static readonly TimeSpan ScanPeriod = TimeSpan.FromSeconds(1);
-
-    private static readonly GrainType s_grain = GrainType.Create(IAccessGrain.Type);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly AccessCopyFile _file = store.Access.Upstream;
@@ -70,9 +67,9 @@ internal sealed partial class AccessFollower(
 
     private async Task AskAsync(LinkSession session, CancellationToken cancellation)
     {
-        if (session.Manifests?.Current.Silos.Values.Any(node => node.Grains.ContainsKey(s_grain)) == true)
+        if (NewestAccess.FindSource(session) is { } source)
         {
-            await FollowAsync(session.Grains.GetGrain<IAccessGrain>(0), cancellation).ConfigureAwait(false);
+            await FollowAsync(source, cancellation).ConfigureAwait(false);
         }
         else if (!(clock.Age <= ScanPeriod))
         {
@@ -102,9 +99,9 @@ internal sealed partial class AccessFollower(
             await Task.Delay(Pace, time, cancellation).ConfigureAwait(false);
         }
 
-        if (IsNews(version))
+        if (IsNews(version) && await NewestAccess.ReadAsync(source, time, cancellation).ConfigureAwait(false) is { } newest)
         {
-            Offer(await CopyAsync(source, cancellation).ConfigureAwait(false));
+            Offer(AccessCopy.Of(newest.Version, newest.Rows));
         }
 
         _seen = version;
@@ -113,41 +110,9 @@ internal sealed partial class AccessFollower(
     private Task<T> AnswerAsync<T>(ValueTask<T> call, CancellationToken cancellation) =>
         call.AsTask().WaitOrAbandonAsync(Timeout.InfiniteTimeSpan, time, cancellation);
 
-    /// <summary>
-    /// Later pages may be of later versions. The copy has the version of its first page, so it has every removal up to there,
-    /// and is replaced next time. To start again instead might never end.
-    /// </summary>
-    private async Task<AccessCopy?> CopyAsync(IAccessGrain source, CancellationToken cancellation)
+    private void Offer(AccessCopy copy)
     {
-        var rows = new ByteWriter();
-        var page = await AnswerAsync(source.Read(default), cancellation).ConfigureAwait(false);
-        var first = page.Version;
-        while (page.Version.HasHistoryOf(first) && page.Version.Position.Revision >= first.Position.Revision)
-        {
-            ThrowIfTooMany(rows.Length + page.Rows.Length);
-            rows.WriteRaw(page.Rows.Span);
-            if (page.Next.Length == 0)
-            {
-                return AccessCopy.Of(first, rows.WrittenMemory);
-            }
-
-            page = await AnswerAsync(source.Read(page.Next), cancellation).ConfigureAwait(false);
-        }
-
-        return null;
-    }
-
-    internal static void ThrowIfTooMany(int bytes)
-    {
-        if (bytes > AccessCopy.MaxRowBytes)
-        {
-            throw new MalformedDataException($"the rows of '{AccessRows.Keyspace}' have more than {AccessCopy.MaxRowBytes >> 20} MiB");
-        }
-    }
-
-    private void Offer(AccessCopy? copy)
-    {
-        if (copy is not null && IsNews(copy.Version))
+        if (IsNews(copy.Version))
         {
             _file.Set(copy);
         }

@@ -43,12 +43,12 @@ internal static class ScannedAccess
 
     private static void Add(Payload page, ByteWriter rows)
     {
-        AccessFollower.ThrowIfTooMany(rows.Length + page.Length);
+        AccessRowBlock.ThrowIfTooLarge(rows.Length + page.Length);
         var reader = new ByteReader(page.Span);
         for (var left = reader.ReadCount(Limits.MaxScanRows, "the number of rows"); left > 0; left--)
         {
             var key = ReadBlocks.ReadScanned(ref reader, out var row);
-            AccessCopy.WriteRow(rows, key, row.Value);
+            AccessRowBlock.WriteRow(rows, key, row.Value);
         }
     }
 }

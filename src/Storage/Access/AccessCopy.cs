@@ -6,9 +6,6 @@ namespace Quicksilver.Storage;
 /// <summary>The rows of the access keyspace as the upstream has them, at a node that has not applied that far. Immutable.</summary>
 internal sealed class AccessCopy
 {
-    /// <summary>Most bytes of rows: 10,000 principals with 6 KB each.</summary>
-    public const int MaxRowBytes = 64 << 20;
-
     private const byte FormatVersion = 1;
 
     private readonly ReadOnlyMemory<byte> _rows;
@@ -24,13 +21,13 @@ internal sealed class AccessCopy
     public IReadOnlySet<string> Revoked { get; }
 
     /// <summary>Throws <see cref="MalformedDataException"/>.</summary>
-    /// <param name="rows">In key order, as <see cref="WriteRow"/> writes them. Not changed afterwards.</param>
+    /// <param name="rows">An <see cref="AccessRowBlock"/>. Not changed afterwards.</param>
     public static AccessCopy Of(AccessVersion version, ReadOnlyMemory<byte> rows)
     {
         var (policy, revoked) = (AccessPolicy.Empty, new HashSet<string>());
         for (var reader = new ByteReader(rows.Span); reader.Remaining > 0;)
         {
-            var key = ReadRow(ref reader, out var value);
+            var key = AccessRowBlock.ReadRow(ref reader, out var value);
             policy = policy.WithPut(key, value);
             if (RevocationRows.KeyIdOf(key) is { } id)
             {
@@ -39,19 +36,6 @@ internal sealed class AccessCopy
         }
 
         return new(version, rows, policy, revoked);
-    }
-
-    public static void WriteRow(ByteWriter rows, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
-    {
-        rows.WriteBytes(key);
-        rows.WriteBytes(value);
-    }
-
-    private static ReadOnlySpan<byte> ReadRow(scoped ref ByteReader reader, out ReadOnlySpan<byte> value)
-    {
-        var key = reader.ReadBytes(Limits.MaxKeyBytes, "the key's length");
-        value = reader.ReadBytes(Limits.MaxValueBytes, "the value's length");
-        return key;
     }
 
     /// <summary>True if this is newer than what a store knows of access rights.</summary>
@@ -76,7 +60,7 @@ internal sealed class AccessCopy
     {
         for (var reader = new ByteReader(_rows.Span); reader.Remaining > 0;)
         {
-            var key = ReadRow(ref reader, out var value);
+            var key = AccessRowBlock.ReadRow(ref reader, out var value);
             if (page.Length >= maxBytes)
             {
                 return key.ToArray();
@@ -84,7 +68,7 @@ internal sealed class AccessCopy
 
             if (key.SequenceCompareTo(start) >= 0)
             {
-                WriteRow(page, key, value);
+                AccessRowBlock.WriteRow(page, key, value);
             }
         }
 
@@ -119,7 +103,7 @@ internal sealed class AccessCopy
         var log = new LogId(reader.ReadCount(int.MaxValue, "the log"));
         var position = new LogPosition(log, HistoryId.Read(reader.Take(HistoryId.SizeBytes)), new(reader.ReadPosition()));
         var chain = ChainHash.Read(reader.Take(ChainHash.SizeBytes));
-        var rows = reader.ReadBytes(MaxRowBytes, "the length of the rows");
+        var rows = reader.ReadBytes(AccessRowBlock.MaxBytes, "the length of the rows");
         if (ChainHash.DigestOf(file[..reader.Offset]) != ChainHash.Read(reader.Take(ChainHash.SizeBytes)))
         {
             throw reader.Malformed("its hash does not match");

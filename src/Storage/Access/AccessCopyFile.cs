@@ -34,7 +34,7 @@ internal sealed class AccessCopyFile(string directory, HistoryFence fence)
         {
             if (File.Exists(_path))
             {
-                _copy = new FileInfo(_path).Length <= 2L * AccessCopy.MaxRowBytes
+                _copy = new FileInfo(_path).Length <= 2L * AccessRowBlock.MaxBytes
                     ? AccessCopy.FromFile(File.ReadAllBytes(_path))
                     : throw new MalformedDataException("It is too long.");
             }

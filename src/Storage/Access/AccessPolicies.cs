@@ -71,7 +71,7 @@ internal sealed class AccessPolicies(AccessCopyFile upstream)
                     return (VersionOf(view), rows.Key.ToArray());
                 }
 
-                AccessCopy.WriteRow(page, rows.Key, rows.Row.Value);
+                AccessRowBlock.WriteRow(page, rows.Key, rows.Row.Value);
             }
         }
 
