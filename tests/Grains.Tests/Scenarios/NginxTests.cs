@@ -1,6 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Grpc.Health.V1;
@@ -17,7 +15,6 @@ namespace Quicksilver.Grains.Tests.Scenarios;
 /// </summary>
 public sealed class NginxTests(SharedCluster shared) : IDisposable
 {
-    private const string Nginx = "/usr/sbin/nginx";
     private const string Space = "/v1/nginx";
 
     private readonly TempDirectory _directory = new();
@@ -29,7 +26,7 @@ public sealed class NginxTests(SharedCluster shared) : IDisposable
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private static bool IsOurs(object sender, X509Certificate? certificate, X509Chain? chain, System.Net.Security.SslPolicyErrors errors) => certificate?.Subject == "CN=flags.example.com";
+    private static bool IsOurs(object sender, X509Certificate? certificate, X509Chain? chain, System.Net.Security.SslPolicyErrors errors) => certificate?.Subject == NginxProxy.Subject;
 
     public void Dispose()
     {
@@ -37,49 +34,9 @@ public sealed class NginxTests(SharedCluster shared) : IDisposable
         _directory.Dispose();
     }
 
-    private async Task<ChildProcess> StartAsync(int node, Func<string, string>? change = null)
-    {
-        Assert.SkipUnless(File.Exists(Nginx), "No proxy was tried: this needs nginx (apt-get install nginx).");
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var now = TimeProvider.System.GetUtcNow();
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddIpAddress(IPAddress.Loopback);
-        using var certificate =
-            new CertificateRequest("CN=flags.example.com", key, HashAlgorithmName.SHA256) { CertificateExtensions = { names.Build() } }
-            .CreateSelfSigned(now.AddDays(-1), now.AddDays(1));
-        var manual = string.Join('\n', Document.Read("docs/proxies.md").Blocks().Single(block => block.Language == "nginx").Lines)
-            .Replace("127.0.0.1:8080", $"127.0.0.1:{node}", StringComparison.Ordinal)
-            .Replace("listen 8443", $"listen 127.0.0.1:{_port}", StringComparison.Ordinal)
-            .Replace("/etc/nginx/quicksilver", _directory.Path, StringComparison.Ordinal);
-        var temporary = string.Concat("client_body proxy fastcgi uwsgi scgi".Split(' ').Select(kind => $"{kind}_temp_path {_directory.Sub(kind)};"));
-        foreach (var (name, text) in new[]
-        {
-            ("certificate.pem", certificate.ExportCertificatePem()), ("key.pem", key.ExportPkcs8PrivateKeyPem()), ("passwords", "ann:{PLAIN}secret\n"), ("quicksilver.conf", change?.Invoke(manual) ?? manual),
-            ("nginx.conf", $"daemon off; master_process off; pid {_directory.Sub("pid")}; events {{}} http {{ access_log off; {temporary} gzip on; gzip_types application/octet-stream; gzip_min_length 1; include quicksilver.conf; }}"),
-        })
-        {
-            await File.WriteAllTextAsync(_directory.Sub(name), text, Stop);
-        }
-
-        var nginx = ChildProcess.StartFile(Nginx, ["-e", "stderr", "-c", _directory.Sub("nginx.conf")]);
-        await Eventually.TrueAsync(
-            async () =>
-            {
-                Assert.False(nginx.HasExited, nginx.Errors);
-                using var probe = new TcpClient();
-                try
-                {
-                    await probe.ConnectAsync(IPAddress.Loopback, _port, Stop);
-                    return true;
-                }
-                catch (SocketException)
-                {
-                    return false;
-                }
-            },
-            "nginx", Stop);
-        return nginx;
-    }
+    private Task<ChildProcess> StartAsync(int node, Func<string, string>? change = null) => NginxProxy.StartAsync(
+        "docs/proxies.md", _directory, _port,
+        manual => (change?.Invoke(manual) ?? manual).Replace("127.0.0.1:8080", $"127.0.0.1:{node}", StringComparison.Ordinal), Stop);
 
     private async Task<HttpResponseMessage> SendAsync(int status, string method, string target, string? body = null, params (string Name, string Value)[] headers)
     {
