@@ -1,5 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Api;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting.Tests;

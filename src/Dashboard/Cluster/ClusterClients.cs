@@ -17,6 +17,7 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     private readonly string[] _users;
     private readonly AuditLog _log;
     private readonly RefusalLog _refusals;
+    private readonly PrincipalLimits _limits;
     private readonly TimeProvider _time;
 
     public ClusterClients(
@@ -25,6 +26,7 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     {
         (_signIn, _people, _log, _time) = (signIn, people, log, time);
         _refusals = new(time, loggers);
+        _limits = new(time, "dashboard");
         _users = [.. options.Users.Select(user => user.Name)];
         _options = new() { Deadline = options.Deadline, FollowLeader = false, MaxReadBytes = Limits.MaxReadBytes };
         _connection = new(options.GivenGateways, options.Certificate, time, loggers) { HubFirst = known };
@@ -34,13 +36,20 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     public AdminConnection Connection => _connection;
 
     /// <inheritdoc/>
-    public ValueTask<IQuicksilverClient> OpenAsync(HttpContext request, SessionToken? session, int writes) => new(Open(request, session));
+    public ValueTask<IQuicksilverClient> OpenAsync(HttpContext request, SessionToken? session, int writes) =>
+        new(Open(request, session, writes));
 
-    private LoggedClient Open(HttpContext request, SessionToken? session)
+    /// <inheritdoc/>
+    public void OnWatch(HttpContext request) => request.Features.Get<PrincipalLimits.Admission>()?.CountAsWatch();
+
+    private LoggedClient Open(HttpContext request, SessionToken? session, int writes)
     {
         if (_signIn.NameOf(request.Request) is not { } user)
         {
-            return OpenFor(_people.Find(request) ?? throw SignedOut(), request.Features.Get<Principal>(), session);
+            // Nodes count only the requests that they authenticate themselves.
+            var person = _people.Find(request) ?? throw SignedOut();
+            _limits.Admit(request, person.Matches[0].Principal, request.Features.Get<AccessRule>(), writes);
+            return OpenFor(person, request.Features.Get<Principal>(), session);
         }
 
         var client = new QuicksilverClient(_connection.Link, _options, _time) { Session = session };
@@ -59,6 +68,13 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
 
     /// <summary>With all rights of the dashboard's certificate.</summary>
     public IQuicksilverClient OpenOwn() => new QuicksilverClient(_connection.Link, _options, _time);
+
+    /// <inheritdoc cref="NewestAccess.ReadAsync(LinkSession, TimeProvider)"/>
+    public async Task<NewestAccess?> ReadNewestAccessAsync()
+    {
+        var session = await _connection.Link.ConnectAsync(_options.Deadline, CancellationToken.None).ConfigureAwait(false);
+        return await NewestAccess.ReadAsync(session, _time).ConfigureAwait(false);
+    }
 
     /// <inheritdoc/>
     public ValueTask CheckAsync(HttpContext request) =>

@@ -44,6 +44,25 @@ internal sealed class AccessView(ClusterClients clients, TimeProvider time)
     private async Task<AccessPolicy> ReadAsync()
     {
         var rows = await AccessRowsReader.ReadAsync(clients.OpenOwn(), ReadOptions.Eventual, CancellationToken.None).ConfigureAwait(false);
-        return _last = rows.Aggregate(AccessPolicy.Empty, (policy, row) => policy.WithPut(row.Key.Span, row.Entry.Value.Span));
+        var block = new ByteWriter();
+        rows.ForEach(row => AccessRowBlock.WriteRow(block, row.Key.Span, row.Entry.Value.Span));
+        var stored = PolicyOf(block.WrittenSpan);
+
+        // The rows of a paused node lack later removals, which it enforces all the same.
+        var newest = await clients.ReadNewestAccessAsync().ConfigureAwait(false);
+        return _last = newest is null || newest.Rows.Span.SequenceEqual(block.WrittenSpan)
+            ? stored
+            : stored.NarrowedBy(PolicyOf(newest.Rows.Span));
+    }
+
+    private static AccessPolicy PolicyOf(ReadOnlySpan<byte> rows)
+    {
+        var policy = AccessPolicy.Empty;
+        for (var reader = new ByteReader(rows); reader.Remaining > 0;)
+        {
+            policy = policy.WithPut(AccessRowBlock.ReadRow(ref reader, out var value), value);
+        }
+
+        return policy;
     }
 }

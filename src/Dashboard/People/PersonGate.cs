@@ -56,9 +56,10 @@ internal sealed class PersonGate(AccessView view, ClusterClients clients, Person
         if (context.Features.Get<Principal>() is null)
         {
             context.Features.Set(who);
+            context.Features.Set(policy.FindRule(name));
         }
 
-        if (!isForNodes && (MissingRight(who, raw) ?? await MissingAtNodeAsync(context, raw).ConfigureAwait(false)) is { } right)
+        if (!isForNodes && (MissingRight(who, raw) ?? await MissingAtNodeAsync(context).ConfigureAwait(false)) is { } right)
         {
             refusals.Refused(context.Connection.RemoteIpAddress, context.Request.Method, $"'{person.Writer()}' lacks the right {right}.");
             throw new QuicksilverException(
@@ -68,30 +69,24 @@ internal sealed class PersonGate(AccessView view, ClusterClients clients, Person
     }
 
     /// <summary>
-    /// The rows of a paused node lack later removals, which it enforces all the same. So one read is made as the person. It throws if
-    /// their rule was removed.
+    /// A change must not go by old policies, so the node is asked as the person. That throws if their rule was removed, or if they need
+    /// newer data than the node has.
     /// </summary>
-    private async Task<string?> MissingAtNodeAsync(HttpContext context, string raw)
+    private async Task<string?> MissingAtNodeAsync(HttpContext context)
     {
-        var isRead = Guard.IsRead(context.Request);
-        var client = await clients.OpenAsync(context, null, writes: 0).ConfigureAwait(false);
-        using var limit = new CancellationTokenSource(isRead ? AccessView.Patience : Timeout.InfiniteTimeSpan, time);
-        try
-        {
-            var rows = await client.Catalog.FindAsync(AccessRows.Keyspace.Value, ReadOptions.Eventual, limit.Token).ConfigureAwait(false);
-            return rows is null && !IsOfOperators(raw) ? "--access" : null;
-        }
-        catch (Exception e) when (isRead && e is OperationCanceledException or QuicksilverException { IsTransient: true })
+        if (Guard.IsRead(context.Request))
         {
             return null;
         }
-    }
 
-    private static bool IsOfOperators(string raw) => Array.Exists(s_ofOperators, root => RequestTarget.IsBelow(raw, root));
+        var client = await clients.OpenAsync(context, null, writes: 1).ConfigureAwait(false);
+        var rows = client.Catalog.FindAsync(AccessRows.Keyspace.Value, ReadOptions.Eventual, context.RequestAborted);
+        return await rows.ConfigureAwait(false) is null ? "--access" : null;
+    }
 
     private static string? MissingRight(Principal who, string raw)
     {
-        if (!IsOfOperators(raw))
+        if (!Array.Exists(s_ofOperators, root => RequestTarget.IsBelow(raw, root)))
         {
             return who.May(AccessRight.Access) ? null : "--access";
         }

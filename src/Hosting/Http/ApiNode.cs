@@ -138,10 +138,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
             return (caller, null);
         }
 
-        var admission = _limits.Take(principal, _access.Current()?.FindRule(principal), count);
-        request.Response.RegisterForDispose(admission);
-        request.Features.Set(admission);
-        return (caller, admission);
+        return (caller, _limits.Admit(request, principal, _access.Current()?.FindRule(principal), count));
     }
 
     /// <inheritdoc/>

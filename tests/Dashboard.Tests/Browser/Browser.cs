@@ -26,8 +26,10 @@ public sealed class Browser : IAsyncDisposable
     internal async Task<BrowserPage> OpenAsync(Uri address) => await BrowserPage.OpenAsync(await _chromium.Value, address, Stop);
 
     /// <summary>Opens a dashboard as somebody who only knows where it is.</summary>
-    internal async Task<BrowserPage> VisitAsync(Site site, params int[] allowed) =>
-        await BrowserPage.OpenAsync(await _chromium.Value, new(site.Entry.GetLeftPart(UriPartial.Path)), Stop, allowed: [401, .. allowed]);
+    internal Task<BrowserPage> VisitAsync(Site site) => VisitAsync(new Uri(site.Entry, "/"));
+
+    internal async Task<BrowserPage> VisitAsync(Uri address, params int[] allowed) =>
+        await BrowserPage.OpenAsync(await _chromium.Value, address, Stop, allowed: [401, .. allowed]);
 
     /// <summary>Debian's browser without the parts for a window, which costs a fraction of the whole one. No browser is downloaded.</summary>
     private static async Task<IBrowser> LaunchAsync()

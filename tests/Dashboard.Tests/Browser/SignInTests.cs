@@ -39,11 +39,11 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private Task<Site> StartSiteAsync(string issuer, string gateway) => Site.StartAsync(
+    private Task<Site> StartSiteAsync(string issuer, string gateway, Uri? address = null) => Site.StartAsync(
         [gateway], mayWrite: true, change: options =>
         {
             (options.Certificate, options.MayWriteAccess) = (cluster.Certificate, true);
-            options.SignIn = new(issuer, "dashboard") { ClientSecret = "se+cr:et" };
+            options.SignIn = new(issuer, "dashboard") { ClientSecret = "se+cr:et", Address = address };
         });
 
     private async Task QsAsync(params string[] lines)
@@ -58,8 +58,8 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
     public async Task Two_people_sign_in_and_each_sees_and_changes_only_their_own_keyspace()
     {
         await using var site = await StartSiteAsync("company", cluster.Live.Gateway("hub"));
-        var (port, pem) = (Ports.Free(), cluster.PathOf("provider.pem"));
-        await using var provider = await StartProviderAsync(port, pem, new Uri(site.Entry, "/signin/callback"));
+        var (root, port, pem) = (new Uri(site.Entry, "/"), Ports.Free(), cluster.PathOf("provider.pem"));
+        await using var provider = await StartProviderAsync(port, pem, new Uri(root, "/signin/callback"));
         await QsAsync(
             $"access issuer add company https://localhost:{port} --audience dashboard --ca {pem} --name-claim name",
             "access trust auditors --issuer company --claim roles=audit", "access grant auditors --access");
@@ -69,22 +69,23 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
                 $"keyspace create {own}", $"put {own} title old", $"access trust {own}-editors --issuer company --claim roles={own}",
                 $"access grant {own}-editors --read {own} --write {own}");
             await Eventually.TrueAsync(async () => await KnowsAsync(site, $"{own}-editors"), "the rule at the dashboard", Stop);
-            var page = await SignInAsync($"{user}:{own}");
+            var page = await SignInAsync(root, ("company", port), $"{user}:{own}", $"/keyspaces/{own}/key/title");
             await page.SeeAsync($"{user} as {own}-editors");
-            await page.WaitAsync($"control('{own}') !== undefined", "the list of keyspaces");
-            Assert.DoesNotMatch($"{other}|Audit|Overview", await page.TextAsync());
-            await page.GoAsync($"/keyspaces/{own}/key/title");
             await page.TypeAsync("Value as Text", user);
             await page.ClickAsync("Save");
             await Eventually.TrueAsync(async () => await cluster.QsAsync($"get {own} title") == $"{user}\n", "the change", Stop);
+            await page.GoAsync("/");
+            await page.MissAsync("title");
+            await page.WaitAsync($"control('{own}') !== undefined", "the list of keyspaces");
+            Assert.DoesNotMatch($"{other}|Audit|Overview", await page.TextAsync());
             await page.EndAsync();
         }
 
-        var stranger = await SignInAsync("eve:none");
+        var stranger = await SignInAsync(root, ("company", port), "eve:none");
         await stranger.SeeAsync("no trust rule of issuer 'company' matches you");
         await stranger.CloseAsync();
 
-        var auditor = await SignInAsync("cy:audit,shop");
+        var auditor = await SignInAsync(root, ("company", port), "cy:audit,shop");
         await auditor.ClickAsync("Audit");
         await auditor.SeeAsync("shop-editors/ada");
         await auditor.SeeAsync("blog-editors/<b>bo</b>");
@@ -94,16 +95,46 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         await auditor.SeeAsync("Sign in with company");
         await auditor.EndAsync();
         Assert.DoesNotContain(site.Log, line => line.Contains("eyJ", StringComparison.Ordinal));
+    }
 
-        async Task<BrowserPage> SignInAsync(string account)
-        {
-            var page = await browser.VisitAsync(site, 403);
-            page.OtherSite = new($"https://localhost:{port}");
-            await page.FollowAsync("Sign in with company");
-            await page.TypeAsync("User", account);
-            await page.FollowAsync("Continue");
-            return page;
-        }
+    [Fact(Explicit = true)]
+    public async Task A_person_signs_in_and_works_behind_the_proxy_of_the_manual()
+    {
+        using var directory = new TempDirectory();
+        var (root, port, pem) = (new Uri($"https://127.0.0.1:{Ports.Free()}"), Ports.Free(), cluster.PathOf("behind.pem"));
+        await using var site = await StartSiteAsync("behind", cluster.Live.Gateway("hub"), root);
+        await using var nginx = await NginxProxy.StartAsync(
+            "docs/dashboard.md", directory, root.Port,
+            manual => manual.Replace("127.0.0.1:8090", site.Entry.Authority, StringComparison.Ordinal), Stop);
+        await using var provider = await StartProviderAsync(port, pem, new Uri(root, "/signin/callback"));
+        await QsAsync(
+            "keyspace create proxied", "put proxied a/b old",
+            $"access issuer add behind https://localhost:{port} --audience dashboard --ca {pem} --name-claim name");
+
+        // As many principals, with names as long, as a cookie takes.
+        var names = Enumerable.Range(10, PersonCookie.MaxMatches).Select(number => $"{number}".PadRight(63, 'p')).ToList();
+        await QsAsync([.. names.Select(name => $"access trust {name} --issuer behind --claim roles=all")]);
+        await QsAsync($"access grant {names[0]} --operate --read proxied --write proxied");
+        await Eventually.TrueAsync(async () => await KnowsAsync(site, names[0]), "the rule at the dashboard", Stop);
+
+        var page = await SignInAsync(root, ("behind", port), "ada:all", "/regions/eu");
+        await page.WaitAsync("control('eu') !== undefined", "the node, from the stream of the overview");
+        await page.GoAsync("/keyspaces/proxied/key/a/b");
+        await page.TypeAsync("Value as Text", "new");
+        await page.ClickAsync("Save");
+        await Eventually.TrueAsync(async () => await cluster.QsAsync("get proxied a/b") == "new\n", "the change", Stop);
+        await page.EndAsync();
+    }
+
+    /// <param name="view">Of the link that the person has followed.</param>
+    private async Task<BrowserPage> SignInAsync(Uri root, (string Name, int Port) issuer, string account, string view = "/")
+    {
+        var page = await browser.VisitAsync(new Uri(root, $"#{view}"), 403);
+        page.OtherSite = new($"https://localhost:{issuer.Port}");
+        await page.FollowAsync($"Sign in with {issuer.Name}");
+        await page.TypeAsync("User", account);
+        await page.FollowAsync("Continue");
+        return page;
     }
 
     private static async Task<bool> KnowsAsync(Site site, string principal)
@@ -173,36 +204,62 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
     }
 
     [Fact]
-    public async Task Removed_rule_ends_a_sign_in_at_a_dashboard_that_was_given_a_paused_node()
+    public async Task Removed_rights_and_rules_count_at_a_dashboard_that_was_given_a_paused_node()
     {
-        await QsAsync("access trust ops --issuer idp --claim sub=ops", "access grant ops --access");
+        await QsAsync("access trust ops --issuer idp --claim sub=ops", "access grant ops --access --operate");
         await using var site = await StartSiteAsync("idp", cluster.Live.Gateway("eu"));
         site.ActAs(PersonOf("ops"));
-        await site.GetAsync("/api/access");
+
+        // A request for the overview would tell the dashboard where the hub is.
+        await AnswersAsync("/api/compare", 200);
         await QsAsync("replication pause --region eu --for 5m");
         try
         {
             // A request for a page may still be in flight, and the first change answers it.
             await cluster.RunAsync("keyspace create tick");
+            await cluster.RunAsync("access role during-pause --operate");
+            await cluster.RunAsync("access set ops --access");
+            await AnswersAsync("/api/compare", 403);
+            await AnswersAsync("/v1/quicksilver.access/principal/ops", 200);
+            await AnswersAsync("/v1/quicksilver.access/role/during-pause", 404);
             await cluster.RunAsync("access distrust ops --issuer idp");
-            await Eventually.TrueAsync(
-                async () =>
-                {
-                    using var answer = await site.SendAsync(HttpMethod.Get, "/api/access");
-                    return (int)answer.StatusCode == 401;
-                },
-                "the end of the sign-in", Stop);
-            using var audit = await site.SendAsync(HttpMethod.Get, "/v1?history");
-            Assert.Equal(401, (int)audit.StatusCode);
-
-            // The rows that the dashboard reads still have the rule.
-            Assert.True(await KnowsAsync(site, "ops"));
-            Assert.Contains("idp sub=ops", $"{await site.GetAsync("/api/access")}", StringComparison.Ordinal);
+            await AnswersAsync("/api/access", 401);
+            await AnswersAsync("/v1?history", 401);
         }
         finally
         {
             await QsAsync("replication resume --region eu");
         }
+
+        Task AnswersAsync(string target, int status) => Eventually.TrueAsync(
+            async () =>
+            {
+                using var answer = await site.SendAsync(HttpMethod.Head, target);
+                return (int)answer.StatusCode == status;
+            },
+            $"{status} for {target}", Stop);
+    }
+
+    [Fact]
+    public async Task The_limits_of_a_principal_hold_in_the_dashboard()
+    {
+        await QsAsync(
+            "keyspace create limited", "access trust slow --issuer idp --claim sub=slow", "access trust few --issuer idp --claim sub=few",
+            "access grant slow --write limited --max-writes 1", "access grant few --read limited --max-calls 1");
+        await using var site = await StartSiteAsync("idp", cluster.Live.Gateway("hub"));
+        site.ActAs(PersonOf("few"));
+        using var watch = await site.SendAsync(HttpMethod.Get, "/v1/limited?watch");
+        using var second = await site.SendAsync(HttpMethod.Get, "/v1/limited/k");
+        Assert.Equal((200, 429), ((int)watch.StatusCode, (int)second.StatusCode));
+        Assert.Contains("at a time to this dashboard", await second.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+
+        site.ActAs(PersonOf("slow"));
+        var writes = await Task.WhenAll(Enumerable.Range(0, 20).Select(async number =>
+        {
+            using var answer = await site.SendAsync(HttpMethod.Put, $"/v1/limited/{number}", "x", Site.Change, ("If-None-Match", "*"));
+            return (int)answer.StatusCode;
+        }));
+        Assert.Equal([200, 429], writes.Distinct().Order());
     }
 
     /// <summary>As after a sign-in by the rule <c>sub=NAME</c>.</summary>

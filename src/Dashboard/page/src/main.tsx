@@ -19,7 +19,7 @@ import { ReadersPage } from './pages/readers';
 import { RegionPage } from './pages/region';
 import { RightsPage } from './pages/rights';
 import { RolloutPage, RolloutsPage } from './pages/rollouts';
-import { signIn, SignInPage, Who } from './pages/signin';
+import { returnFromIssuer, signIn, SignInPage, Who } from './pages/signin';
 import { WatchPage } from './pages/watch';
 import { go, route, to } from './router';
 import { plainKey } from './shown';
@@ -136,6 +136,8 @@ const ticket = location.hash.startsWith('#/') ? '' : location.hash.slice(1);
 if (ticket !== '') {
     go('#/', true);
 }
+
+returnFromIssuer();
 
 async function enter(): Promise<Problem | null> {
     try {

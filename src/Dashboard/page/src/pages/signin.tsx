@@ -2,12 +2,36 @@ import { useState } from 'preact/hooks';
 import { get, me, post, type Problem, whoAmI } from '../api';
 import { useLoaded } from '../load';
 import { asProblem, Command, Failure } from '../parts';
+import { go } from '../router';
 import { Shown } from '../shown';
 
 /** Exchanges a ticket for the cookie. */
 export async function signIn(ticket: string): Promise<void> {
     await post('signin', { ticket });
     await whoAmI();
+}
+
+const viewKey = 'view-before-sign-in';
+
+/** The issuer sends the browser back to the first page, so this tab remembers the view that a link has named. */
+function leaveForIssuer(): void {
+    try {
+        sessionStorage.setItem(viewKey, location.hash);
+    } catch {
+        // Storage is turned off in this browser.
+    }
+}
+
+export function returnFromIssuer(): void {
+    try {
+        const view = sessionStorage.getItem(viewKey);
+        sessionStorage.removeItem(viewKey);
+        if (location.hash === '' && view?.startsWith('#/')) {
+            go(view, true);
+        }
+    } catch {
+        // Storage is turned off in this browser.
+    }
 }
 
 /** People paste the whole address. */
@@ -28,7 +52,7 @@ export function SignInPage({ failure }: { failure: Problem | null }) {
     return (
         <main class="signin">
             <h1>Sign in</h1>
-            {issuer !== null && <p><a class="button" href="signin/start">Sign in with {issuer}</a></p>}
+            {issuer !== null && <p><a class="button" href="signin/start" onClick={leaveForIssuer}>Sign in with {issuer}</a></p>}
             <p>{issuer === null ? 'On' : 'Or, on'} a machine that reaches the cluster, run</p>
             <Command line="qs dashboard" />
             <p>and open the address that it prints.</p>

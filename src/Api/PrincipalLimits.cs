@@ -1,10 +1,12 @@
 using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Http;
 using Quicksilver.Model;
 
-namespace Quicksilver.Hosting;
+namespace Quicksilver.Api;
 
-/// <summary>What one principal may send to this node, so that he alone is told when it is too much. Safe for concurrent use.</summary>
-internal sealed class PrincipalLimits(TimeProvider time)
+/// <summary>What one principal may send to this process, so that he alone is told when it is too much. Safe for concurrent use.</summary>
+/// <param name="place">What messages call this process.</param>
+internal sealed class PrincipalLimits(TimeProvider time, string place = "node")
 {
     /// <summary>Requests of one principal at a time.</summary>
     private const int DefaultMaxCalls = 1_024;
@@ -34,7 +36,7 @@ internal sealed class PrincipalLimits(TimeProvider time)
     }
 
     /// <summary>A request that counts until this is disposed.</summary>
-    internal sealed class Admission(Usage usage) : IDisposable
+    internal sealed class Admission(Usage usage, string place) : IDisposable
     {
         private Usage? _usage = usage;
         private bool _isWatch;
@@ -57,7 +59,7 @@ internal sealed class PrincipalLimits(TimeProvider time)
             {
                 if (counted.Watches >= DefaultMaxWatches)
                 {
-                    throw Refuse($"A principal may have {DefaultMaxWatches} watches at a time at this node", TimeSpan.FromSeconds(1), writes: 0);
+                    throw Refuse($"A principal may have {DefaultMaxWatches} watches at a time at this {place}", TimeSpan.FromSeconds(1), writes: 0);
                 }
 
                 counted.Calls--;
@@ -90,13 +92,22 @@ internal sealed class PrincipalLimits(TimeProvider time)
         {
             if (usage.Calls >= maxCalls)
             {
-                throw Refuse($"'{principal}' may send {maxCalls} requests at a time to this node", TimeSpan.FromSeconds(1), writes);
+                throw Refuse($"'{principal}' may send {maxCalls} requests at a time to this {place}", TimeSpan.FromSeconds(1), writes);
             }
 
             var limited = writes > 0 && rule?.MaxWrites is { } maxWrites ? TakeWrites(principal, usage, maxWrites, writes) : null;
             usage.Calls++;
-            return new(usage) { Limited = limited, HasOwnLimit = rule?.MaxCalls is not null };
+            return new(usage, place) { Limited = limited, HasOwnLimit = rule?.MaxCalls is not null };
         }
+    }
+
+    /// <summary>As <see cref="Take"/>, until the request ends.</summary>
+    public Admission Admit(HttpContext request, string principal, AccessRule? rule, int writes)
+    {
+        var admission = Take(principal, rule, writes);
+        request.Response.RegisterForDispose(admission);
+        request.Features.Set(admission);
+        return admission;
     }
 
     private (int Admitted, CommitOutcome Others)? TakeWrites(string principal, Usage usage, int maxWrites, int writes)
@@ -110,7 +121,7 @@ internal sealed class PrincipalLimits(TimeProvider time)
             return null;
         }
 
-        var why = $"'{principal}' may send {maxWrites} writes a second to this node";
+        var why = $"'{principal}' may send {maxWrites} writes a second to this {place}";
         var pause = TimeSpan.FromSeconds(Math.Max(MinPauseSeconds, (usage.Writes + 1 - maxWrites) / maxWrites));
         return admitted == 0 ? throw Refuse(why, pause, writes) : (admitted, CommitOutcome.Of(CommitKind.Overloaded, default, (int)pause.TotalMilliseconds, why));
     }
