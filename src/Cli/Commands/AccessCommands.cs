@@ -147,6 +147,7 @@ internal static class AccessCommands
         return add(verb, async (parsed, run) =>
         {
             var next = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)), Expires = Expiry(parsed.GetValue(expires)) });
+            await ThrowIfNoPrincipalsAsync(run, parsed.GetRequiredValue(principal));
             await WarnOfMissingAsync(run, next);
             return await ChangeAsync(run, parsed.GetRequiredValue(principal), rule => next with { Keys = rule.Keys });
         });
@@ -161,6 +162,7 @@ internal static class AccessCommands
         return add(verb, async (parsed, run) =>
         {
             var more = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)) });
+            await ThrowIfNoPrincipalsAsync(run, parsed.GetRequiredValue(principal));
             await WarnOfMissingAsync(run, more);
             return await ChangeAsync(run, parsed.GetRequiredValue(principal), rule => rule with
             {
@@ -180,6 +182,7 @@ internal static class AccessCommands
             async (parsed, run) =>
             {
                 var name = Check(parsed.GetRequiredValue(principal));
+                await ThrowIfNoPrincipalsAsync(run, name);
                 Credentials? credentials = null;
                 try
                 {
@@ -358,7 +361,7 @@ internal static class AccessCommands
             if (await run.Client.Keyspace(AccessPolicy.Keyspace.Value).GetAsync(key, ReadOptions.Linearizable, run.Cancellation) is not { } entry
                 || !AccessRule.TryParse(entry.Value.Span, out var rule, out _))
             {
-                await RefuseAsync(run, $"'{name}' does not exist. Add it with qs access add.");
+                await RefuseAsync(run, Missing(name));
                 return null;
             }
 
@@ -367,6 +370,18 @@ internal static class AccessCommands
             {
                 return result;
             }
+        }
+    }
+
+    private static string Missing(string name) => $"'{name}' does not exist. Add it with qs access add, or with qs access trust.";
+
+    /// <summary>A new cluster lacks the keyspace of the rights. Its name would tell the user nothing.</summary>
+    private static async Task ThrowIfNoPrincipalsAsync(Invocation run, string name)
+    {
+        if (!run.IsOfPrincipal
+            && await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, ReadOptions.Linearizable, run.Cancellation) is null)
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.KeyspaceNotFound, Missing(Check(name)));
         }
     }
 

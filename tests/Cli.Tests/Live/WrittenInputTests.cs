@@ -76,6 +76,7 @@ public sealed class WrittenInputTests(LiveNode node) : IDisposable
         Task<QsRun> ShopAsync(string line) => RunAsync(line, "--credentials", _directory.Sub("shop.key"), "--gateway", $"127.0.0.1:{own.Ports.Http}");
 
         Assert.Equal(ExitCodes.Ok, (await AdminAsync("keyspace create flags")).Code);
+        Assert.Contains("'shop' does not exist. Add it", (await AdminAsync("access grant shop --role r")).Errors, StringComparison.Ordinal);
         Assert.Equal("", (await AdminAsync("access role readers --read flags/a%2A --read route-*")).Errors);
         var added = await AdminAsync("access add shop --write flags/eu/* --read flgas --role readers --role raeders");
         Assert.Equal(ExitCodes.Ok, added.Code);
