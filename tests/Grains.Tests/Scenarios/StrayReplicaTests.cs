@@ -106,6 +106,13 @@ public sealed class StrayReplicaTests : IDisposable
         Assert.IsType<Sequencing.MemberRemovedException>(await cluster["hub-2"].Fault.WaitAsync(Eventually.Deadline, Stop));
         await RestartAsync("hub-2", settings => settings);
         await cluster.StartAsync("hub-1", Stop);
+        if (cluster["hub-1"].Status.Position.History != history)
+        {
+            // A start waits only 2 s for the other members. If they were slower, this one takes the same way.
+            Assert.IsType<Sequencing.MemberRemovedException>(await cluster["hub-1"].Fault.WaitAsync(Eventually.Deadline, Stop));
+            await RestartAsync("hub-1", settings => settings);
+        }
+
         Assert.All(cluster.Hubs, node => Assert.Equal(history, cluster[node].Status.Position.History));
         var refused = await cluster.QsAsync("hub-1", "hub", "dismiss-restore", history.ToString());
         Assert.Contains("is not a restore after the data of 'hub-1'", refused.Errors, StringComparison.Ordinal);

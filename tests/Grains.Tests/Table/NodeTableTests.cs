@@ -9,19 +9,10 @@ namespace Quicksilver.Grains.Tests.Table;
 /// </summary>
 public sealed class NodeTableTests
 {
-    private const string Filter = "QS_CELLS";
     private const int MaxShown = 40;
 
     [Fact]
     public Task Every_pair_of_values_is_answered_by_the_rules() => RunAsync(Cell.Covering(axes: 2));
-
-    /// <summary>With <c>QS_CELLS</c>, only the cells whose names contain its text.</summary>
-    [Fact(Explicit = true)]
-    public Task Every_cell_is_answered_by_the_rules()
-    {
-        var filter = Environment.GetEnvironmentVariable(Filter) ?? "";
-        return RunAsync([.. Cell.All.Where(cell => cell.ToString().Contains(filter, StringComparison.Ordinal))]);
-    }
 
     [Fact]
     public void The_fast_cells_have_every_pair_and_every_rule()
@@ -40,7 +31,7 @@ public sealed class NodeTableTests
         Assert.Equal(Rules.All.Select(rule => (rule.When, rule.Answer)), table.Rows.Select(row => (row[0], row[1])));
     }
 
-    private static async Task RunAsync(IReadOnlyList<Cell> cells)
+    internal static async Task RunAsync(IReadOnlyList<Cell> cells)
     {
         Assert.NotEmpty(cells);
         var output = TestContext.Current.TestOutputHelper!;
@@ -70,8 +61,8 @@ public sealed class NodeTableTests
         if (failures.Keys.OrderBy(cell => cell.State).ToList() is [var first, ..] all)
         {
             Assert.Fail(
-                $"{all.Count} of {cells.Count} cells failed: {string.Join(", ", all.Take(MaxShown))}. To run one again: {Filter}={first} "
-                + $"artifacts/bin/Grains.Tests/release/Grains.Tests -explicit only -class '*.{nameof(NodeTableTests)}'");
+                $"{all.Count} of {cells.Count} cells failed: {string.Join(", ", all.Take(MaxShown))}. To run one again: {WholeTableTests.Filter}={first} "
+                + $"artifacts/bin/Grains.Tests/release/Grains.Tests -explicit only -class '*.{nameof(WholeTableTests)}'");
         }
     }
 }
