@@ -209,6 +209,19 @@ public sealed class OutsideTokenTests(IssuerCluster cluster) : IClassFixture<Iss
         Assert.Equal((true, false), (rules.Contains("trust/kept"), rules.Contains("trust/gone")));
     }
 
+    /// <summary>A soak test, because it measures.</summary>
+    [Fact(Explicit = true)]
+    public async Task Removed_rule_ends_a_silent_watch_in_a_region_within_five_seconds()
+    {
+        await TrustAsync("silent");
+        using var http = cluster.OpenHttp(Issuer.Sign("c", "'roles':'silent'"));
+        using var watch = new StreamReader(await http.GetStreamAsync("/v1/silent?watch", Stop));
+        await watch.ReadLineAsync(Stop);
+        var ending = Record.ExceptionAsync(() => watch.ReadToEndAsync(Stop)).AsTask();
+        Assert.False(ending.IsCompleted);
+        await Task.WhenAll(cluster.RunAsync("access distrust silent --issuer idp"), ending.WaitAsync(TimeSpan.FromSeconds(5), Stop));
+    }
+
     private async Task ApplicationOutlivesItsTokenAsync()
     {
         var isIssuerDown = false;
