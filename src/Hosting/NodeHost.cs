@@ -190,9 +190,9 @@ public sealed partial class NodeHost : IAsyncDisposable
             metrics
                 .AddMeter(NodeInstruments.MeterName)
                 .AddMeter(s_libraryMeters)
-                .AddView(instrument => instrument.Meter.Name != NodeInstruments.MeterName || NodeInstruments.BelongsTo(instrument, settings.NodeId.Value)
-                    ? null
-                    : MetricStreamConfiguration.Drop)
+                .AddView(instrument => instrument.Meter.Name != NodeInstruments.MeterName ? null
+                    : !NodeInstruments.BelongsTo(instrument, settings.NodeId.Value) ? MetricStreamConfiguration.Drop
+                    : new() { CardinalityLimit = NodeInstruments.MaxSeriesOf(instrument) })
                 .AddPrometheusExporter();
             Telemetry.AddMetrics(metrics, builder.Configuration, settings.NodeId.Value);
         });
