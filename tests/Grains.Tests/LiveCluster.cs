@@ -20,6 +20,9 @@ namespace Quicksilver.Grains.Tests;
 /// </summary>
 public sealed class LiveCluster : IAsyncDisposable
 {
+    /// <summary>The default is for one node in a process. Every full collection reads the whole table of the cache.</summary>
+    public const int HotRows = 20_000;
+
     private readonly TempDirectory _directory = new();
     private readonly Dictionary<string, NodeSettings> _settings = [];
     private readonly Dictionary<string, NodeSettings> _first;
@@ -126,9 +129,7 @@ public sealed class LiveCluster : IAsyncDisposable
         Region = RegionName.Parse(region),
         DataDirectory = _directory.Sub(name),
         Ports = new(Testing.Ports.Free(), Testing.Ports.Free(), Testing.Ports.Free()),
-
-        // The default is for one node in a process.
-        HotRows = 20_000,
+        HotRows = HotRows,
 
         // Those are for a machine that nobody else uses.
         Patience = Eventually.Deadline,

@@ -32,6 +32,7 @@ public sealed class EmbeddedReplicaTests(SharedCluster shared) : IDisposable
     {
         var options = new QuicksilverReplicaOptions
         {
+            HotRows = LiveCluster.HotRows,
             NodeId = name, Region = "app", DataDirectory = _directory.Sub(name), Deadline = Eventually.Deadline, Patience = Eventually.Deadline, StartTimeout = Eventually.Deadline,
         };
         options.Upstreams.Add(upstream);

@@ -49,6 +49,7 @@ public sealed class FollowTests(AgedCluster aged) : IDisposable
         await using var client = Cluster.Connect("eu");
         var options = new QuicksilverReplicaOptions
         {
+            HotRows = LiveCluster.HotRows,
             NodeId = "follow-app", Region = "app", DataDirectory = directory.Sub("replica"), Upstreams = { Cluster.Gateway("eu") },
             Deadline = Eventually.Deadline, Patience = Eventually.Deadline, StartTimeout = Eventually.Deadline,
         };

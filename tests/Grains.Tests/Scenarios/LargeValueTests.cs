@@ -56,6 +56,7 @@ public sealed class LargeValueTests(SharedCluster shared) : IDisposable
     {
         var options = new QuicksilverReplicaOptions
         {
+            HotRows = LiveCluster.HotRows,
             NodeId = keyspace, Region = "app", DataDirectory = _directory.Sub(keyspace), Keyspaces = { keyspace }, Upstreams = { Cluster.Gateway("eu") },
             Deadline = Eventually.Deadline, Patience = Eventually.Deadline, StartTimeout = Eventually.Deadline,
         };

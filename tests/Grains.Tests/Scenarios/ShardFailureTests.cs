@@ -328,6 +328,7 @@ public sealed class ShardFailureTests(ShardedCluster sharded) : IAsyncLifetime
     private QuicksilverReplica Embed(string name, string keyspace, TimeSpan startTimeout) => new(
         new QuicksilverReplicaOptions
         {
+            HotRows = LiveCluster.HotRows,
             NodeId = name, Region = "app", DataDirectory = sharded.PathOf(name), Upstreams = { Cluster.Gateway(Edge) }, Keyspaces = { keyspace },
             Certificate = sharded.IssueNode(name, "app"), Deadline = Eventually.Deadline, Patience = Eventually.Deadline, StartTimeout = startTimeout,
         },

@@ -38,6 +38,7 @@ internal sealed class EmbeddedCaller : SdkCaller
         var name = $"{identity.Name}-{TableCluster.NameOf(node)}";
         var options = new QuicksilverReplicaOptions
         {
+            HotRows = LiveCluster.HotRows,
             NodeId = name, Region = "apps", DataDirectory = Path.Combine(directory, name), Upstreams = { network.Address },
             Keyspaces = { Rows.Data, Staging.Keyspace }, Certificate = identity.CertificateFile, Deadline = TableCluster.Deadline,
             StartTimeout = TimeSpan.Zero,
