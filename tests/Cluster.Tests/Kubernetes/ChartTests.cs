@@ -180,6 +180,55 @@ public sealed class ChartTests
         await FinishAsync(store, load);
     });
 
+    [Fact(Explicit = true)]
+    public Task A_pod_has_the_rights_of_its_service_account_and_needs_no_secret() => InClusterAsync(async cluster =>
+    {
+        var release = new HelmRelease(cluster, "store");
+        await release.InstallAsync("hub.members=1", "regions.local.replicas=1", "workloadIdentity=true");
+        await release.KubectlAsync("create", "serviceaccount", "checkout");
+        await release.QsAsync("keyspace", "create", "flags");
+        await release.QsAsync("access", "trust", "checkout", "--issuer", "k8s-hub", "--claim", $"sub=system:serviceaccount:{Space}:checkout");
+        await release.QsAsync("access", "grant", "checkout", "--read", "flags", "--write", "flags/own/");
+
+        Assert.Contains("no trust rule", await RunAsAsync(cluster, release, "default", "Failed", "get flags own/k"), StringComparison.Ordinal);
+        await RunAsAsync(cluster, release, "checkout", "Succeeded", "put flags own/k on");
+        Assert.Equal("on", await RunAsAsync(cluster, release, "checkout", "Succeeded", "get flags own/k"));
+        Assert.Contains("may not", await RunAsAsync(cluster, release, "checkout", "Failed", "put flags other on"), StringComparison.Ordinal);
+        var audit = await release.QsAsync("audit", "flags");
+        Assert.Contains($"checkout/system:serviceaccount:{Space}:checkout", audit, StringComparison.Ordinal);
+    });
+
+    /// <summary>Runs <c>qs</c> in a pod that has the volume of the manual, and returns its log.</summary>
+    private static async Task<string> RunAsAsync(KubeCluster cluster, HelmRelease release, string account, string phase, string line)
+    {
+        var volume = Document.Read("docs/identity.md").Blocks().Single(block => block.Language == "yaml").Lines;
+        var file = cluster.PathOf("pod.yaml");
+        await File.WriteAllTextAsync(file, $$"""
+            apiVersion: v1
+            kind: Pod
+            metadata: { generateName: app- }
+            spec:
+              serviceAccountName: {{account}}
+              restartPolicy: Never
+              securityContext: { runAsNonRoot: true, seccompProfile: { type: RuntimeDefault } }
+              containers:
+              - name: app
+                image: {{KubeCluster.ImageName}}:{{KubeCluster.Tag}}
+                command: [qs, "{{line.Replace(" ", "\", \"", StringComparison.Ordinal)}}", --timeout, "30"]
+                env:
+                - { name: QUICKSILVER_GATEWAY, value: "store-local-http.{{Space}}:8080" }
+                - { name: QUICKSILVER_TOKEN_FILE, value: /var/run/quicksilver/token }
+                - { name: QUICKSILVER_AUTHORITIES, value: /var/run/quicksilver/ca.pem }
+                securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+                volumeMounts: [{ name: quicksilver, mountPath: /var/run/quicksilver }]
+              volumes:
+              {{string.Join("\n  ", volume)}}
+            """, Stop);
+        var pod = await release.KubectlAsync("create", "-f", file, "-o", "name");
+        await release.KubectlAsync("wait", pod, $"--for=jsonpath={{.status.phase}}={phase}", "--timeout=1m");
+        return await release.KubectlAsync("logs", pod);
+    }
+
     private static async Task ForwardPortsAsync(KubeCluster cluster, HelmRelease release)
     {
         await using var forward = cluster.Start("kubectl", "-n", Space, "port-forward", "service/store-local-gateway", "30000", "8080");
