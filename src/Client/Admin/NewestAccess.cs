@@ -29,7 +29,8 @@ internal sealed record NewestAccess(AccessVersion Version, ReadOnlyMemory<byte> 
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             throw new QuicksilverException(
-                QuicksilverErrorCode.Unavailable, $"{session.Gateway} has not sent the access rights: {e.Message}", WriteOutcome.NotAWrite, e);
+                QuicksilverErrorCode.Unavailable, $"{session.Gateway} has not sent the access rights: {e.Message}",
+                WriteOutcome.NotAWrite, e);
         }
     }
 
