@@ -262,6 +262,38 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         Assert.Equal([200, 429], writes.Distinct().Order());
     }
 
+    [Fact(Explicit = true)]
+    public async Task The_page_repeats_a_read_that_was_beyond_the_limit_of_its_principal()
+    {
+        await using var site = await StartSiteAsync("busy", cluster.Live.Gateway("hub"));
+        var (root, port, pem) = (new Uri(site.Entry, "/"), Ports.Free(), cluster.PathOf("busy.pem"));
+        await using var provider = await StartProviderAsync(port, pem, new Uri(root, "/signin/callback"));
+        await QsAsync(
+            "keyspace create crowded", $"access issuer add busy https://localhost:{port} --audience dashboard --ca {pem}",
+            "access trust single --issuer busy --claim roles=single", "access grant single --read crowded --max-calls 1",
+            "access trust single --issuer idp --claim sub=single");
+        site.ActAs(PersonOf("single"));
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                using var me = await site.SendAsync(HttpMethod.Get, "/api/me");
+                return me.IsSuccessStatusCode;
+            },
+            "the last rule at the dashboard", Stop);
+
+        BrowserPage page;
+        using (var watch = await site.SendAsync(HttpMethod.Get, "/v1/crowded?watch"))
+        {
+            Assert.Equal(200, (int)watch.StatusCode);
+            page = await SignInAsync(root, ("busy", port), "ada:single", "/keyspaces");
+            const string WasRefused = "performance.getEntriesByType('resource').some(one => one.responseStatus === 429)";
+            await Eventually.TrueAsync(async () => (await page.RunAsync(WasRefused)).GetBoolean(), "a refused read", Stop);
+        }
+
+        await page.WaitAsync("control('crowded') !== undefined", "the list of keyspaces");
+        await page.CloseAsync();
+    }
+
     /// <summary>As after a sign-in by the rule <c>sub=NAME</c>.</summary>
     private Person PersonOf(string name)
     {

@@ -152,15 +152,29 @@ let ahead = 0;
 
 export const serverTime = (): number => Date.now() + ahead;
 
+/** Ends after a time, or with `stop`. */
+export const pause = (seconds: number, stop?: AbortSignal) => new Promise<void>(resolve => {
+    const done = () => {
+        clearTimeout(timer);
+        stop?.removeEventListener('abort', done);
+        resolve();
+    };
+    const timer = setTimeout(done, seconds * 1000);
+    stop?.addEventListener('abort', done);
+});
+
 export interface Ask extends RequestInit {
     headers?: Record<string, string>;
 
     /** Until the answer begins. */
     seconds?: number;
+
+    /** How often a read is repeated when the answer is 429. A view starts several at once, which may exceed a person's limit. */
+    retries?: number;
 }
 
 /** Throws `Problem` for all that is not a success. */
-export async function ask(path: string, { seconds = 15, signal: stop, ...init }: Ask = {}): Promise<Response> {
+export async function ask(path: string, { seconds = 15, retries = 5, signal: stop, ...init }: Ask = {}): Promise<Response> {
     const headers: Record<string, string> = { ...init.headers };
     const isQuery = /^api\/(keys|flags)\//.test(path);
     const isData = isQuery || path.startsWith('v1');
@@ -198,11 +212,19 @@ export async function ask(path: string, { seconds = 15, signal: stop, ...init }:
     }
 
     const problem = await problemOf(response);
+    const isRead = init.method === undefined || isQuery;
+    const again = (left: number) => ask(path, { seconds, retries: left, ...stop ? { signal: stop } : {}, ...init });
     if (isForeign(problem) && headers['Quicksilver-Session'] !== undefined) {
         session = session === headers['Quicksilver-Session'] ? null : session;
-        if (init.method === undefined || isQuery) {
-            return ask(path, { seconds, ...stop ? { signal: stop } : {}, ...init });
+        if (isRead) {
+            return again(retries);
         }
+    }
+
+    if (response.status === 429 && isRead && retries > 0) {
+        // At random, so that reads which were refused together do not return together.
+        await pause((Number(response.headers.get('Retry-After')) || 1) + Math.random(), stop ?? undefined);
+        return again(retries - 1);
     }
 
     throw problem;

@@ -1,5 +1,5 @@
 // Server-sent events. `EventSource` would say neither why it was refused nor that the line is dead.
-import { ask, noAnswer, Problem } from './api';
+import { ask, noAnswer, pause, Problem } from './api';
 
 export interface ServerEvent {
     name: string;
@@ -59,16 +59,6 @@ function parse(block: string): ServerEvent | null {
     event.data = data.join('\n');
     return data.length > 0 || event.name !== 'message' ? event : null;
 }
-
-const pause = (seconds: number, stop: AbortSignal) => new Promise<void>(resolve => {
-    const done = () => {
-        clearTimeout(timer);
-        stop.removeEventListener('abort', done);
-        resolve();
-    };
-    const timer = setTimeout(done, seconds * 1000);
-    stop.addEventListener('abort', done);
-});
 
 /** Ends when the tab is looked at, or with `stop`. */
 export const visible = (stop: AbortSignal) => new Promise<void>(resolve => {
