@@ -69,9 +69,9 @@ public sealed class AccessTests(SharedCluster shared)
 
         Assert.Contains(site.Log, line => line.Contains($"--write-{other}", StringComparison.Ordinal));
 
-        // It gets as far as the cluster, which does not have the keyspace.
-        using var passed = await site.SendAsync(HttpMethod.Put, $"/v1/quicksilver.{allowed}/key", "", Site.Change, ("If-None-Match", "*"));
-        Assert.Equal(HttpStatusCode.NotFound, passed.StatusCode);
+        // It gets as far as the cluster, which lacks the key, and the keyspace too unless another test has created it.
+        using var passed = await site.SendAsync(HttpMethod.Put, $"/v1/quicksilver.{allowed}/key", "", Site.Change, ("If-Match", "\"1\""));
+        Assert.Contains(passed.StatusCode, new[] { HttpStatusCode.NotFound, HttpStatusCode.PreconditionFailed });
     }
 
     [Fact]
