@@ -222,7 +222,7 @@ internal sealed class DashboardSite(
                     json.WriteEndArray();
                     json.WriteBoolean("mayOperate", who?.May(AccessRight.Operate) ?? true);
                     json.WriteBoolean("mayAdminister", who?.May(AccessRight.Access) ?? true);
-                    json.WriteBoolean("mayWrite", options.MayWrite);
+                    json.WriteBoolean("mayWrite", options.MayWrite && who?.IsReadOnly != true);
                     json.WriteString("version", s_version);
                     json.WriteString("cluster", cluster is { IsNone: false } known ? known.ToString() : null);
                 })).ConfigureAwait(false);

@@ -26,6 +26,8 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLe
     /// <summary>Its rights as the policies write them.</summary>
     public IReadOnlyList<string> Lines => new AccessRule { Grants = grants }.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
+    public bool IsReadOnly => !May(AccessRight.Write) && !May(AccessRight.Manage) && !May(AccessRight.Access);
+
     public bool May(AccessRight right) => grants.Any(grant => grant.Right == right);
 
     /// <summary>For a keyspace as a whole.</summary>

@@ -187,6 +187,7 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         Assert.Equal(position, cluster.Live["hub"].Status.Position);
         using var own = await site.SendAsync(HttpMethod.Get, "/v1/part/own/k");
         Assert.Equal(name == "partial" ? 200 : 404, (int)own.StatusCode);
+        Assert.Equal(name == "partial", (await site.GetAsync("/api/me")).GetProperty("mayWrite").GetBoolean());
 
         await QsAsync($"access distrust {name} --issuer idp");
         using var ended = await site.SendAsync(HttpMethod.Get, "/v1/part/own/k");
