@@ -103,6 +103,8 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 export DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=400 DOTNET_EnableDiagnostics=0
 # Code that is never writable and executable at once costs system calls for each method that is compiled. The soak tests keep it, as nodes do.
 [ "$explicit" = off ] && export DOTNET_EnableWriteXorExecute=0
+# Memory that is returned to the system and taken again costs a fault for each page, which is slow in a virtual machine.
+[ "$explicit" = off ] && export DOTNET_GCRetainVM=1 MALLOC_TRIM_THRESHOLD_=268435456 MALLOC_MMAP_THRESHOLD_=33554432
 echo "Building ..."
 start=$SECONDS
 # Copies of the libraries would be more than a gigabyte, which the disk writes while the first tests wait for their flushes.
