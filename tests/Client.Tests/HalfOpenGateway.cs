@@ -92,8 +92,10 @@ internal sealed class HalfOpenGateway : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        _listener.Dispose();
+
+        // The loop ends first: its next accept would throw on a closed listener.
         await _accepting;
+        _listener.Dispose();
         _stop.Dispose();
     }
 }

@@ -242,8 +242,10 @@ public sealed class TcpProxy : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        _listener.Dispose();
+
+        // The loop ends first: its next accept would throw on a closed listener.
         await _accepting;
+        _listener.Dispose();
         Cut();
         await Task.WhenAll(_pairs.Values);
         _stop.Dispose();
