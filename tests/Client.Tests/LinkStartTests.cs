@@ -56,6 +56,17 @@ public sealed class LinkStartTests
         Assert.InRange(time.GetElapsedTime(begun), TimeSpan.FromMilliseconds(400), TimeSpan.FromMinutes(30));
     }
 
+    /// <summary>A question without time ends before anything waits for it, as one to a near gateway can.</summary>
+    [Fact]
+    public async Task A_question_that_ends_at_once_does_not_wait_for_the_time_of_the_next()
+    {
+        await using var gateway = new HalfOpenGateway(resets: false);
+        var options = new GatewayLinkOptions { Gateways = [gateway.Address], ProbeTimeout = TimeSpan.Zero };
+        var dialer = new GatewayDialer(options, new FakeTimeProvider(), NullLoggerFactory.Instance);
+        var found = await dialer.FindAsync(options.Gateways, Stop).WaitAsync(Patience, Stop);
+        Assert.Contains($"{gateway.Address} does not respond", found.Problem, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_gateway_that_answered_and_is_slow_to_connect_is_not_said_to_be_silent()
     {

@@ -45,7 +45,9 @@ public sealed class StartClockTests
     public async Task First_session_that_stalls_is_given_up_by_its_own_limit_and_only_then_the_deadline_runs()
     {
         await using var gateway = new HalfOpenGateway(resets: false);
-        var options = new GatewayLinkOptions { Gateways = [gateway.Address], ConnectTimeout = 100 * Second };
+
+        // Orleans counts the time to open a connection by the real clock.
+        var options = new GatewayLinkOptions { Gateways = [gateway.Address], ConnectTimeout = 100 * Second, ProbeTimeout = Eventually.Deadline };
         var clock = new StartClock(_time);
         await using var link = new GatewayLink(options, clock, NullLoggerFactory.Instance);
         var deadline = new Deadline(clock, 8 * Second);

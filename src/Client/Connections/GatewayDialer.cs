@@ -55,6 +55,8 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
         Task? over = null;
         while (true)
         {
+            // Taken before the answers are read: one that comes in between ends the wait at once.
+            var pending = answers.Where(answer => !answer.IsCompleted).ToList<Task>();
             var mayWait = over is not { IsCompleted: true };
             for (var i = 0; i < answers.Count && (answers[i].IsCompleted || !mayWait); i++)
             {
@@ -64,19 +66,12 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
                 }
             }
 
-            var pending = answers.Where(answer => !answer.IsCompleted).ToList<Task>();
-            var hasAnswer = answers.Any(answer => answer.IsCompletedSuccessfully && IsGateway(answer.Result));
             if (pending.Count == 0)
             {
-                // One may have answered since the last look.
-                if (!hasAnswer)
-                {
-                    return null;
-                }
-
-                continue;
+                return null;
             }
 
+            var hasAnswer = answers.Any(answer => answer.IsCompletedSuccessfully && IsGateway(answer.Result));
             over ??= hasAnswer ? Task.Delay(grace, time, stop) : null;
             await Task.WhenAny(over is null ? pending : [.. pending, over]).ConfigureAwait(false);
         }
@@ -92,6 +87,9 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
     {
         using var done = CancellationTokenSource.CreateLinkedTokenSource(enough);
         var asked = new List<Task<Probe>>();
+
+        // Chosen by what was read, not by what is pending: a question may end before anything waits for it.
+        var read = new List<Task<Probe>>();
         var start = time.GetTimestamp();
         try
         {
@@ -103,13 +101,19 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
                 }
 
                 var pause = Task.Delay(options.ProbeAgainPeriod, time, done.Token);
-                await Task.WhenAny([.. asked.Where(probe => !probe.IsCompleted), pause]).ConfigureAwait(false);
-                foreach (var ended in asked.Where(probe => probe.IsCompleted))
+                while (await Task.WhenAny([.. asked.Except(read), pause]).ConfigureAwait(false) is Task<Probe> ended)
                 {
+                    read.Add(ended);
                     var probe = await ended.ConfigureAwait(false);
-                    if (probe.Result == ProbeResult.Quicksilver || asked.TrueForAll(other => other.IsCompleted))
+                    if (probe.Result == ProbeResult.Quicksilver)
                     {
                         return probe;
+                    }
+
+                    if (read.Count == asked.Count)
+                    {
+                        // The first had the whole time limit, which its failure names.
+                        return await asked[0].ConfigureAwait(false);
                     }
                 }
 
