@@ -99,8 +99,8 @@ public sealed class LocalClusterCommandTests
         var created = LocalCluster.Create(new() { Data = directory.Path }, TimeProvider.System);
         await using var other = ChildProcess.StartFile("sleep", ["600"]);
 
-        // A process has no arguments in its first moment, like a node that ends.
-        await Eventually.TrueAsync(() => File.ReadAllText($"/proc/{other.Id}/cmdline").Contains("600"), "its arguments", Stop);
+        // It starts as env, which becomes sleep. During each change of program it has no arguments, like a node that ends.
+        await Eventually.TrueAsync(() => File.ReadAllText($"/proc/{other.Id}/cmdline").Split('\0') is ["sleep", "600", ""], "the arguments of sleep", Stop);
         created.Layout.With(created["hub-0"] with { Pid = other.Id }).Save(directory.Path);
         var cluster = LocalCluster.Open(directory.Path, TimeProvider.System);
         Assert.False(cluster.IsRunning("hub-0"));
