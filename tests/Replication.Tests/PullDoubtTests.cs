@@ -264,6 +264,18 @@ public sealed class PullDoubtTests
         Assert.Equal((expected, expected == PullState.Stopped), (progress.State, progress.StopReason == StopReason.Diverged));
     }
 
+    [Fact]
+    public void Only_the_last_upstream_that_contradicts_is_left_to_ask_a_neighbour()
+    {
+        var progress = Linked("hub-0");
+        Ask(progress, Answer(OpenPullStatus.Diverged, "hub-0"), upstreams: 2, witnesses: 2);
+        AssertLeaves(SourceFault.Diverged, _effects[^1]);
+        Ask(progress, Answer(OpenPullStatus.Diverged, "hub-1"), upstreams: 2, witnesses: 2);
+        AssertLeaves(SourceFault.DivergedLast, _effects[^1]);
+        Ask(progress, Answer(OpenPullStatus.Diverged, "eu-1>hub-0", chain: 78), upstreams: 2, witnesses: 1);
+        AssertLeaves(SourceFault.Diverged, _effects[^1]);
+    }
+
     [Theory]
     [InlineData("hub-0", 1, StopReason.OtherCluster)]
     [InlineData("hub-0", 2, StopReason.None)]

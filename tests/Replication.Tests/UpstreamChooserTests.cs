@@ -54,6 +54,19 @@ public sealed class UpstreamChooserTests
         Assert.Equal(moves, IsHubBetter(new(2, 2), seconds * Second));
 
     [Fact]
+    public void An_upstream_that_was_left_to_ask_a_neighbour_is_tried_once_more_when_none_is_left_to_ask()
+    {
+        _chooser.OnLeft("hub", SourceFault.DivergedLast, Second);
+        Assert.Equal(["eu-0", "eu-1"], _chooser.Order(Candidates, _ => false, Second));
+        Assert.Equal(["hub"], _chooser.Order(Candidates, gateway => gateway != "hub", Second));
+        Assert.Equal(["hub"], _chooser.Order(["hub"], _ => false, Second));
+
+        _chooser.OnConnected("hub", isHub: true, Second);
+        _chooser.OnLeft("hub", SourceFault.Diverged, Second);
+        Assert.Empty(_chooser.Order(["hub"], _ => false, Second));
+    }
+
+    [Fact]
     public void Downstreams_and_distrusted_neighbours_are_not_witnesses()
     {
         Assert.Equal(new SourceStanding(true, 1, 1), _chooser.StandingOf("eu-0", _ => false, Second));

@@ -31,4 +31,7 @@ public enum SourceFault
 
     /// <summary>It pulls from the replica, at the moment.</summary>
     Cycle = 9,
+
+    /// <summary>As <see cref="Diverged"/>, and so are all other upstreams: it is left only to ask a neighbour before the replica stops.</summary>
+    DivergedLast = 10,
 }

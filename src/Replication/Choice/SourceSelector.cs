@@ -102,7 +102,7 @@ public sealed class SourceSelector(SourceOptions options, Random random)
     /// <summary>The current source was given up.</summary>
     public void OnLeft(string source, SourceFault fault, TimeSpan now)
     {
-        var isDistrusted = fault is SourceFault.Damaged or SourceFault.Diverged or SourceFault.Wrong;
+        var isDistrusted = fault is SourceFault.Damaged or SourceFault.Diverged or SourceFault.DivergedLast or SourceFault.Wrong;
 
         // A downstream is not a last resort either: it would be tried again at once for as long as the hub is down.
         _selector.Avoid(source, isDistrusted ? options.DistrustFor : options.AvoidFor, now, isDistrusted || fault == SourceFault.Cycle);

@@ -44,6 +44,9 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
     private bool _isAtNeighbour;
     private bool _looksInTrouble;
 
+    // The upstream that was left with SourceFault.DivergedLast, until it is linked again.
+    private string? _divergedLast;
+
     /// <summary>
     /// Also those that a pin rules out: with no other source, the replica would stop for good at a pinned one that is wrong.
     /// </summary>
@@ -66,7 +69,11 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
     public IReadOnlyList<string> Order(IReadOnlyList<string> candidates, Func<string, bool> isDownstream, TimeSpan now)
     {
         SetCandidates(candidates);
-        return [.. Usable(isDownstream, now)];
+        IReadOnlyList<string> usable = [.. Usable(isDownstream, now)];
+
+        // The neighbour that was to be asked may have stopped since. The replica stops when this upstream contradicts it again, and would
+        // serve its diverged data for as long as that is distrusted.
+        return usable is [] && _divergedLast is { } last && !Excludes(last) ? [last] : usable;
     }
 
     /// <summary>What the linked source is among the candidates that were last given.</summary>
@@ -91,7 +98,11 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
     }
 
     /// <summary>A source was given up, or could not be used.</summary>
-    public void OnLeft(string gateway, SourceFault fault, TimeSpan now) => choice.OnLeft(gateway, fault, now);
+    public void OnLeft(string gateway, SourceFault fault, TimeSpan now)
+    {
+        _divergedLast = fault == SourceFault.DivergedLast ? gateway : _divergedLast;
+        choice.OnLeft(gateway, fault, now);
+    }
 
     /// <summary>A neighbour has data now: that it had none does not count any more.</summary>
     public void ForgiveNeighbours(IReadOnlyList<string> candidates)
@@ -106,6 +117,7 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
     public void OnConnected(string gateway, bool isHub, TimeSpan now)
     {
         (_isAtHub, _isAtNeighbour) = (isHub, !isHub && IsNeighbour(gateway));
+        _divergedLast = gateway == _divergedLast ? null : _divergedLast;
         _pulse.OnUp(now);
         _stall.OnUp(now);
         choice.OnUp(gateway, now);

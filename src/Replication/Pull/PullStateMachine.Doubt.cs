@@ -129,7 +129,8 @@ public sealed partial class PullStateMachine
         }
         else if (!AllUpstreamsContradict || mayAskNeighbour)
         {
-            LeaveSource(PullProblem.Diverged, Divergence, effects);
+            var isLast = AllUpstreamsContradict && !_link.Standing.IsNeighbour;
+            LeaveSource(PullProblem.Diverged, Divergence, effects, isLast ? SourceFault.DivergedLast : null);
         }
         else
         {
@@ -165,12 +166,12 @@ public sealed partial class PullStateMachine
         }
     }
 
-    private void LeaveSource(PullProblem problem, string why, List<PullAction> effects)
+    private void LeaveSource(PullProblem problem, string why, List<PullAction> effects, SourceFault? fault = null)
     {
         Leave(PullState.Disconnected);
         (Problem, Trouble) = (problem, why);
         _link.Failures = 0;
-        effects.Add(new PullAction.LeaveSource(FaultOf(problem), why));
+        effects.Add(new PullAction.LeaveSource(fault ?? FaultOf(problem), why));
     }
 
     private static SourceFault FaultOf(PullProblem problem) => problem switch
