@@ -126,9 +126,9 @@ run_project() {
     # Their processes end before a second compilation would pay.
     [[ "$explicit $name" =~ ^off\ (Cluster|Upgrade)\.Tests$ ]] && export DOTNET_TC_CallCounting=0
     # These wait for networks and timers most of the time.
-    [ "$name" = Grains.Tests ] && threads="-maxThreads 4"
+    [ "$name" = Scenarios.Tests ] && threads="-maxThreads 4"
     # Their many nodes share one large heap. With the default sizes, a sixth of the time would go to collecting it.
-    [ "$explicit $name" = "off Grains.Tests" ] && export DOTNET_GCgen0size=0x10000000 DOTNET_GCLOHThreshold=0x200000
+    [ "$explicit $name" = "off Scenarios.Tests" ] && export DOTNET_GCgen0size=0x10000000 DOTNET_GCLOHThreshold=0x200000
     # Far above what any takes: one that hangs must not hang everything in silence. At an interrupt it ends its nodes, which would go on without it.
     limit="timeout --foreground -s INT -k 60 2400 env --default-signal=INT"
     if [ "$explicit" = only ]; then
@@ -168,7 +168,7 @@ run_projects() {
 }
 
 # Two projects at a time: beside the longest at first those that wait most, and the short ones last.
-foreground=(Grains.Tests Sequencing.Tests Upgrade.Tests Replication.Tests Cluster.Tests Storage.Tests Install.Tests Dashboard.Tests)
+foreground=(Scenarios.Tests Sequencing.Tests Upgrade.Tests Replication.Tests Cluster.Tests Storage.Tests Install.Tests Dashboard.Tests)
 # These only compute and have no deadlines. They get the processor time that the others leave.
 background=(Simulation Model.Tests Architecture.Tests Testing.Tests)
 for project in tests/*.Tests; do

@@ -8,7 +8,7 @@ namespace Quicksilver.Cluster.Tests;
 
 /// <summary>
 /// Goal: a running cluster gets TLS without a call that fails. Method: the steps of the manual, with its commands, on a cluster of processes under writers
-/// and readers; first of applications without a certificate, then of some with one. The fast test of it has its nodes in one process, in Grains.Tests.
+/// and readers; first of applications without a certificate, then of some with one. The fast test of it has its nodes in one process, in Scenarios.Tests.
 /// </summary>
 public sealed class SecuringTests
 {

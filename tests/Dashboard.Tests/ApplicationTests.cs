@@ -2,7 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Dashboard;
-using Quicksilver.Grains.Tests;
+using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;
 

@@ -2,7 +2,6 @@ using System.Net;
 using Quicksilver.Cli;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Contracts;
-using Quicksilver.Grains.Tests;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -1,5 +1,4 @@
 using System.Net;
-using Quicksilver.Grains.Tests;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;

@@ -1,6 +1,5 @@
 using System.Net;
 using Quicksilver.Contracts;
-using Quicksilver.Grains.Tests;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Quicksilver.Client;
-using Quicksilver.Grains.Tests;
+using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
-using Quicksilver.Grains.Tests;
+using Quicksilver.Testing;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard.Tests;

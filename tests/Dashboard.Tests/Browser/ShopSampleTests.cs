@@ -1,4 +1,3 @@
-using Quicksilver.Grains.Tests;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Dashboard.Tests;

@@ -1,6 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Quicksilver.Grains.Tests;
 using Quicksilver.Policies;
 using Quicksilver.Testing;
 

@@ -1,0 +1,177 @@
+using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Contracts;
+using Quicksilver.Hosting;
+using Quicksilver.Model;
+using Quicksilver.Sequencing;
+
+namespace Quicksilver.Replica.Tests;
+
+/// <summary>
+/// Goal: the gate of a rollout learns which readers have failed, and no others, whichever nodes got their reports. Method: the tables
+/// of two nodes, on fake time.
+/// </summary>
+public sealed class ReaderTableTests
+{
+    private const string Ring = "routes.ring1";
+
+    private readonly FakeTimeProvider _time = new();
+    private readonly ReaderTable[] _nodes;
+
+    public ReaderTableTests() => _nodes = [new(_time, capacity: 100), new(_time, capacity: 100)];
+
+    private void Report(string id, char kind = 'h', int node = 0, long revision = 1, string keyspace = Ring, string principal = "")
+    {
+        var cursor = new WatchCursor(default, default, new(default, default, new(revision)));
+        _nodes[node].Add(principal, KeyspaceName.Parse(keyspace), new(id, id, cursor, kind == 'h', "bad\nvalue", kind == 's'));
+    }
+
+    private ReaderSummary Summary() => ReaderTally.Summarize(
+        [.. _nodes.Select(node => node.Describe())], _nodes.SelectMany(node => node.List(name => name.Value == Ring)));
+
+    private void Pass(int seconds) => _time.Advance(TimeSpan.FromSeconds(seconds));
+
+    /// <param name="reports">Healthy, unhealthy, shutdown or none, each followed by 10 s. Capitals go to the second node.</param>
+    [Theory]
+    [InlineData("hH", "healthy at 2, quiet for 10")]
+    [InlineData("hU", "healthy at 1, quiet for 20")]
+    [InlineData("huHu", "healthy at 3, quiet for 20")]
+    [InlineData("huuH", "healthy at 4, quiet for 10")]
+    [InlineData("h...H", "healthy at 5, quiet for 10")]
+    [InlineData("huU", "unhealthy for 20")]
+    [InlineData("huuuuuu", "unhealthy for 60")]
+    [InlineData("uHuuuuuuuu", "unhealthy for 60")]
+    [InlineData("huuS", "unhealthy for 30")]
+    [InlineData("hH..", "silent for 30")]
+    [InlineData("hu..", "silent for 30")]
+    [InlineData("hS....", "")]
+    [InlineData("hus....", "")]
+    [InlineData("uUu....", "")]
+    public void Reader_is_judged_by_its_reports_to_all_nodes(string reports, string expected)
+    {
+        foreach (var (i, kind) in reports.Index())
+        {
+            if (kind != '.')
+            {
+                Report("a", char.ToLowerInvariant(kind), char.IsUpper(kind) ? 1 : 0, i + 1);
+            }
+
+            Pass(10);
+        }
+
+        Assert.Equal(expected, Summary().Rings switch
+        {
+            [] => "",
+            [{ Healthy: 1, Failures: [] } ring] => $"healthy at {ring.Revision}, quiet for {ring.QuietFor.TotalSeconds}",
+            [{ Healthy: 0, Failures: [var failure] }] => $"{(failure.IsSilent ? "silent" : "unhealthy")} for {failure.Age.TotalSeconds}",
+            _ => "counted twice",
+        });
+    }
+
+    /// <param name="readers">The reports of each, as above. Their ring gets a change before the fifth.</param>
+    [Theory]
+    [InlineData("hhhhhhhhhhhh hhhhhhs..... hhhhhhhS....", true)] // Scaling down.
+    [InlineData("hhhhhs...... ....uHhhhhhh hhhhhhhs.... ......uuhhhh", true)] // A rolling restart.
+    [InlineData("hhhhhhhhhhhh huuuuuuuuuuu uuuuuuuuuuuu h...........", true)] // Unhealthy or dead before the change.
+    [InlineData("hhhhhhhhhhhh hhhhhhuuuuuu", false)]
+    [InlineData("hhhhhhhhhhhh hhhhhh......", false)]
+    public void Gate_aborts_only_for_readers_that_the_change_has_broken(string readers, bool advances)
+    {
+        const int Step = 4;
+        var began = _time.GetUtcNow().AddSeconds(10 * Step).ToUnixTimeMilliseconds();
+        var gate = new RolloutGate("routes", new(["eu"], TimeSpan.FromSeconds(50)), [new(began, 1)]);
+        var (all, outcomes) = (readers.Split(' '), new List<RolloutGate.Outcome>());
+        for (var i = 0; i < all[0].Length; i++, Pass(10))
+        {
+            foreach (var (id, reports) in all.Index().Where(reader => reader.Item[i] != '.'))
+            {
+                Report($"{id}", char.ToLowerInvariant(reports[i]), char.IsUpper(reports[i]) ? 1 : 0);
+            }
+
+            var now = _time.GetUtcNow().ToUnixTimeMilliseconds();
+            outcomes.AddRange(i < Step ? [] : [gate.Judge([RolloutEvidence.Of("eu", now, default, true, new(1), Summary())], now).Outcome]);
+        }
+
+        var first = outcomes.First(outcome => outcome is RolloutGate.Outcome.Advance or RolloutGate.Outcome.Abort);
+        Assert.Equal(advances ? RolloutGate.Outcome.Advance : RolloutGate.Outcome.Abort, first);
+    }
+
+    [Fact]
+    public void Shutdown_counts_although_another_node_seems_to_have_a_later_report()
+    {
+        Report("a", 's');
+        Pass(1);
+        Report("a", node: 1);
+        Pass(60);
+        Assert.Empty(Summary().Rings);
+    }
+
+    [Fact]
+    public void Principal_cannot_shut_down_the_reader_of_another()
+    {
+        Report("a", principal: "web", revision: 5);
+        Report("b", principal: "web", revision: 3);
+        Report("a", 's', principal: "other");
+        Assert.Equal((2, 3), (Summary().Rings[0].Healthy, Summary().Rings[0].Revision.Value));
+    }
+
+    [Fact]
+    public void Failures_are_kept_for_an_hour_and_only_the_latest_have_names()
+    {
+        for (var i = 0; i < 7; i++)
+        {
+            Array.ForEach(['h', 'u', 'u'], kind => Report($"r{i}", kind));
+            Pass(1);
+        }
+
+        Pass(3_600);
+        var failures = Summary().Rings[0].Failures;
+        Assert.Equal(["r6", "r5", "r4", "r3", "r2", "", ""], failures.Select(failure => failure.Name));
+        Assert.Equal("bad value", failures[0].Problem);
+        _time.Advance(ReaderTable.RingRetention);
+        Assert.Equal(0, _nodes[0].Describe().RingReaders);
+    }
+
+    [Theory]
+    [InlineData("other", true)]
+    [InlineData("other.ring1", false)]
+    public void Flood_of_readers_evicts_no_reader_of_a_ring(string keyspace, bool isComplete)
+    {
+        Report("crashed");
+        Pass(30);
+        Report("running");
+        for (var i = 0; i < 300; i++)
+        {
+            Report($"f{i}", keyspace: keyspace, principal: "flood");
+        }
+
+        Assert.InRange(_nodes[0].List(_ => true).Length, 90, 100);
+        Assert.Equal(isComplete, Summary().IsComplete);
+        Pass(30);
+        Report("running");
+        Report("new");
+        Assert.True(Summary() is { IsComplete: true, Rings: [{ Healthy: 2, Failures: [{ Name: "crashed" }] }] });
+    }
+
+    [Fact]
+    public void Summary_without_a_node_is_not_complete()
+    {
+        Pass(5);
+        _nodes[1].Start();
+        Pass(2);
+        Assert.Equal((true, 2), (Summary().IsComplete, Summary().CollectedFor.TotalSeconds));
+        Assert.False(ReaderTally.Summarize([_nodes[0].Describe(), null], []).IsComplete);
+    }
+
+    [Fact]
+    public void Summary_of_a_region_below_is_bounded()
+    {
+        var failures = Enumerable.Repeat(new ReaderFailure(TimeSpan.MaxValue, false, new('\a', 999), null!), 2_000);
+        var region = new RegionOverview(RegionName.Parse("eu"), HealthLevel.Ok, "", null, 1, 0, default, null, null, 0, [], [], default)
+        {
+            Readers = new([null!, new(KeyspaceName.Parse(Ring), -1, default, default, [null!, .. failures])], default, true),
+        };
+        var readers = ReportCheck.Clean([region], RegionName.Parse("hub"))[0].Readers!;
+        Assert.True(readers is { IsComplete: false, Rings: [{ Healthy: 0, Failures.Length: ReaderTally.MaxFailures }] });
+        Assert.Equal(new string(' ', 500), string.Concat(readers.Rings[0].Failures.Select(failure => failure.Name + failure.Problem)));
+    }
+}

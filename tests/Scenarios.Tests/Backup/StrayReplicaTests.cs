@@ -1,0 +1,195 @@
+using System.Net;
+using Quicksilver.Client;
+using Quicksilver.Contracts;
+using Quicksilver.Hosting;
+using Quicksilver.Model;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Scenarios.Tests;
+
+/// <summary>
+/// Goal: a test of a restore does no harm to the running cluster if it is a copy, and no lasting harm if it is not. Method: a live cluster
+/// whose replica us follows a second hub that was restored from its backup, and then returns.
+/// The copy shares the membership store of the hub.
+/// </summary>
+public sealed class StrayReplicaTests : IDisposable
+{
+    private readonly TempDirectory _directory = new();
+    private readonly HttpClient _http = new() { Timeout = Eventually.Deadline };
+    private LiveCluster _cluster = null!;
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    private string Backup => _directory.Sub("backup");
+
+    private MembershipStore Store => MembershipStore.Directory(_directory.Sub("membership"));
+
+    [Fact]
+    public Task A_copy_is_harmless_and_a_mistaken_restore_stops_only_writes_until_it_is_dismissed() => RunAsync(hubs: 1);
+
+    [Fact(Explicit = true)]
+    public Task A_hub_of_three_dismisses_a_restore_while_a_member_is_down() => RunAsync(hubs: 3);
+
+    private async Task RunAsync(int hubs)
+    {
+        await using var cluster = _cluster = await LiveCluster.StartAsync(
+            Stop, hubs, change: settings => settings.Role == NodeRole.Hub ? settings with { Membership = Store } : settings);
+        await using var client = cluster.Connect("eu");
+        await client.Catalog.CreateAsync("shop", cancellation: Stop);
+        var shop = client.Keyspace("shop");
+        await shop.PutAsync("price", "old", cancellation: Stop);
+        await cluster.LevelAsync("eu", Stop);
+        Assert.Equal(0, (await cluster.QsAsync("eu", "backup", Backup)).ExitCode);
+        await shop.PutAsync("price", "real", cancellation: Stop);
+        await Task.WhenAll(cluster.Hubs.Append("eu").Select(node => cluster.LevelAsync(node, Stop)));
+        var upstreams = cluster["us"].Settings.Upstreams;
+        await CheckCopyAsync(upstreams);
+
+        await FollowRestoreAsync("test");
+        await using var misled = cluster.Connect("us");
+        await misled.Keyspace("shop").PutAsync("price", "test", cancellation: Stop);
+        await Eventually.TrueAsync(() => cluster["us"].Status.Position == cluster["test"].Status.Position, "the write at us", Stop);
+        var (token, history) = (misled.Session, cluster["test"].Status.Position.History.ToString());
+
+        await RestartAsync("us", settings => settings with { Upstreams = upstreams });
+        string[] fenced = [.. cluster.Hubs, "eu"];
+        await Eventually.TrueAsync(() => fenced.All(node => cluster[node].Status.Condition == NodeCondition.Fenced), "fenced nodes", Stop);
+        await RestartAsync(cluster.Hubs[^1], settings => settings);
+        await CheckFencedAsync(fenced, history);
+
+        var running = await QsRun.StartAsync(
+            "hub", "dismiss-restore", history, "--timeout", "60",
+            "--gateway", cluster.Gateway(cluster.Hubs[0]), "--gateway", cluster.Gateway("test"));
+        Assert.Contains("The restored hub runs", running.Errors, StringComparison.Ordinal);
+        await cluster.StopAsync("test");
+
+        // A member that is down learns of the dismissal from the others.
+        var down = cluster.Hubs.Skip(2).ToList();
+        await Task.WhenAll(down.Select(cluster.StopAsync));
+        var dismissed = await cluster.QsAsync(cluster.Hubs[0], "hub", "dismiss-restore", history);
+        Assert.True(dismissed.ExitCode == 0, dismissed.Errors);
+        Assert.Contains("two hubs take writes", dismissed.Errors, StringComparison.Ordinal);
+        await Task.WhenAll(down.Select(node => cluster.StartAsync(node, Stop)));
+        await shop.PutAsync("price", "again", cancellation: Stop);
+        await Task.WhenAll(cluster.Hubs.Append("us").Select(node => cluster.LevelAsync(node, Stop)));
+
+        // The old database is moved aside when its last reader has left, which can be after the new one serves.
+        var data = cluster["us"].Settings.DataDirectory;
+        await Eventually.TrueAsync(() => Directory.GetDirectories(data, "quarantined-*").Length == 1, "the old database of us", Stop);
+
+        // Sessions of the dismissed history return, by a read or by a write.
+        Assert.Equal("again", (await misled.Keyspace("shop").GetAsync("price", cancellation: Stop))!.Text);
+        misled.Session = token;
+        await misled.Keyspace("shop").PutAsync("price", "last", cancellation: Stop);
+        Assert.All(cluster.Hubs, node => Assert.False(cluster[node].Fault.IsCompleted));
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_fenced_member_joins_the_restored_hub_when_it_reaches_it()
+    {
+        await using var cluster = _cluster = await LiveCluster.StartAsync(Stop, hubs: 3);
+        await using var client = cluster.Connect("eu");
+        await client.Catalog.CreateAsync("shop", cancellation: Stop);
+        await cluster.LevelAsync("eu", Stop);
+        Assert.Equal(0, (await cluster.QsAsync("eu", "backup", Backup)).ExitCode);
+        Assert.Equal(0, (await QsRun.StartAsync("restore", Backup, _directory.Sub("new"))).ExitCode);
+        await cluster.StopAsync("hub-2");
+        await cluster.StopAsync("hub-1");
+        await RestartAsync("hub-0", settings => settings with { DataDirectory = _directory.Sub("new") });
+        await cluster.LevelAsync("eu", Stop);
+        var history = cluster["eu"].Status.Position.History;
+
+        await cluster.StopAsync("hub-0");
+        await cluster.StartAsync("hub-2", Stop);
+        await Eventually.TrueAsync(() => cluster["hub-2"].Status.Condition == NodeCondition.Fenced, "a fenced member", Stop);
+        await cluster.StartAsync("hub-0", Stop);
+        Assert.IsType<Sequencing.MemberRemovedException>(await cluster["hub-2"].Fault.WaitAsync(Eventually.Deadline, Stop));
+        await RestartAsync("hub-2", settings => settings);
+        await cluster.StartAsync("hub-1", Stop);
+        if (cluster["hub-1"].Status.Position.History != history)
+        {
+            // A start waits only 2 s for the other members. If they were slower, this one takes the same way.
+            Assert.IsType<Sequencing.MemberRemovedException>(await cluster["hub-1"].Fault.WaitAsync(Eventually.Deadline, Stop));
+            await RestartAsync("hub-1", settings => settings);
+        }
+
+        Assert.All(cluster.Hubs, node => Assert.Equal(history, cluster[node].Status.Position.History));
+        var refused = await cluster.QsAsync("hub-1", "hub", "dismiss-restore", history.ToString());
+        Assert.Contains("is not a restore after the data of 'hub-1'", refused.Errors, StringComparison.Ordinal);
+    }
+
+    private async Task CheckCopyAsync(IReadOnlyList<string> upstreams)
+    {
+        await FollowRestoreAsync("copy", "--copy");
+        Assert.NotEqual(_cluster["eu"].Status.Cluster, _cluster["copy"].Status.Cluster);
+        Assert.Equal((HttpStatusCode.OK, "old"), await SendAsync("us", HttpMethod.Get));
+        foreach (var option in new[] { "--follow-restore", "--full" })
+        {
+            Assert.Contains("another cluster", (await _cluster.QsAsync("copy", "backup", Backup, option)).Errors, StringComparison.Ordinal);
+        }
+
+        await _cluster.StopAsync("copy");
+        await RestartAsync("us", settings => settings with { Upstreams = [upstreams[0]] });
+        await Eventually.TrueAsync(() => _cluster["us"].Status.Condition == NodeCondition.Stopped, "a replica that stops", Stop);
+        Assert.Contains("empty its data directory", _cluster["us"].Status.State, StringComparison.Ordinal);
+        Assert.All(_cluster.Hubs, node => Assert.Null(_cluster[node].Status.Restore));
+    }
+
+    private async Task CheckFencedAsync(string[] nodes, string history)
+    {
+        await Task.WhenAll(nodes.Select(async node =>
+        {
+            // Without a timeout of its own: the node must not hold it until its deadline.
+            var write = await SendAsync(node, HttpMethod.Put).WaitAsync(Eventually.Deadline / 2, Stop);
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, write.Status);
+            Assert.Contains($"qs hub dismiss-restore {history}", write.Body, StringComparison.Ordinal);
+            Assert.Equal((HttpStatusCode.OK, "real"), await SendAsync(node, HttpMethod.Get));
+            Assert.Equal(HttpStatusCode.ServiceUnavailable,
+                (await SendAsync(node, HttpMethod.Get, "?consistency=linearizable&timeout=0.3")).Status);
+            using var ready = await _http.GetAsync(new Uri($"http://127.0.0.1:{_cluster.HttpPort(node)}/healthz/ready"), Stop);
+            Assert.Equal(HttpStatusCode.OK, ready.StatusCode);
+        }));
+        var status = await _cluster.QsAsync(_cluster.Hubs[0], "status");
+        Assert.Equal(6, status.ExitCode);
+        Assert.Contains($"node us at {_cluster.Gateway("us")} reported", status.Errors, StringComparison.Ordinal);
+        Assert.Contains($"qs hub dismiss-restore {history}", status.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("empty its data directory", status.Errors, StringComparison.Ordinal);
+    }
+
+    /// <summary>Restores the backup on a hub of one, and lets us follow that hub with an empty directory.</summary>
+    private async Task FollowRestoreAsync(string hub, params string[] options)
+    {
+        Assert.Equal(0, (await QsRun.StartAsync(["restore", Backup, _directory.Sub(hub), .. options])).ExitCode);
+        _cluster.Add(hub, like: _cluster.Hubs[0]);
+        _cluster.Change(hub, settings => settings with
+        {
+            DataDirectory = _directory.Sub(hub), HubMembers = [new(settings.NodeId, new(IPAddress.Loopback, Ports.Free()))],
+            Membership = options.Length > 0 ? Store : null,
+        });
+        await _cluster.StartAsync(hub, Stop);
+        await RestartAsync(
+            "us", settings => settings with { DataDirectory = _directory.Sub($"us-{hub}"), Upstreams = [_cluster.Gateway(hub)] });
+        await Eventually.TrueAsync(() => _cluster["us"].Status.Position == _cluster[hub].Status.Position, $"us in sync with {hub}", Stop);
+    }
+
+    private async Task RestartAsync(string node, Func<NodeSettings, NodeSettings> change)
+    {
+        await _cluster.StopAsync(node);
+        _cluster.Change(node, change);
+        await _cluster.StartAsync(node, Stop);
+    }
+
+    private async Task<(HttpStatusCode Status, string Body)> SendAsync(string node, HttpMethod method, string query = "")
+    {
+        using var request = new HttpRequestMessage(method, $"http://127.0.0.1:{_cluster.HttpPort(node)}/v1/shop/price{query}");
+        request.Content = method == HttpMethod.Put ? new StringContent("astray") : null;
+        using var response = await _http.SendAsync(request, Stop);
+        return (response.StatusCode, await response.Content.ReadAsStringAsync(Stop));
+    }
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _directory.Dispose();
+    }
+}

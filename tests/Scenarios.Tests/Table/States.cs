@@ -1,0 +1,146 @@
+using System.Net;
+using System.Net.NetworkInformation;
+using Quicksilver.Hosting;
+using Quicksilver.Model;
+using Quicksilver.Sequencing;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Scenarios.Tests.Table;
+
+/// <summary>Puts all nodes of the cluster into a state, and takes them out of it.</summary>
+internal sealed class States(TableCluster cluster)
+{
+    private static readonly string[] s_otherMembers = ["hub-1", "hub-2"];
+
+    private HistoryId _stray;
+    private Func<Task> _stopEmptyMember = () => Task.CompletedTask;
+
+    private LiveCluster Live => cluster.Live;
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    /// <summary>Returns when every node is in the state.</summary>
+    /// <param name="overwrite">Changes the keys at the hub; the nodes must not serve the new values.</param>
+    public async Task EnterAsync(State state, Func<Task> overwrite)
+    {
+        switch (state)
+        {
+            case State.Empty:
+                await StartEmptyMemberAsync();
+                break;
+            case State.Paused:
+                Array.ForEach(TableCluster.Replicas, node => cluster.ContextOf(node).Steering!.Pause(TimeSpan.FromHours(1), "test"));
+                break;
+            case State.LowOnDisk:
+                cluster.AreReplicasLow = true;
+                break;
+            case State.HubLowOnDisk:
+                cluster.IsHubLow = true;
+                await Eventually.TrueAsync(() => Live.Hubs.All(hub => Live[hub].Store.Disk.Problem is not null), "full disks at the hub", Stop);
+                break;
+            case State.Moving:
+                await cluster.WriteTablesAsync(isMoving: true);
+                break;
+            case State.CutOff:
+                cluster.SetNetwork(isOpen: false);
+                await Task.WhenAll(s_otherMembers.Select(Live.StopAsync));
+                break;
+            case State.OwnerDown:
+                cluster.SetNetwork(isOpen: false);
+                await Live.StopAsync(TableCluster.NameOf(Node.Owner));
+                break;
+            case State.Fenced:
+                var hub = cluster[Node.Hub].Status;
+                _stray = hub.Position.History.Restored(TimeProvider.System.GetUtcNow(), random: 1);
+                cluster[Node.Hub].Store.Fence.Hear(hub.Cluster, _stray);
+                break;
+            case State.Restored:
+                await RestoreAsync(overwrite);
+                break;
+        }
+
+        foreach (var node in Cell.All.Where(cell => cell.State == state).Select(cell => cell.Node).Distinct())
+        {
+            await Eventually.TrueAsync(
+                () => (node, state) is (Node.Hub, State.Empty) || Rules.StatusOf(node, state).Any(cluster[node].Status.State.StartsWith),
+                $"{node} in state {state}", Stop, found: () => cluster[node].Status.State);
+        }
+
+        if (state is State.Paused or State.LowOnDisk)
+        {
+            // A request for a page may still be in flight, and the first change answers it. Nodes that lag have none.
+            var tick = 0;
+            await Eventually.TrueAsync(
+                async () =>
+                {
+                    await cluster.Admin.Keyspace(Rows.Data).PutAsync("tick", $"{state} {tick++}", cancellation: Stop);
+                    return TableCluster.Replicas.All(node => cluster[node].Status.LagRevisions > 1);
+                },
+                "replicas that lag", Stop);
+            await overwrite();
+        }
+    }
+
+    public async Task LeaveAsync(State state)
+    {
+        await _stopEmptyMember();
+        (cluster.AreReplicasLow, cluster.IsHubLow) = (false, false);
+        cluster.SetNetwork(isOpen: true);
+        switch (state)
+        {
+            case State.Paused:
+                Array.ForEach(TableCluster.Replicas, node => cluster.ContextOf(node).Steering!.Resume("test"));
+                break;
+            case State.Moving:
+                await cluster.WriteTablesAsync(isMoving: false);
+                break;
+            case State.CutOff:
+                await Task.WhenAll(s_otherMembers.Select(member => Task.Run(() => Live.StartAsync(member, Stop))));
+                break;
+            case State.Fenced:
+                var dismissed = await cluster.QsAsync(Node.Hub, "hub", "dismiss-restore", _stray.ToString(), "--timeout", "60");
+                Assert.True(dismissed.ExitCode == 0, dismissed.Errors);
+                break;
+            case State.OwnerDown:
+                await Live.StartAsync(TableCluster.NameOf(Node.Owner), Stop);
+                break;
+        }
+    }
+
+    /// <summary>A member without data whose two peers never start. Its start does not end, but its ports answer.</summary>
+    private async Task StartEmptyMemberAsync()
+    {
+        HubMember[] members = [.. Enumerable.Range(7, 3).Select(i => new HubMember(NodeId.Parse($"hub-{i}"), new(IPAddress.Loopback, Ports.Free())))];
+        Live.Add("hub-7", like: "hub-0");
+        var settings = cluster.Prepare(Live.SettingsOf("hub-7") with { HubMembers = members, AdvertisedGateway = null }, "hub");
+        var stop = CancellationTokenSource.CreateLinkedTokenSource(Stop);
+        var starting = Task.Run(() => NodeHost.StartAsync(settings, TimeProvider.System, _ => { }, stop.Token));
+        cluster.OtherHub = NodeAddress.Of(settings);
+        _stopEmptyMember = async () =>
+        {
+            (cluster.OtherHub, _stopEmptyMember) = (null, () => Task.CompletedTask);
+            await stop.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting);
+            stop.Dispose();
+        };
+        await Eventually.TrueAsync(
+            () => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Any(open => open.Port == settings.Ports.Http),
+            "the HTTP port of the empty member", Stop);
+    }
+
+    private async Task RestoreAsync(Func<Task> overwrite)
+    {
+        var (backup, restored, hub) = (cluster.PathOf("backup"), cluster.PathOf("restored"), TableCluster.NameOf(Node.Hub));
+        var saved = await cluster.QsAsync(Node.Hub, "backup", backup, "--timeout", "60");
+        Assert.True(saved.ExitCode == 0, saved.Errors);
+        await overwrite();
+        await cluster.SettleAsync();
+        await Task.WhenAll(Live.Hubs.Select(Live.StopAsync));
+        var run = await QsRun.StartAsync("restore", backup, restored);
+        Assert.True(run.ExitCode == 0, run.Errors);
+        Live.Change(hub, settings => settings with { DataDirectory = restored, HubMembers = [settings.HubMembers[0]] });
+        await Live.StartAsync(hub, Stop);
+        await Staging.ReachAsync(cluster.Admin, RolloutPhase.Held);
+        await cluster.SettleAsync();
+    }
+}

@@ -1,0 +1,94 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Scenarios.Tests.Table;
+
+/// <summary>Checks that readiness and <c>qs status</c> agree with the rules, to which the cells hold what a node does.</summary>
+internal static class StatusCheck
+{
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    /// <param name="fail">Is told of every cell of a node about which something wrong is said.</param>
+    public static Task RunAsync(TableCluster cluster, State state, IReadOnlyList<Cell> cells, Identity identity, Action<Cell, string> fail)
+    {
+        // A node that the hub does not reach is asked itself.
+        var isApart = state == State.Empty || Rules.IsCutOff(state);
+        return Task.WhenAll(cells.Select(cell => cell.Node).Distinct().GroupBy(node => isApart ? node : Node.Hub).Select(async asked =>
+        {
+            foreach (var (node, problem) in await FindProblemsAsync(cluster, state, asked.Key, [.. asked], identity))
+            {
+                cells.Where(cell => cell.Node == node).ToList().ForEach(cell => fail(cell, $"status: {problem}"));
+            }
+        }));
+    }
+
+    /// <summary>Asks again for a while, because a report can be a moment old.</summary>
+    private static async Task<Dictionary<Node, string>> FindProblemsAsync(
+        TableCluster cluster, State state, Node gateway, Node[] nodes, Identity identity)
+    {
+        var start = TimeProvider.System.GetTimestamp();
+        var problems = new Dictionary<Node, string>();
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                var status = await cluster.QsAsync(gateway, "status", "--json", "--timeout", "2");
+                problems.Clear();
+                foreach (var node in nodes)
+                {
+                    if ((await ProblemOfReadinessAsync(cluster, node, state, identity) ?? ProblemOf(status, node, state)) is { } problem)
+                    {
+                        problems[node] = problem;
+                    }
+                }
+
+                return problems.Count == 0 || TimeProvider.System.GetElapsedTime(start) > Round.Patience;
+            },
+            "the status", Stop);
+        return problems;
+    }
+
+    private static async Task<string?> ProblemOfReadinessAsync(TableCluster cluster, Node node, State state, Identity identity)
+    {
+        using var http = new HttpClient(identity.OpenHandler());
+        using var response = await http.GetAsync($"https://127.0.0.1:{cluster.AddressOf(node).Http}/healthz/ready", Stop);
+        return (response.StatusCode == HttpStatusCode.OK) == Rules.IsReady(node, state) ? null : $"readiness is {(int)response.StatusCode}";
+    }
+
+    private static string? ProblemOf(QsRun status, Node node, State state)
+    {
+        var name = TableCluster.NameOf(node);
+        var isDegraded = state is State.Empty or State.HubLowOnDisk or State.Fenced || Rules.IsCutOff(state);
+        if (isDegraded ? status.ExitCode != 6 : state is State.Healthy or State.Restored && status.ExitCode != 0)
+        {
+            return $"exit code {status.ExitCode}: {status.Errors}";
+        }
+
+        if ((node, state) is (Node.Hub, State.Empty))
+        {
+            return status.Errors.Contains("starting", StringComparison.Ordinal) ? null : $"does not say that the member starts: {status.Errors}";
+        }
+
+        var shown = status.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)
+            .FirstOrDefault(line => (string?)line["node"] == name);
+        if ((string?)shown?["state"] is not { } said || !Rules.StatusOf(node, state).Any(said.StartsWith))
+        {
+            return $"shows the state '{shown?["state"]}': {status.Errors}";
+        }
+
+        var about = status.Errors.Split('\n').Where(line => line.Contains(name, StringComparison.Ordinal)).ToList();
+        if (state == State.Empty && about.Exists(line => line.Contains("still serves reads", StringComparison.Ordinal)))
+        {
+            return $"says that a node without data serves reads: {status.Errors}";
+        }
+
+        var needsAttention = state != State.Fenced && (node == Node.Hub ? state == State.HubLowOnDisk : said != "pulling");
+        if (needsAttention && about.Count == 0)
+        {
+            return $"names no problem of the node: {status.Errors}";
+        }
+
+        var isNamed = status.Errors.Contains($"qs region shard resume {TableCluster.RegionOf(node)}", StringComparison.Ordinal);
+        return node != Node.Hub && isNamed != (state == State.Moving) ? $"is wrong about a move: {status.Errors}" : null;
+    }
+}
