@@ -61,6 +61,7 @@ public sealed partial class LinkTests
     [Theory]
     [InlineData("configuration.md", "configuration")]
     [InlineData("limits.md", "systems")]
+    [InlineData("maintenance.md", "dismiss-a-restore")]
     [InlineData("maintenance.md", "restore")]
     [InlineData("troubleshooting.md", "quicksilverdisconnected")]
     [InlineData("troubleshooting.md", "quicksilverhubdegraded")]

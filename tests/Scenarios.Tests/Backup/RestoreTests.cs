@@ -105,7 +105,7 @@ public sealed class RestoreTests : IDisposable
         Assert.Equal("changed", (await SendAsync("eu", headers: ("Quicksilver-Session", changed.Session))).Body);
     }
 
-    /// <summary>As docs/maintenance.md says.</summary>
+    /// <summary>As docs/backup.md says.</summary>
     private async Task ReadDroppedWritesAsync(string data)
     {
         await Eventually.TrueAsync(() => Directory.GetDirectories(data, "quarantined-*").Length == 1, "the old database of us", Stop);
