@@ -39,11 +39,7 @@ public static class QuicksilverProcess
     /// Runs until a signal or a failure. Settings come from <c>--config FILE</c> (JSON), the environment (<c>Quicksilver__Role</c>)
     /// and the command line (<c>--Quicksilver:Role=hub</c>), later ones over earlier ones, read once. Returns the exit code.
     /// </summary>
-    public static Task<int> RunAsync(string[] args, TextWriter output, TextWriter errors) =>
-        RunAsync(args, output, errors, ownsProcess: false);
-
-    /// <param name="ownsProcess">True if no code of an application runs beside the node.</param>
-    internal static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter errors, bool ownsProcess)
+    public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter errors)
     {
         if (args is ["--help" or "-h" or "-?", ..])
         {
@@ -75,12 +71,6 @@ public static class QuicksilverProcess
             locate = key => file?.Locate(key, configuration);
             var settings = SettingsReader.Read(configuration, environment);
             LogSettings.Check(configuration);
-
-            // A membership store and a collector are the only servers outside of the cluster that a node connects to.
-            if (ownsProcess && settings.Nodes is [{ Certificate: { } certificate, Membership: null }] && !Telemetry.IsExported)
-            {
-                SystemAuthorities.Skip(certificate);
-            }
 
             if (settings.IsDevelopment)
             {

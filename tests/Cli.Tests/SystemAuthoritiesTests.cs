@@ -5,8 +5,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Cli.Tests;
 
 /// <summary>
-/// Goal: <c>qs</c> and a node load the authorities of the system only if they may need them. Method: real processes, whose
-/// <c>SSL_CERT_FILE</c> is watched for reads.
+/// Goal: a node trusts the authorities of the system, and <c>qs</c> loads them only if it may need them. Method: real processes with
+/// their own <c>SSL_CERT_FILE</c>.
 /// </summary>
 public sealed class SystemAuthoritiesTests : IDisposable
 {
@@ -49,26 +49,40 @@ public sealed class SystemAuthoritiesTests : IDisposable
         Assert.True(await GetAsync(ExitCodes.Usage));
     }
 
-    [Theory(Explicit = true)]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Node_reads_them_only_if_it_has_a_collector(bool hasCollector)
+    [Fact]
+    public async Task Secured_node_accepts_tokens_of_an_issuer_that_only_the_system_trusts()
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only on Linux does .NET read the authorities from files.");
+        await using var issuer = new TestIssuer();
+        await issuer.StartAsync();
         var authority = CertificateAuthority.Create(_directory.Path, "prod", TimeProvider.System);
-        authority.IssueNode("hub-0", "hub", [], CertificateAuthority.DefaultLife).Dispose();
+        authority.IssueNode("hub-0", "hub", ["127.0.0.1"], CertificateAuthority.DefaultLife).Dispose();
+        authority.IssueApplication("admin", CertificateAuthority.DefaultLife).Dispose();
+        var (gateway, http) = (Ports.Free(), Ports.Free());
         string[] settings =
         [
             "Role=hub", "NodeId=hub-0", $"DataDirectory={_directory.Sub("data")}", $"Hub:Members=hub-0=127.0.0.1:{Ports.Free()}",
-            $"Security:Certificate={_directory.Sub("hub-0.pem")}", $"Ports:Gateway={Ports.Free()}",
-            $"Ports:Silo={Ports.Free()}", $"Ports:Http={Ports.Free()}",
+            $"Security:Certificate={_directory.Sub("hub-0.pem")}", $"Ports:Gateway={gateway}",
+            $"Ports:Silo={Ports.Free()}", $"Ports:Http={http}",
         ];
-        Assert.Equal(hasCollector, await AreReadAsync(async environment =>
+        await using var node = ChildProcess.Start(
+            "Quicksilver.Silo", "Quicksilver.Orleans.Silo", settings.Select(setting => $"--Quicksilver:{setting}"),
+            new Dictionary<string, string> { ["SSL_CERT_FILE"] = issuer.AuthorityFile });
+        await node.WaitForOutputAsync("is ready", Stop);
+
+        string[] admin = ["--gateway", $"127.0.0.1:{gateway}", "--certificate", _directory.Sub("admin.pem")];
+        await QsAsync($"access issuer add company {issuer.Url} --audience {TestIssuer.Audience}", admin);
+        await QsAsync("access trust job --issuer company --claim sub=job", admin);
+        await File.WriteAllTextAsync(_directory.Sub("token"), issuer.Sign("job"), Stop);
+        await QsAsync(
+            "keyspace list",
+            ["--gateway", $"127.0.0.1:{http}", "--token-file", _directory.Sub("token"), "--authorities", _directory.Sub("ca.pem")]);
+
+        static async Task QsAsync(string line, string[] identity)
         {
-            environment["OTEL_EXPORTER_OTLP_METRICS_ENDPOINT"] = hasCollector ? $"https://127.0.0.1:{Ports.Free()}" : "";
-            await using var node = ChildProcess.Start(
-                "Quicksilver.Silo", "Quicksilver.Orleans.Silo", settings.Select(setting => $"--Quicksilver:{setting}"), environment);
-            await node.WaitForOutputAsync("is ready", Stop);
-        }));
+            var run = await QsRun.StartAsync([.. line.Split(' '), .. identity, "--timeout", "60"]);
+            Assert.True(run.ExitCode == 0, run.Errors);
+        }
     }
 
     private async Task<bool> AreReadAsync(Func<Dictionary<string, string>, Task> run)

@@ -23,9 +23,6 @@ internal static partial class Telemetry
     private static readonly OtlpSignal s_metrics = new("METRICS", Environment.GetEnvironmentVariable);
     private static readonly OtlpSignal s_traces = new("TRACES", Environment.GetEnvironmentVariable);
 
-    /// <summary>True if anything is sent to a collector.</summary>
-    public static bool IsExported => s_metrics.IsOn || NeedsRequestTraces;
-
     /// <summary>True if spans or log records are exported, which continue the trace that an HTTP request names.</summary>
     public static bool NeedsRequestTraces => s_traces.IsOn || s_logs.IsOn;
 

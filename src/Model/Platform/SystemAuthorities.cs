@@ -8,8 +8,8 @@ internal static class SystemAuthorities
 {
     /// <summary>
     /// Keeps this process and its children from loading them, for good. Only for a process that runs no code of an application
-    /// and makes TLS connections only within its cluster. Call it before any work is started on other threads: <c>setenv</c> is
-    /// not thread-safe.
+    /// and makes TLS connections only within its cluster: never for a node, which can get an issuer at any time. Call it before any
+    /// work is started on other threads: <c>setenv</c> is not thread-safe.
     /// </summary>
     /// <param name="own">The certificate of the process, if it has one.</param>
     public static void Skip(CertificateFiles? own)
