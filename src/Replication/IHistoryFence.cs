@@ -18,8 +18,9 @@ internal interface IHistoryFence
 
     void Hear(ClusterUuid cluster, HistoryId history, string source, string gateway);
 
-    /// <summary>Learns of the dismissed restores, then of the upstream's history.</summary>
-    void HearFromUpstream(OpenPullAnswer answer);
+    /// <summary>Learns of the dismissed restores, then of the source's history. False if that history is not believed.</summary>
+    /// <param name="neighbour">The source, if it is not a configured upstream.</param>
+    bool HearFromSource(OpenPullAnswer answer, NodeId? neighbour);
 
     LogPosition Tell(StoreProgress progress);
 }
@@ -40,10 +41,16 @@ internal sealed class StoreFence(NodeStore store) : IHistoryFence
     public void Hear(ClusterUuid cluster, HistoryId history, string source, string gateway) =>
         store.Fence.Hear(cluster, history, source, gateway);
 
-    public void HearFromUpstream(OpenPullAnswer answer)
+    public bool HearFromSource(OpenPullAnswer answer, NodeId? neighbour)
     {
         store.Fence.HearDismissed(answer.Cluster, answer.Dismissed);
+        if (neighbour is { } node)
+        {
+            return store.Fence.HearFromNeighbour(answer.Cluster, answer.Source.History, node, !answer.IsRestoreUnconfirmed);
+        }
+
         store.Fence.HearFromUpstream(answer.Cluster, answer.Source.History, !answer.IsRestoreUnconfirmed);
+        return true;
     }
 
     public LogPosition Tell(StoreProgress progress) => store.Fence.Tell(progress);

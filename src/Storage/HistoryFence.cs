@@ -21,6 +21,7 @@ internal sealed class HistoryFence(string directory, Func<StoreProgress> own)
 
     private readonly Lock _gate = new();
     private volatile KnownRestores _known = KnownRestores.Nothing(default);
+    private HistoryId _vouched;
 
     /// <summary>Is raised after the fence has learned something.</summary>
     public event Action? Changed;
@@ -84,6 +85,50 @@ internal sealed class HistoryFence(string directory, Func<StoreProgress> own)
         if (!history.IsNone && history != HistoryId.Original && history != own().Position.History)
         {
             Learn(cluster, known => WithHeard(known, new(history, "its upstream", null), isConfirmed));
+        }
+    }
+
+    /// <summary>
+    /// For an answer of another node of the region that is not a configured upstream. Returns <see cref="IsBelievable"/>: if that is false,
+    /// the restore stops writes, and nothing may be taken from that node.
+    /// </summary>
+    /// <param name="isConfirmed">False if the neighbour has only heard of that history.</param>
+    public bool HearFromNeighbour(ClusterUuid cluster, HistoryId history, NodeId neighbour, bool isConfirmed = true)
+    {
+        if (!IsBelievable(cluster, history))
+        {
+            Hear(cluster, history, $"node {neighbour}");
+            return false;
+        }
+
+        HearFromUpstream(cluster, history, isConfirmed);
+        return true;
+    }
+
+    /// <summary>
+    /// False for a restore that no configured upstream is known to have. Invariant: a neighbour alone never replaces this node's data,
+    /// because it may have been pointed at a test of a backup.
+    /// </summary>
+    public bool IsBelievable(ClusterUuid cluster, HistoryId history)
+    {
+        // Other checks reject another cluster, and name it.
+        if (!history.IsRestored || (own() is { Cluster.IsNone: false } data && (data.Cluster != cluster || data.Position.History == history)))
+        {
+            return true;
+        }
+
+        lock (_gate)
+        {
+            return history == _vouched || (_known.IsConfirmed && history == _known.Heard?.History);
+        }
+    }
+
+    /// <summary>A configured upstream has this history, so neighbours that have it are believed. It is not stored.</summary>
+    public void Vouch(HistoryId history)
+    {
+        lock (_gate)
+        {
+            _vouched = history.IsRestored ? history : _vouched;
         }
     }
 

@@ -16,7 +16,7 @@ namespace Quicksilver.Hosting;
 internal sealed class RegionRelays(
     NodeSettings settings, NodeStore store, PeerDirectory directory, IPeerLinks links, RosterExchange exchange, TimeProvider time) : IFirstCopy
 {
-    /// <summary>Between two questions to a neighbour while it has no data, or this node no upstream.</summary>
+    /// <summary>Between two questions to a neighbour while it has no data, or this node no upstream or an unconfirmed restore.</summary>
     private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Otherwise: its keyspaces can change, or it can stop.</summary>
@@ -88,6 +88,20 @@ internal sealed class RegionRelays(
         !status.Cluster.IsNone && (cluster.IsNone || status.Cluster == cluster) && Covers(status, wanted)
         && status.GetCondition() is not (NodeCondition.Stopped or NodeCondition.Corrupted or NodeCondition.StorageFailed);
 
+    /// <summary>True if a neighbour has the history of one of these upstreams, because it replicates from that one now.</summary>
+    /// <param name="isUninformed">
+    /// This node has no data, and no upstream has answered. The same setting is then enough, or a region that is cut off could not grow.
+    /// </param>
+    internal static bool SpeaksFor(IEnumerable<string> upstreams, NodeStatus status, bool isUninformed)
+    {
+        string[] theirs = isUninformed ? status.Upstreams
+            : status.GetCondition() == NodeCondition.Pulling && status.Steering?.Source is { } linked ? [linked]
+            : [];
+        return upstreams.Select(Canonical).Intersect(theirs.Select(Canonical)).Any();
+
+        static string Canonical(string gateway) => GatewayAddress.Parse(gateway).ToString();
+    }
+
     /// <summary>True if a neighbour may get a first copy that this node can use.</summary>
     /// <param name="status">Null if it has not answered yet.</param>
     internal static bool IsWorthWaitingFor(NodeStatus? status, Subscription wanted) =>
@@ -110,10 +124,11 @@ internal sealed class RegionRelays(
             _heard.TryRemove(node, out _);
         }
 
+        var isSettled = hasUpstream && store.Fence.Unconfirmed is null;
         foreach (var node in linked.Where(node => !_asking.ContainsKey(node)))
         {
             var isDue = HeardOf(node) is not { } heard
-                || time.GetElapsedTime(heard.At) >= (hasUpstream && !heard.Status.Cluster.IsNone ? Rarely : Soon);
+                || time.GetElapsedTime(heard.At) >= (isSettled && !heard.Status.Cluster.IsNone ? Rarely : Soon);
             if (isDue && links.Current(node) is { } peer)
             {
                 _asking[node] = AskAsync(peer, stop);
@@ -126,6 +141,12 @@ internal sealed class RegionRelays(
         try
         {
             var status = await peer.Service.Describe().WaitOrAbandonAsync(Patience, time, stop);
+            var isUninformed = store.Progress.Cluster.IsNone && exchange.UpstreamCluster.IsNone;
+            if (SpeaksFor(settings.Upstreams, status, isUninformed))
+            {
+                store.Fence.Vouch(status.Position.History);
+            }
+
             _heard[peer.Node] = new(status, time.GetTimestamp(), peer.Lost);
         }
         catch (Exception e) when (e is not OutOfMemoryException)

@@ -62,9 +62,10 @@ internal sealed class RosterExchange(NodeRoster roster, NodeStore store, TimePro
         {
             for (var attempt = 0; attempt < MaxIntroductions && upstream.HasRoster(); attempt++)
             {
-                var cluster = (await upstream.Node.PingAsync().AsTask().WaitOrAbandonAsync(CallTimeout, time, stop)).Cluster;
-                if (!cluster.IsNone)
+                var context = await upstream.Node.PingAsync().AsTask().WaitOrAbandonAsync(CallTimeout, time, stop);
+                if (context.Cluster is { IsNone: false } cluster)
                 {
+                    store.Fence.Vouch(context.Position.History);
                     _upstreamCluster = new(cluster);
                     await ExchangeAsync(upstream.Grains, cluster, roster.Entries, stop);
                     return;

@@ -78,6 +78,9 @@ internal sealed partial class AccessFollower(
         }
     }
 
+    /// <summary>False for the rows of a neighbour that follows a restore which no upstream has confirmed.</summary>
+    public Func<AccessVersion, bool> Believes { get; init; } = static _ => true;
+
     /// <summary>As <see cref="FollowAsync"/> for an older upstream, which tells only whether it has any new revision.</summary>
     internal async Task ScanAsync(INodeCalls source, CancellationToken cancellation)
     {
@@ -94,6 +97,12 @@ internal sealed partial class AccessFollower(
     internal async Task FollowAsync(IAccessGrain source, CancellationToken cancellation)
     {
         var version = await AnswerAsync(source.Wait(_seen), cancellation).ConfigureAwait(false);
+        if (!Believes(version))
+        {
+            // It is offered again at the next call, when an upstream may have confirmed it.
+            return;
+        }
+
         if (IsNews(version))
         {
             await Task.Delay(Pace, time, cancellation).ConfigureAwait(false);
@@ -112,7 +121,7 @@ internal sealed partial class AccessFollower(
 
     private void Offer(AccessCopy copy)
     {
-        if (IsNews(copy.Version))
+        if (Believes(copy.Version) && IsNews(copy.Version))
         {
             _file.Set(copy);
         }

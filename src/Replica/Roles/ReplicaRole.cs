@@ -47,7 +47,7 @@ internal sealed class ReplicaRole : INodeRole
             Time = time, Steering = _steering, IgnoresRings = settings.IgnoresRings,
         };
         _router = new(node, _link);
-        _access = new(store, () => _link.Session, _clock, time, loggers.CreateLogger<AccessFollower>());
+        _access = new(store, () => _link.Session, _clock, time, loggers.CreateLogger<AccessFollower>()) { Believes = _link.Believes };
         if (neighbours.Region is { } region)
         {
             var sources = new RegionValueSources(region, _router, _link.OnBehind, settings.Patience, time);

@@ -59,7 +59,7 @@ internal sealed class RegionRouter(NodeContext node, UpstreamLink upstream) : IF
             }
 
             var answer = await call(session.Grains, bound.Token).AsTask().WaitAsync(bound.Token).ConfigureAwait(false);
-            return upstream.History.HearRead(answer) ? answer : null;
+            return upstream.History.HearRead(session, answer) ? answer : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

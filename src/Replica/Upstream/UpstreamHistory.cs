@@ -10,7 +10,8 @@ namespace Quicksilver.Hosting;
 /// Keeps the writes and forwarded reads of a region away from a hub that was replaced by a restore, and learns of a restore from their answers. Safe for
 /// concurrent use.
 /// </summary>
-internal sealed class UpstreamHistory(HistoryFence fence, TimeProvider time)
+/// <param name="isNeighbour">True for a gateway that is not a configured upstream.</param>
+internal sealed class UpstreamHistory(HistoryFence fence, Func<string, bool> isNeighbour, TimeProvider time)
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
@@ -30,7 +31,7 @@ internal sealed class UpstreamHistory(HistoryFence fence, TimeProvider time)
 
         if (_members.TryGetValue(session, out var known))
         {
-            return Hear(known.Value);
+            return Hear(session, known.Value);
         }
 
         try
@@ -41,7 +42,7 @@ internal sealed class UpstreamHistory(HistoryFence fence, TimeProvider time)
                 _members.AddOrUpdate(session, new(context));
             }
 
-            return Hear(context);
+            return Hear(session, context);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -49,12 +50,28 @@ internal sealed class UpstreamHistory(HistoryFence fence, TimeProvider time)
         }
     }
 
-    /// <summary>Learns from an answer of an upstream. False if it is of a replaced history.</summary>
-    public bool Hear(AnswerContext context)
+    /// <summary>Learns from an answer of a source. False if it is of a replaced history, or of one that is not believed.</summary>
+    public bool Hear(LinkSession session, AnswerContext context) =>
+        Learn(session, context.Cluster, context.Position.History) && !fence.Excludes(context.Cluster, context.Position.History);
+
+    /// <summary>Learns the history of a source. Returns <see cref="Believes"/>.</summary>
+    public bool Learn(LinkSession session, ClusterUuid cluster, HistoryId history)
     {
-        fence.HearFromUpstream(context.Cluster, context.Position.History);
-        return !fence.Excludes(context.Cluster, context.Position.History);
+        if (IsNeighbour(session))
+        {
+            return fence.HearFromNeighbour(cluster, history, session.Hello.Node);
+        }
+
+        fence.HearFromUpstream(cluster, history);
+        return true;
     }
+
+    /// <summary>False for a neighbour and a restore that no upstream has confirmed.</summary>
+    public bool Believes(LinkSession session, ClusterUuid cluster, HistoryId history) =>
+        !IsNeighbour(session) || fence.IsBelievable(cluster, history);
+
+    /// <summary>Writes also go to the leader that an upstream has named, whose gateway need not be configured.</summary>
+    private bool IsNeighbour(LinkSession session) => session.Hello.Role != NodeRole.Hub && isNeighbour(session.Gateway);
 
     /// <summary>
     /// As <see cref="MayUseAsync"/>, for a read. Until a restore is confirmed, the hub from before it still answers reads.
@@ -62,10 +79,12 @@ internal sealed class UpstreamHistory(HistoryFence fence, TimeProvider time)
     public ValueTask<bool> MayReadAsync(LinkSession session) => fence.Unconfirmed is null ? MayUseAsync(session) : new(true);
 
     /// <summary>As <see cref="Hear"/>, for the answer to a forwarded read.</summary>
-    public bool HearRead(object answer)
+    public bool HearRead(LinkSession session, object answer)
     {
         var context = ContextOf(answer);
-        return Hear(context) || (fence.Unconfirmed is not null && !fence.IsDismissed(context.Position.History));
+        var history = context.Position.History;
+        return Learn(session, context.Cluster, history)
+            && (!fence.Excludes(context.Cluster, history) || (fence.Unconfirmed is not null && !fence.IsDismissed(history)));
     }
 
     private static AnswerContext ContextOf(object answer) => answer switch

@@ -36,7 +36,6 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
         _upstreams = [.. options.Gateways.Select(gateway => GatewayAddress.Parse(gateway).ToString())];
         _firstCopy = neighbours.FirstCopy;
         _cluster = () => store.Progress.Cluster;
-        History = new(store.Fence, time);
         _retryPeriod = options.RetryPeriod;
         _time = time;
         _logger = loggers.CreateLogger<UpstreamLink>();
@@ -51,7 +50,7 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
     private sealed record SessionMerger(LinkSession Session, HistoryId History, CommitMerger Merger);
 
     /// <summary>Which upstreams are of the newest history.</summary>
-    public UpstreamHistory History { get; }
+    public UpstreamHistory History => _policy.History;
 
     /// <summary>The session, or null while the link is down.</summary>
     public LinkSession? Session => _link.Current;
@@ -92,16 +91,23 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
 
     private async Task<CommitManyAnswer> SendAsync(LinkSession session, CommitManyRequest request)
     {
-        if (!await History.MayUseAsync(session).ConfigureAwait(false))
+        if (!History.Believes(session, request.Cluster, request.History) || !await History.MayUseAsync(session).ConfigureAwait(false))
         {
             return new(ReplacedHub.Refusal.Repeat(CommandBatch.ReadCount(request.Commands)), default);
         }
 
         var answer = await session.Grains.GetGrain<ICommitGrain>(0).CommitMany(request).AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false);
-        answer = History.Hear(answer.Context) ? answer : ReplacedHub.Revoke(answer);
+        answer = History.Hear(session, answer.Context) ? answer : ReplacedHub.Revoke(answer);
         _writes.Learn(session, answer);
-        return answer;
+
+        // A session that moved to the history of a stray neighbour could not read here any more.
+        var isBelieved = History.Believes(session, answer.Context.Cluster, answer.Context.Position.History);
+        return isBelieved ? answer : answer with { Context = default };
     }
+
+    /// <summary>Whether access rows of the linked source count.</summary>
+    public bool Believes(AccessVersion offered) =>
+        Session is { } session && History.Believes(session, offered.Cluster, offered.Position.History);
 
     /// <inheritdoc cref="UpstreamPolicy.OnBehind"/>
     public void OnBehind() => _policy.OnBehind();

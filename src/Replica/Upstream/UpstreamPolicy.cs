@@ -16,8 +16,12 @@ internal sealed class UpstreamPolicy(
 
     private readonly Lock _gate = new();
     private readonly UpstreamChooser _chooser = new(self, choice, isNeighbour);
+    private readonly HistoryFence _fence = fence;
     private TimeSpan _connectedAt;
     private LinkSession? _session;
+
+    /// <summary>Which sources are of the newest history.</summary>
+    public UpstreamHistory History { get; } = new(fence, isNeighbour ?? (static _ => false), time);
 
     /// <summary>True for the gateway of a node that pulls from this one.</summary>
     public Func<string, bool> IsDownstream { get; init; } = static _ => false;
@@ -95,7 +99,7 @@ internal sealed class UpstreamPolicy(
         try
         {
             seen = await Describe(session).WaitOrAbandonAsync(session).ConfigureAwait(false);
-            fence.HearDismissed(seen.Cluster, seen.Dismissed);
+            _fence.HearDismissed(seen.Cluster, seen.Dismissed);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -118,9 +122,8 @@ internal sealed class UpstreamPolicy(
         while (true)
         {
             var seen = await Describe(other).WaitOrAbandonAsync(DescribeTimeout, Time, stop).ConfigureAwait(false);
-            fence.HearDismissed(seen.Cluster, seen.Dismissed);
-            fence.HearFromUpstream(seen.Cluster, seen.Position.History);
-            if (fence.Excludes(seen.Cluster, seen.Position.History))
+            _fence.HearDismissed(seen.Cluster, seen.Dismissed);
+            if (!History.Learn(other, seen.Cluster, seen.Position.History) || _fence.Excludes(seen.Cluster, seen.Position.History))
             {
                 return false;
             }

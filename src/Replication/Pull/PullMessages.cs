@@ -28,6 +28,9 @@ public abstract record PullEvent
 
     public sealed record Opened(long Attempt, OpenPullAnswer Answer) : PullEvent;
 
+    /// <summary>In place of <see cref="Opened"/>: the source is a neighbour that names a restore which no upstream has confirmed.</summary>
+    internal sealed record Disbelieved(long Attempt) : PullEvent;
+
     /// <param name="At">When it arrived, by the driver's monotonic clock; handed back with the page.</param>
     public sealed record PageArrived(long Attempt, long Number, LogPage Page, long At = 0) : PullEvent;
 
@@ -69,7 +72,11 @@ public abstract record PullEvent
 public abstract record PullAction
 {
     /// <summary>Ask the source to open a session after this position.</summary>
-    public sealed record Open(long Attempt, ClusterUuid Cluster, LogPosition Position, ChainHash Chain, PageEncoding Accepts) : PullAction;
+    public sealed record Open(long Attempt, ClusterUuid Cluster, LogPosition Position, ChainHash Chain, PageEncoding Accepts) : PullAction
+    {
+        /// <summary>The source, if it is not a configured upstream.</summary>
+        internal NodeId? Neighbour { get; init; }
+    }
 
     /// <summary>Ask the source for its description; say Described or CallFailed.</summary>
     internal sealed record Describe(long Attempt) : PullAction;

@@ -168,6 +168,9 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
             case PullEvent.Opened opened when opened.Attempt == _attempt && State == PullState.Probing:
                 OnOpened(opened.Answer, effects);
                 break;
+            case PullEvent.Disbelieved stray when stray.Attempt == _attempt && State == PullState.Probing:
+                BackOff(PullProblem.SourceUnavailable, $"{_link.Node} reports a restore that no upstream has confirmed", effects);
+                break;
             case PullEvent.PageArrived arrived when arrived.Attempt == _attempt && State == PullState.Pulling:
                 _pull.Arrived[arrived.Number] = (arrived.Page, arrived.At);
                 TakePages(effects);
@@ -254,7 +257,10 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
         }
 
         effects.Add(new PullAction.Open(
-            _attempt, _own.Cluster, _own.Position, _own.Chain, _link.RoundTrip >= options.CompressFrom ? PageEncoding.Zstd : PageEncoding.None));
+            _attempt, _own.Cluster, _own.Position, _own.Chain, _link.RoundTrip >= options.CompressFrom ? PageEncoding.Zstd : PageEncoding.None)
+        {
+            Neighbour = _link.Standing.IsNeighbour ? _link.Node : null,
+        });
     }
 
     private void OnOpened(OpenPullAnswer answer, List<PullAction> effects)

@@ -145,7 +145,11 @@ internal sealed partial class Puller
     /// <summary>To be called as soon as the answer arrives. Returns its event.</summary>
     public PullEvent OnOpened(PullAction.Open open, OpenPullAnswer answer)
     {
-        _fence.HearFromUpstream(answer);
+        if (!_fence.HearFromSource(answer, open.Neighbour) && answer.Status is not (OpenPullStatus.Self or OpenPullStatus.Cycle))
+        {
+            return new PullEvent.Disbelieved(open.Attempt);
+        }
+
         if (answer.Status == OpenPullStatus.Open)
         {
             _clock.Hear(answer.LogTime, answer.Source.Revision, _time.GetTimestamp());

@@ -1,4 +1,5 @@
 using System.Net;
+using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Hosting;
@@ -84,6 +85,78 @@ public sealed class StrayReplicaTests : IDisposable
         Assert.All(cluster.Hubs, node => Assert.False(cluster[node].Fault.IsCompleted));
     }
 
+    [Fact]
+    public async Task A_relay_that_follows_a_mistaken_restore_does_not_take_its_neighbours_along()
+    {
+        await using var cluster = await StartBehindRelayAsync();
+        await StartRestoredAsync("test");
+        await RestartAsync("eu", settings => settings with { Upstreams = [cluster.Gateway("test")] });
+        await Eventually.TrueAsync(() => cluster["eu"].Status.Position == cluster["test"].Status.Position, "eu in sync with the test", Stop);
+        var history = cluster["test"].Status.Position.History;
+
+        // The hub can learn of the restore only from the neighbour, after that has turned its relay down.
+        await Eventually.TrueAsync(
+            () => cluster["hub"].Status.Condition == NodeCondition.Fenced || cluster["eu-1"].Status.Position.History == history,
+            "a neighbour that has met the relay", Stop);
+        Assert.Equal((HttpStatusCode.OK, "real"), await SendAsync("eu-1", HttpMethod.Get));
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await SendAsync("eu-1", HttpMethod.Put)).Status);
+        Assert.Equal((HttpStatusCode.OK, "old"), await SendAsync("test", HttpMethod.Get));
+
+        // A new node prefers the copy of a neighbour, and the relay is the first one.
+        cluster.Add("eu-2", like: "eu-1");
+        await cluster.StartAsync("eu-2", Stop);
+        await Eventually.TrueAsync(
+            () => cluster["eu-2"].Status is var status && (status.State.Contains("eu reports", StringComparison.Ordinal) || !status.Cluster.IsNone),
+            "a new node that has met the relay", Stop, found: () => cluster["eu-2"].Status.State);
+        Assert.NotEqual(history, cluster["eu-2"].Status.Position.History);
+
+        await cluster.StopAsync("test");
+        var dismissed = await cluster.QsAsync("hub", "hub", "dismiss-restore", history.ToString());
+        Assert.True(dismissed.ExitCode == 0, dismissed.Errors);
+        await Eventually.TrueAsync(async () => (await SendAsync("eu-1", HttpMethod.Put)).Status == HttpStatusCode.OK, "a write", Stop);
+        await Task.WhenAll(cluster.LevelAsync("eu-1", Stop), cluster.LevelAsync("eu-2", Stop));
+        Assert.Equal(0, cluster["eu-1"].Status.FullCopies);
+    }
+
+    [Fact]
+    public async Task A_node_that_can_use_only_its_relay_follows_a_real_restore()
+    {
+        await using var cluster = await StartBehindRelayAsync();
+        var steering = cluster["eu-1"].Services.GetRequiredService<NodeContext>().Steering!;
+        Assert.Null(steering.Pin(cluster.Gateway("eu"), TimeSpan.FromHours(1), "test"));
+
+        Assert.Equal(0, (await QsRun.StartAsync("restore", Backup, _directory.Sub("new"))).ExitCode);
+        await RestartAsync("hub", settings => settings with { DataDirectory = _directory.Sub("new") });
+
+        await cluster.LevelAsync("eu-1", Stop);
+        Assert.Equal((HttpStatusCode.OK, "old"), await SendAsync("eu-1", HttpMethod.Get));
+    }
+
+    /// <summary>A hub, the relay eu and eu-1 behind it. The price is "old" in the backup, and "real" on the nodes.</summary>
+    private async Task<LiveCluster> StartBehindRelayAsync()
+    {
+        var soon = TimeSpan.FromMilliseconds(500);
+        _cluster = LiveCluster.Create(hubs: 1, proxied: false, settings => settings with
+        {
+            Sources = new() { AvoidFor = soon, LookPeriod = soon, FirstReturnAfter = soon, ReturnAfter = soon },
+        });
+        _cluster.Add("eu-1", like: "eu");
+        await _cluster.StartAsync("hub", Stop);
+        await using var client = _cluster.Connect("hub");
+        await client.Catalog.CreateAsync("shop", cancellation: Stop);
+        await client.Keyspace("shop").PutAsync("price", "old", cancellation: Stop);
+        Assert.Equal(0, (await _cluster.QsAsync("hub", "backup", Backup)).ExitCode);
+        await client.Keyspace("shop").PutAsync("price", "real", cancellation: Stop);
+        foreach (var node in new[] { "eu", "eu-1" })
+        {
+            await _cluster.StartAsync(node, Stop);
+            await _cluster.LevelAsync(node, Stop);
+        }
+
+        await Eventually.TrueAsync(() => _cluster["eu-1"].Status.Path is [{ Value: "eu" }, ..], "eu-1 behind its relay", Stop);
+        return _cluster;
+    }
+
     [Fact(Explicit = true)]
     public async Task A_fenced_member_joins_the_restored_hub_when_it_reaches_it()
     {
@@ -159,6 +232,14 @@ public sealed class StrayReplicaTests : IDisposable
     /// <summary>Restores the backup on a hub of one, and lets us follow that hub with an empty directory.</summary>
     private async Task FollowRestoreAsync(string hub, params string[] options)
     {
+        await StartRestoredAsync(hub, options);
+        await RestartAsync(
+            "us", settings => settings with { DataDirectory = _directory.Sub($"us-{hub}"), Upstreams = [_cluster.Gateway(hub)] });
+        await Eventually.TrueAsync(() => _cluster["us"].Status.Position == _cluster[hub].Status.Position, $"us in sync with {hub}", Stop);
+    }
+
+    private async Task StartRestoredAsync(string hub, params string[] options)
+    {
         Assert.Equal(0, (await QsRun.StartAsync(["restore", Backup, _directory.Sub(hub), .. options])).ExitCode);
         _cluster.Add(hub, like: _cluster.Hubs[0]);
         _cluster.Change(hub, settings => settings with
@@ -167,9 +248,6 @@ public sealed class StrayReplicaTests : IDisposable
             Membership = options.Length > 0 ? Store : null,
         });
         await _cluster.StartAsync(hub, Stop);
-        await RestartAsync(
-            "us", settings => settings with { DataDirectory = _directory.Sub($"us-{hub}"), Upstreams = [_cluster.Gateway(hub)] });
-        await Eventually.TrueAsync(() => _cluster["us"].Status.Position == _cluster[hub].Status.Position, $"us in sync with {hub}", Stop);
     }
 
     private async Task RestartAsync(string node, Func<NodeSettings, NodeSettings> change)

@@ -71,6 +71,9 @@ internal enum Node
     Owner,
     Edge,
     CacheOnly,
+
+    /// <summary>A full replica that pulls from the first node of its region, which is <see cref="Full"/>.</summary>
+    BehindRelay,
 }
 
 /// <summary>In the order in which the cluster goes through them. <see cref="States"/> enters and leaves each.</summary>

@@ -63,8 +63,9 @@ internal static class Rules
         (Node.Hub, _) => ["leading", "following"],
         (_, State.Paused) => ["paused"],
 
-        // The nodes of a sharded region replicate from each other while the hub is unreachable.
-        (Node.Owner or Node.Edge, State.CutOff or State.OwnerDown) => ["disconnected", "retrying", "connecting", "pulling"],
+        // The nodes of a region replicate from each other while the hub is unreachable.
+        (Node.Owner or Node.Edge or Node.Full or Node.BehindRelay, State.CutOff or State.OwnerDown) =>
+            ["disconnected", "retrying", "connecting", "pulling"],
         (_, State.Empty or State.CutOff) => ["disconnected", "retrying"],
         _ => ["pulling"],
     };

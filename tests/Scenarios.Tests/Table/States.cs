@@ -74,7 +74,9 @@ internal sealed class States(TableCluster cluster)
                 async () =>
                 {
                     await cluster.Admin.Keyspace(Rows.Data).PutAsync("tick", $"{state} {tick++}", cancellation: Stop);
-                    return TableCluster.Replicas.All(node => cluster[node].Status.LagRevisions > 1);
+
+                    // A node behind a relay that has stopped too knows of no lag.
+                    return TableCluster.Replicas.All(node => node == Node.BehindRelay || cluster[node].Status.LagRevisions > 1);
                 },
                 "replicas that lag", Stop);
             await overwrite();

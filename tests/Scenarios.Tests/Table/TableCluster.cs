@@ -42,7 +42,7 @@ internal sealed class TableCluster : IAsyncDisposable
             Live.Change(NameOf(node), settings => Prepare(settings, RegionOf(node)) with
             {
                 // Owner and edge both pull from the hub, so that each enters a state by itself.
-                Upstreams = [settings.Upstreams[0]], Relays = 2,
+                Upstreams = [settings.Upstreams[0]], Relays = node is Node.Owner or Node.Edge ? 2 : 1,
                 Keyspaces = node == Node.Partial ? ShardedCluster.Patterns("held*", Staging.Keyspace, "quicksilver.*") : Subscription.All,
             });
         }
@@ -75,9 +75,9 @@ internal sealed class TableCluster : IAsyncDisposable
 
     public NodeHost this[Node node] => Live[NameOf(node)];
 
-    public static string NameOf(Node node) => node == Node.Hub ? "hub-0" : $"{node.ToString().ToLowerInvariant()}-0";
+    public static string NameOf(Node node) => node == Node.BehindRelay ? "full-1" : $"{node.ToString().ToLowerInvariant()}-0";
 
-    public static string RegionOf(Node node) => node is Node.Owner or Node.Edge ? "sharded" : node.ToString().ToLowerInvariant();
+    public static string RegionOf(Node node) => node is Node.Owner or Node.Edge ? "sharded" : NameOf(node).Split('-')[0];
 
     public string PathOf(string file) => _directory.Sub(file);
 
@@ -157,6 +157,8 @@ internal sealed class TableCluster : IAsyncDisposable
                 found: () => $"{this[node].Status.State}, {this[node].Status.Shards}");
         }
 
+        await Eventually.TrueAsync(
+            () => this[Node.BehindRelay].Status.Path is [var first, ..] && first.Value == NameOf(Node.Full), "a node behind its relay", Stop);
         var links = this[Node.Edge].Services.GetRequiredService<IPeerLinks>();
         await Eventually.TrueAsync(() => links.Current(NodeId.Parse(NameOf(Node.Owner))) is not null, "the link of the edge to its owner", Stop);
     }

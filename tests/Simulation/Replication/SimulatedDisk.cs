@@ -29,9 +29,7 @@ internal sealed class SimulatedDisk(World world, SimulatedNode node) : IPulledSt
     {
     }
 
-    public void HearFromUpstream(OpenPullAnswer answer)
-    {
-    }
+    public bool HearFromSource(OpenPullAnswer answer, NodeId? neighbour) => true;
 
     public LogPosition Tell(StoreProgress progress) => progress.Position;
 
