@@ -73,6 +73,9 @@ public sealed class ReleasedBuild : IDisposable
     /// <summary>Whether it has the packages for settings and flags, and OFREP.</summary>
     public static bool HasFlags(string name) => HasShards(name);
 
+    /// <summary>Whether it has a second hub, with an issuer, a running rollout and a held one, and <c>staged-backup</c> of that.</summary>
+    public static bool HasRollouts(string name) => string.CompareOrdinal(name, "04") > 0;
+
     /// <summary>
     /// A file that belongs to its data if it <see cref="HasFeatures"/>: <c>checkout.key</c>, <c>large.bin</c> or <c>backup</c>.
     /// </summary>
@@ -97,9 +100,14 @@ public sealed class ReleasedBuild : IDisposable
     /// Copies the data of its development cluster. The hub of one has its Raft address in there, which wins over what is configured; it gets
     /// a free one, because on this machine another run may have that of the data.
     /// </summary>
-    public void CopyData(string to)
+    public void CopyData(string to) => CopyNodes(Sub("data"), to);
+
+    /// <summary>As <see cref="CopyData"/>, for the second hub of a build that <see cref="HasRollouts"/>.</summary>
+    public void CopyStagedData(string to) => CopyNodes(Feature("staged"), to);
+
+    private static void CopyNodes(string from, string to)
     {
-        foreach (var node in Directory.GetDirectories(Sub("data")).Where(node => Path.GetFileName(node) is not ("exports" or "features")))
+        foreach (var node in Directory.GetDirectories(from).Where(node => Path.GetFileName(node) is not ("exports" or "features")))
         {
             FileTree.Copy(node, Path.Combine(to, Path.GetFileName(node)));
         }

@@ -64,7 +64,7 @@ public sealed class ReleasedFeatureTests
         await AssertCompleteAsync(build, cluster.Nodes);
     }
 
-    private static Task<ProcessCluster> StartAsync(Func<LocalCluster, Task> fill) => ProcessCluster.StartAsync(
+    internal static Task<ProcessCluster> StartAsync(Func<LocalCluster, Task> fill) => ProcessCluster.StartAsync(
         Stop, hubs: 1, regions: [], prepare: nodes =>
         {
             nodes.Secure(Hub);

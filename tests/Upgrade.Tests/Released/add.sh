@@ -10,9 +10,9 @@ port=${2:-23000}
 previous=$(ls -d [0-9]*/ | tail -n 1)
 name=$(printf '%02d-%s' $((10#${previous%%-*} + 1)) "$commit")
 work=$(mktemp -d)
-node=
+node='' issuer=''
 cleanup() {
-    [ -z "$node" ] || kill -KILL "$node" 2>/dev/null || true
+    kill -KILL $node $issuer 2>/dev/null || true
     git worktree remove --force "$work/source" 2>/dev/null || true
     rm -rf "$work"
 }
@@ -114,9 +114,41 @@ for _ in $(seq 60); do
     sleep 1
 done
 qs verify --json >"$work/verified-hub" || [ -s "$work/verified-hub" ]
+
+# A running rollout writes its state, so these are in a hub of their own, whose hash is not compared. ReleasedRolloutTests knows the names.
+for keyspace in running held; do
+    qs keyspace create "$keyspace"
+    qs put "$keyspace" price old
+    qs rollout set "$keyspace" --ring hub --ring '*' --bake 24h --quiet 1s --timed
+    qs put "$keyspace.next" price new
+    for _ in $(seq 60); do
+        [ "$(qs get "$keyspace" price)" = new ] && break
+        sleep 1
+    done
+done
+qs rollout abort held
+
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=issuer -addext subjectAltName=IP:127.0.0.1 -days 36500 \
+    -keyout "$features/issuer.key" -out "$work/issuer.pem" 2>/dev/null
+modulus=$(openssl rsa -in "$features/issuer.key" -noout -modulus | cut -d= -f2 | basenc --base16 -d | basenc --base64url -w 0 | tr -d =)
+echo "{\"keys\":[{\"kty\":\"RSA\",\"kid\":\"1\",\"e\":\"AQAB\",\"n\":\"$modulus\"}]}" >"$work/keys"
+(cd "$work" && exec openssl s_server -quiet -WWW -accept "127.0.0.1:$((port + 45))" -cert issuer.pem -key "$features/issuer.key") &
+issuer=$!
+qs access issuer add company https://issuer.example --audience quicksilver --ca "$work/issuer.pem" \
+    --keys-url "https://127.0.0.1:$((port + 45))/keys"
+qs access trust job --issuer company --claim sub=job
+qs access grant job --read running --read held
+for _ in $(seq 60); do
+    [ -s "$work/alone/issuers/company" ] && break
+    sleep 1
+done
+[ -s "$work/alone/issuers/company" ]
+qs backup "$features/staged-backup"
 kill -TERM "$node"
 wait "$node"
 node=
+mkdir "$features/staged"
+mv "$work/alone" "$features/staged/hub-0"
 
 mkdir "$here/$name"
 cd "$here/$name"
@@ -124,6 +156,7 @@ tar --sort=name --owner=0 --group=0 --numeric-owner -czf build.tar.gz -C "$work/
 tar --sort=name --owner=0 --group=0 --numeric-owner -czf data.tar.gz -C "$work/data" $(ls "$work/data")
 manifests=$work/source/infra/kubernetes
 tar --sort=name --owner=0 --group=0 --numeric-owner -czf kubernetes.tar.gz -C "$manifests" $(ls "$manifests")
+tar --sort=name --owner=0 --group=0 --numeric-owner --dereference -czf chart.tar.gz -C "$work/source/infra/chart" .
 head -n 1 "$work/verified" >verified.json
 head -n 1 "$work/verified-hub" >verified-hub.json
 cat "$work"/build/*.deps.json | grep -B 1 '"type": "package"' | grep -oE '[A-Za-z][^"/ ]*/[0-9][^"]*' | sort -u >packages.txt
