@@ -42,7 +42,10 @@ public sealed class TestIssuer : IAsyncDisposable
     public static X509Certificate2 NewCertificate()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var (request, names) = (new CertificateRequest("CN=issuer", key, HashAlgorithmName.SHA256), new SubjectAlternativeNameBuilder());
+
+        // A store of authorities finds them by their names.
+        var request = new CertificateRequest($"CN=issuer {RandomNumberGenerator.GetHexString(8)}", key, HashAlgorithmName.SHA256);
+        var names = new SubjectAlternativeNameBuilder();
         names.AddIpAddress(IPAddress.Loopback);
         names.AddDnsName("localhost");
         request.CertificateExtensions.Add(names.Build());

@@ -8,7 +8,7 @@ namespace Quicksilver.Dashboard.Tests;
 /// <summary>The browser that tests share; each has pages with cookies of their own.</summary>
 public sealed class Browser : IAsyncDisposable
 {
-    private readonly Lazy<Task<IBrowser>> _chromium = new(LaunchAsync);
+    private readonly Lazy<Task<IBrowser>> _chromium = new(Chromium.LaunchAsync);
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -30,41 +30,6 @@ public sealed class Browser : IAsyncDisposable
 
     internal async Task<BrowserPage> VisitAsync(Uri address, params int[] allowed) =>
         await BrowserPage.OpenAsync(await _chromium.Value, address, Stop, allowed: [401, .. allowed]);
-
-    /// <summary>Debian's browser without the parts for a window, which costs a fraction of the whole one. No browser is downloaded.</summary>
-    private static async Task<IBrowser> LaunchAsync()
-    {
-        var options = new LaunchOptions
-        {
-            ExecutablePath = Needs.Program("chromium-headless-shell", "chromium-headless-shell"),
-
-            // That of a test's issuer.
-            AcceptInsecureCerts = true,
-            HeadlessMode = HeadlessMode.Shell,
-            Timeout = (int)Eventually.Deadline.TotalMilliseconds,
-            Args =
-            [
-                "--disable-gpu",
-
-                // The order in which a date is typed.
-                "--lang=en-US",
-
-                // What it would do by itself on the network.
-                "--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic",
-
-                // As root it does not start with its sandbox.
-                .. Environment.IsPrivilegedProcess ? (string[])["--no-sandbox"] : [],
-            ],
-        };
-        try
-        {
-            return await Puppeteer.LaunchAsync(options);
-        }
-        catch (ProcessException e) when (e.ToString().Contains("No usable sandbox", StringComparison.Ordinal))
-        {
-            throw Needs.Skip($"a sandbox for Chromium: user namespaces, or {Needs.Package("chromium-sandbox")}");
-        }
-    }
 
     public async ValueTask DisposeAsync()
     {

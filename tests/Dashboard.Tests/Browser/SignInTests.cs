@@ -1,4 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Quicksilver.Policies;
 using Quicksilver.Testing;
@@ -58,7 +57,7 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
     {
         await using var site = await StartSiteAsync("company", cluster.Live.Gateway("hub"));
         var (root, port, pem) = (new Uri(site.Entry, "/"), Ports.Free(), cluster.PathOf("provider.pem"));
-        await using var provider = await StartProviderAsync(port, pem, new Uri(root, "/signin/callback"));
+        await using var provider = await OpenIdProvider.StartAsync(port, pem, new Uri(root, "/signin/callback"), Stop);
         await QsAsync(
             $"access issuer add company https://localhost:{port} --audience dashboard --ca {pem} --name-claim name",
             "access trust auditors --issuer company --claim roles=audit", "access grant auditors --access");
@@ -105,7 +104,7 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         await using var nginx = await NginxProxy.StartAsync(
             "docs/dashboard.md", directory, root.Port,
             manual => manual.Replace("127.0.0.1:8090", site.Entry.Authority, StringComparison.Ordinal), Stop);
-        await using var provider = await StartProviderAsync(port, pem, new Uri(root, "/signin/callback"));
+        await using var provider = await OpenIdProvider.StartAsync(port, pem, new Uri(root, "/signin/callback"), Stop);
         await QsAsync(
             "keyspace create proxied", "put proxied a/b old",
             $"access issuer add behind https://localhost:{port} --audience dashboard --ca {pem} --name-claim name");
@@ -267,7 +266,7 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
     {
         await using var site = await StartSiteAsync("busy", cluster.Live.Gateway("hub"));
         var (root, port, pem) = (new Uri(site.Entry, "/"), Ports.Free(), cluster.PathOf("busy.pem"));
-        await using var provider = await StartProviderAsync(port, pem, new Uri(root, "/signin/callback"));
+        await using var provider = await OpenIdProvider.StartAsync(port, pem, new Uri(root, "/signin/callback"), Stop);
         await QsAsync(
             "keyspace create crowded", $"access issuer add busy https://localhost:{port} --audience dashboard --ca {pem}",
             "access trust single --issuer busy --claim roles=single", "access grant single --read crowded --max-calls 1",
@@ -300,14 +299,5 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         var trust = TrustPolicy.Empty.With("issuer/idp"u8, Encoding.ASCII.GetBytes(cluster.Issuer.Row))
             .With(Encoding.ASCII.GetBytes($"trust/{name}"), Encoding.ASCII.GetBytes($"idp sub={name}"));
         return new(name, [.. trust.Match("idp", TokenClaims.Read(cluster.Issuer.Sign(name))!)], DateTimeOffset.MaxValue);
-    }
-
-    private async Task<ChildProcess> StartProviderAsync(int port, string pem, Uri redirect)
-    {
-        using var certificate = TestIssuer.NewCertificate();
-        await File.WriteAllTextAsync(pem, certificate.ExportCertificatePem(), Stop);
-        var key = cluster.Save(certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
-        var script = Repository.PathOf("tests", "Dashboard.Tests", "Browser", "provider.mjs");
-        return await NpmPackage.ServeAsync("oidc-provider", "9.13.3", script, [$"{port}", pem, key, redirect.AbsoluteUri], Stop);
     }
 }

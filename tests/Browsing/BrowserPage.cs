@@ -1,14 +1,13 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using PuppeteerSharp;
-using Quicksilver.Testing;
 
-namespace Quicksilver.Dashboard.Tests;
+namespace Quicksilver.Testing;
 
 /// <summary>
 /// A page as a user has it: he sees text, clicks what has a name, and types. <see cref="EndAsync"/> asks for what no page may do.
 /// </summary>
-internal sealed class BrowserPage
+public sealed class BrowserPage
 {
     /// <summary>Runs before the page. A control is found by the name that a screen reader says.</summary>
     private const string Helpers = """

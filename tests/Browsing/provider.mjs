@@ -1,4 +1,4 @@
-// An OpenID provider for SignInTests: node provider.mjs PORT CERTIFICATE KEY REDIRECT-URI. Whoever types NAME:ROLE,... is that user.
+// An OpenID provider for tests: node provider.mjs PORT CERTIFICATE KEY REDIRECT-URI. Whoever types NAME:ROLE,... is that user.
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import Provider from 'oidc-provider';
