@@ -24,20 +24,25 @@ internal static class TrustCommands
             var name = AccessCommands.Check(parsed.GetRequiredValue(principal));
             var rule = RuleOf(parsed.GetRequiredValue(issuer), parsed.GetRequiredValue(claims));
             Warn(run, rule);
-            var isNew = false;
+            var (isNew, url) = (false, "");
             var result = await TrustRows.ChangeAsync(run, policy =>
             {
-                if (!policy.Trust.Issuers.ContainsKey(rule.Issuer))
+                if (!policy.Trust.Issuers.TryGetValue(rule.Issuer, out var known))
                 {
                     throw new FormatException($"There is no issuer '{rule.Issuer}'. Add it with qs access issuer add.");
                 }
 
                 // Rules that an earlier version has left behind were those of another principal of this name.
-                isNew = policy.FindRule(name) is null;
+                (isNew, url) = (policy.FindRule(name) is null, known.Url);
                 return isNew
                     ? [new(AccessRows.PrincipalPrefix + name, ""), TrustRows.RulesOf(name, [rule])]
                     : [TrustRows.RulesOf(name, policy.Trust.RulesOf(name).Append(rule).DistinctBy(one => one.ToString()))];
             });
+            foreach (var warning in GitHubRules.WarningsOf(url, rule))
+            {
+                run.Warn(warning);
+            }
+
             var rights = isNew ? $" (new, without rights: see 'qs access grant {name}')" : "";
             return run.Report(result!.Value, $"added a trust rule to {name}{rights}");
         });
