@@ -112,7 +112,9 @@ public static class QuicksilverResourceExtensions
 
     private static async Task SeedAsync(QuicksilverResource hub, CancellationToken cancellation)
     {
-        using var node = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new(hub.HttpEndpoint.Url) };
+        var address = new Uri(hub.HttpEndpoint.Url);
+        using var node = new NodeHttp { Proxy = ProxyUse.Never }.Open(address, FixedToken.None);
+        (node.BaseAddress, node.Timeout) = (address, TimeSpan.FromSeconds(100));
         while (hub.Pending.TryPeek(out var seed))
         {
             await seed.WriteAsync(node, cancellation);

@@ -85,7 +85,7 @@ internal sealed class Invocation : IAsyncDisposable
     public HubAdministrator HubAdministrator => new(Gateways, Time, NullLoggerFactory.Instance) { Certificate = Certificate };
 
     /// <summary>Null unless <see cref="IsOfPrincipal"/>. Owned by the caller.</summary>
-    public TokenSource? OpenTokens() => TokenSource.Open(ClientOptions(), Time, NullLoggerFactory.Instance);
+    public TokenSource? OpenTokens() => ClientTokens.Open(ClientOptions(), Time, NullLoggerFactory.Instance);
 
     private QuicksilverClientOptions ClientOptions()
     {

@@ -162,7 +162,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     private static GatewayLink StartLink(Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
     {
         links = GatewayLink.Checked(links, time, loggers);
-        IGatewayDialer dialer = TokenSource.Open(options, time, loggers) is { } tokens
+        IGatewayDialer dialer = ClientTokens.Open(options, time, loggers) is { } tokens
             ? new ApiDialer(links, tokens, time, loggers)
             : new GatewayDialer(links, time, loggers);
 

@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Text.RegularExpressions;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Architecture.Tests;
@@ -8,9 +9,10 @@ namespace Quicksilver.Architecture.Tests;
 /// </summary>
 public sealed class ArrowTests
 {
-    /// <summary>Project -> the projects it may use. Everything else is an arrow that points the wrong way.</summary>
+    /// <summary>Project -> the projects it may use beside Common. Everything else is an arrow that points the wrong way.</summary>
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
+        ["Common"] = [],
         ["Configuration"] = [],
         ["Flags"] = [],
         ["FeatureManagement"] = ["Configuration", "Flags"],
@@ -53,8 +55,23 @@ public sealed class ArrowTests
             .Select(reference => reference.Name!)
             .Where(name => name.StartsWith("Quicksilver.Orleans.", StringComparison.Ordinal))
             .Select(name => name["Quicksilver.Orleans.".Length..]);
-        Assert.Empty(referred.Except(Arrows[project]));
+        Assert.Empty(referred.Except([.. Arrows[project], "Common"]));
     }
+
+    [Fact]
+    public void Common_has_no_public_type_and_needs_no_package()
+    {
+        Assert.Empty(Load("Common").GetExportedTypes());
+        Assert.All(Load("Common").GetReferencedAssemblies(), reference => Assert.Matches(@"^(System|Microsoft\.Win32)\.", reference.Name));
+    }
+
+    /// <summary>A handler decides on trust and proxies. One is for nodes, and the other for outside issuers.</summary>
+    [Fact]
+    public void Only_two_files_make_http_handlers() => Assert.Equal(
+        ["IssuerClient.cs", "NodeHttp.cs"],
+        Directory.EnumerateFiles(Repository.PathOf("src"), "*.cs", SearchOption.AllDirectories)
+            .Where(file => Regex.IsMatch(File.ReadAllText(file), @"SocketsHttpHandler|HttpClientHandler|new HttpClient(\(\)|\s)"))
+            .Select(file => Path.GetFileName(file)).Order());
 
     [Theory]
     [MemberData(nameof(Projects))]

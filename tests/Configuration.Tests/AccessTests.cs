@@ -57,7 +57,7 @@ public sealed class AccessTests(SecuredNode node) : IClassFixture<SecuredNode>
 
         Model.CertificateAuthority.Create(node.PathOf("other"), "prod", TimeProvider.System);
         using var wary = new App($"{connection};Authority={node.PathOf("other/ca.pem")}", "fixed", options => (options.Optional, options.StartTimeout) = (true, TimeSpan.Zero));
-        await wary.IsAsync(HealthStatus.Degraded, "another authority");
+        await wary.IsAsync(HealthStatus.Degraded, "not from this cluster's authority");
         Assert.DoesNotContain("qss_", wary.Log);
     }
 }

@@ -15,7 +15,7 @@ public sealed partial class InstallTests(Installation installation)
     private static readonly string[] Libraries =
     [
         "Api", "Aspire", "Client", "Configuration", "Contracts", "Dashboard", "FeatureManagement", "Flags", "Grains", "Hosting", "Model", "Policies", "Replica", "Replication",
-        "Sequencing", "Storage", "Testing",
+        "Sequencing", "Storage", "Testing", "Common",
     ];
 
     private const string Raft = "DotNext.Net.Cluster";
@@ -54,7 +54,7 @@ public sealed partial class InstallTests(Installation installation)
             var isSibling = dependencies.ToLookup(dependency => dependency.Id.StartsWith("Quicksilver", StringComparison.Ordinal));
 
             // Siblings use each other's internals, so only those of one version work together.
-            Assert.True(library is "Model" or "Aspire" or "Configuration" or "Flags" || isSibling[true].Any(), $"{name} needs no sibling");
+            Assert.True(library is "Common" or "Flags" || isSibling[true].Any(), $"{name} needs no sibling");
             Assert.All(
                 isSibling[true],
                 dependency => Assert.True(

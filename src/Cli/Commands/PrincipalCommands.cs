@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Net;
-using System.Net.Security;
 using System.Text;
 using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
@@ -77,18 +76,8 @@ internal static class PrincipalCommands
     {
         using var credentials = run.OpenTokens()
             ?? throw new ArgumentException("This needs --credentials or a token. A certificate of the cluster has all rights.");
-        using var http = new HttpClient(new SocketsHttpHandler
-        {
-            AllowAutoRedirect = false,
-            SslOptions = new()
-            {
-                RemoteCertificateValidationCallback = (stream, certificate, chain, errors) =>
-                    credentials.Trusts(certificate, chain, errors, ((SslStream)stream).TargetHostName),
-            },
-        });
-        (http.Timeout, http.MaxResponseContentBufferSize) = (run.Deadline, MaxAnswerBytes);
         var answers = await Task.WhenAll(
-            run.Gateways.Select(gateway => AskAsync(http, credentials, new($"{credentials.Scheme}://{gateway}{path}"), run.Cancellation)));
+            run.Gateways.Select(gateway => AskAsync(run, credentials, new($"{credentials.Scheme}://{gateway}{path}"))));
         foreach (var (gateway, (_, problem)) in run.Gateways.Zip(answers))
         {
             if (problem is not null)
@@ -100,14 +89,14 @@ internal static class PrincipalCommands
         return Array.ConvertAll(answers, answer => answer.Body);
     }
 
-    private static async Task<(JsonElement? Body, string? Problem)> AskAsync(
-        HttpClient http, TokenSource credentials, Uri address, CancellationToken cancellation)
+    private static async Task<(JsonElement? Body, string? Problem)> AskAsync(Invocation run, TokenSource credentials, Uri address)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, address);
-        await credentials.AuthorizeAsync(request, cancellation);
+        var cancellation = run.Cancellation;
+        using var http = ClientTokens.Http.Open(address, credentials);
+        (http.Timeout, http.MaxResponseContentBufferSize) = (run.Deadline, MaxAnswerBytes);
         try
         {
-            using var response = await http.SendAsync(request, cancellation);
+            using var response = await http.GetAsync(address, cancellation);
             var body = JsonSerializer.Deserialize<JsonElement>(await response.Content.ReadAsByteArrayAsync(cancellation));
             if (body.ValueKind != JsonValueKind.Object)
             {
@@ -120,7 +109,7 @@ internal static class PrincipalCommands
         }
         catch (HttpRequestException e) when (e.GetBaseException() is UntrustedNodeException untrusted)
         {
-            return (null, $"is not trusted: {untrusted.Message}");
+            return (null, $"is not trusted: {untrusted.Problem}");
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {

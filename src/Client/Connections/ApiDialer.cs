@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Security;
 using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -40,18 +39,13 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     /// <param name="accepted">Is completed when the gateway has accepted a connection.</param>
     private HttpClient NewPool(string gateway, bool followsRedirects = true, TaskCompletionSource? accepted = null)
     {
-        var handler = new SocketsHttpHandler
+        var http = ClientTokens.Http with { FollowsRedirects = followsRedirects };
+        return http.Open(AddressOf(gateway), _credentials, handler =>
         {
-            EnableMultipleHttp2Connections = true, ConnectTimeout = _options.ProbeTimeout, KeepAlivePingDelay = PingAfter, KeepAlivePingTimeout = PingTimeout,
-            AllowAutoRedirect = followsRedirects,
-            ConnectCallback = accepted is null ? null : (context, stop) => ConnectAsync(context.DnsEndPoint, accepted, stop),
-            SslOptions = new()
-            {
-                RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                    _credentials.Trusts(certificate, chain, errors, GatewayAddress.Parse(gateway).Host),
-            },
-        };
-        return new(new TokenHandler(this) { InnerHandler = handler });
+            (handler.EnableMultipleHttp2Connections, handler.ConnectTimeout) = (true, _options.ProbeTimeout);
+            (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = (PingAfter, PingTimeout);
+            handler.ConnectCallback = accepted is null ? null : (context, stop) => ConnectAsync(context.DnsEndPoint, accepted, stop);
+        });
     }
 
     private static async ValueTask<Stream> ConnectAsync(EndPoint address, TaskCompletionSource accepted, CancellationToken stop)
@@ -69,15 +63,6 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
 
         accepted.TrySetResult();
         return new NetworkStream(socket, ownsSocket: true);
-    }
-
-    private sealed class TokenHandler(ApiDialer dialer) : DelegatingHandler
-    {
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            await dialer._credentials.AuthorizeAsync(request, cancellationToken).ConfigureAwait(false);
-            return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-        }
     }
 
     private Uri AddressOf(string gateway) => new($"{_credentials.Scheme}://{gateway}");
@@ -136,7 +121,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         }
         catch (RpcException e) when (e.Status.DebugException?.GetBaseException() is UntrustedNodeException untrusted)
         {
-            return new(ProbeResult.Refused, null, $"is not trusted: {untrusted.Message}");
+            return new(ProbeResult.Refused, null, $"is not trusted: {untrusted.Problem}");
         }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {

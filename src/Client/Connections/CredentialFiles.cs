@@ -1,4 +1,3 @@
-using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
@@ -66,15 +65,7 @@ internal sealed partial class CredentialFiles : TokenSource
     }
 
     /// <inheritdoc/>
-    public override ValueTask AuthorizeAsync(HttpRequestMessage request, CancellationToken cancellation)
-    {
-        request.Headers.Authorization = new("Bearer", Token);
-        return default;
-    }
-
-    /// <inheritdoc/>
-    public override bool Trusts(X509Certificate? shown, X509Chain? sent, SslPolicyErrors errors, string host) =>
-        PeerCertificate.IsOfNode(shown, sent, Authorities, _time.GetUtcNow(), host);
+    public override NodeTrust Trust => new(Authorities, _time);
 
     private void Reload()
     {

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -14,6 +13,9 @@ internal sealed class Credentials : IDisposable
 {
     /// <summary>How long a token is good. A node takes none that is good for longer.</summary>
     public static readonly TimeSpan TokenLife = TimeSpan.FromMinutes(15);
+
+    /// <summary>Starts a static secret, which people mistake for credentials.</summary>
+    public const string SecretPrefix = "qss_";
 
     private readonly ECDsa _key;
 
@@ -31,14 +33,17 @@ internal sealed class Credentials : IDisposable
     /// <summary>The public half, as a policy has it.</summary>
     public string PublicKey => Convert.ToBase64String(_key.ExportSubjectPublicKeyInfo());
 
-    public static Credentials Create(string principal, ClusterUuid cluster, X509Certificate2Collection authorities) =>
-        new(principal, cluster.ToString(), ECDsa.Create(ECCurve.NamedCurves.nistP256), authorities);
+    public static Credentials WithNewKey(string principal, string cluster, X509Certificate2Collection authorities) =>
+        new(principal, cluster, ECDsa.Create(ECCurve.NamedCurves.nistP256), authorities);
 
     /// <summary>Reads a file. Throws as <see cref="TextFile.Parse"/>.</summary>
     public static Credentials Read(string file) => TextFile.Parse(file, isStrict: false, Parse);
 
     /// <summary>Reads what <see cref="ToString"/> writes. Throws <see cref="FormatException"/>.</summary>
-    public static Credentials Parse(string text)
+    public static Credentials Parse(string text) => Parse(text, skipsCutBlocks: false);
+
+    /// <param name="skipsCutBlocks">As for <see cref="Pem.ReadCertificates(string, bool)"/>.</param>
+    public static Credentials Parse(string text, bool skipsCutBlocks)
     {
         string? principal = null, cluster = null;
         foreach (var line in text.Split('\n', StringSplitOptions.TrimEntries))
@@ -49,12 +54,13 @@ internal sealed class Credentials : IDisposable
 
         if (!Names.IsValid(principal) || string.IsNullOrEmpty(cluster))
         {
-            throw new FormatException(StaticSecret.IsMeant(text)
-                ? "it has a static secret, which is for the header Authorization. qs access key makes credentials."
+            throw new FormatException(text.StartsWith(SecretPrefix, StringComparison.Ordinal)
+                ? "it has a static secret, which is for the header Authorization or the part Secret of a connection string. "
+                    + "qs access key makes credentials."
                 : "it is not a file of credentials, because it lacks the lines 'principal: NAME' and 'cluster: UUID'. qs access add makes one.");
         }
 
-        var authorities = Pem.ReadCertificates(text);
+        var authorities = Pem.ReadCertificates(text, skipsCutBlocks);
         var key = Pem.ReadKey(text);
         if (key is ECDsa ecdsa)
         {
@@ -80,9 +86,13 @@ internal sealed class Credentials : IDisposable
             json.WriteEndObject();
         }
 
-        var signed = $"{Base64Url.EncodeToString("""{"alg":"ES256","typ":"JWT"}"""u8)}.{Base64Url.EncodeToString(payload.WrittenSpan)}";
-        return $"{signed}.{Base64Url.EncodeToString(_key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}";
+        var signed = $"{Base64Url("""{"alg":"ES256","typ":"JWT"}"""u8)}.{Base64Url(payload.WrittenSpan)}";
+        return $"{signed}.{Base64Url(_key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}";
     }
+
+    /// <summary>.NET 8 has no class for this.</summary>
+    private static string Base64Url(ReadOnlySpan<byte> bytes) =>
+        Convert.ToBase64String(bytes).TrimEnd('=').Replace('+', '-').Replace('/', '_');
 
     /// <summary>The file: text before the key, which readers of PEM pass over.</summary>
     public override string ToString() => $"principal: {Principal}\ncluster: {Cluster}\nkey: {KeyId.Of(PublicKey)}\n{_key.ExportPkcs8PrivateKeyPem()}\n{string.Concat(Authorities.Select(authority => authority.ExportCertificatePem() + "\n"))}";

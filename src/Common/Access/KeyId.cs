@@ -16,7 +16,8 @@ internal static class KeyId
     public static string Of(X509Certificate2 certificate) => Of(Convert.ToBase64String(certificate.PublicKey.ExportSubjectPublicKeyInfo()));
 
     /// <param name="publicKey">As a policy has it.</param>
-    public static string Of(string publicKey) => Convert.ToHexStringLower(SHA256.HashData(Encoding.Latin1.GetBytes(publicKey)).AsSpan(0, SizeBytes));
+    public static string Of(string publicKey) =>
+        Convert.ToHexString(SHA256.HashData(Encoding.Latin1.GetBytes(publicKey)).AsSpan(0, SizeBytes)).ToLowerInvariant();
 
     public static bool IsValid(string text) => text.Length == 2 * SizeBytes && text.All(char.IsAsciiHexDigitLower);
 }

@@ -5,7 +5,7 @@ namespace Quicksilver.Model;
 
 /// <summary>
 /// The token of an outside issuer, from a file or a callback. It is asked for again regularly, and sooner if it ends soon. If that
-/// fails, the last one stays in use until it expires. Safe for concurrent use. The configuration package compiles this file too.
+/// fails, the last one stays in use until it expires. Safe for concurrent use.
 /// </summary>
 internal sealed class RenewedToken(Func<CancellationToken, ValueTask<string>> source, TimeProvider time)
 {

@@ -52,5 +52,8 @@ internal static class ChainProblems
     }
 }
 
-/// <summary>A client with credentials does not trust the certificate of a server.</summary>
-internal sealed class UntrustedNodeException(string problem) : AuthenticationException(problem);
+/// <summary>A client of the HTTP port does not trust the certificate of a server.</summary>
+internal sealed class UntrustedNodeException(string problem) : AuthenticationException($"The server is not trusted: {problem}.")
+{
+    public string Problem { get; } = problem;
+}

@@ -15,14 +15,23 @@ internal static partial class Pem
     private const string EcOid = "1.2.840.10045.2.1";
 
     /// <summary>The certificates, in order; maybe none.</summary>
-    public static X509Certificate2Collection ReadCertificates(string text)
+    public static X509Certificate2Collection ReadCertificates(string text) => ReadCertificates(text, skipsCutBlocks: false);
+
+    /// <param name="skipsCutBlocks">Reads as the runtime does, and throws its <see cref="CryptographicException"/>.</param>
+    public static X509Certificate2Collection ReadCertificates(string text, bool skipsCutBlocks)
     {
         var found = new X509Certificate2Collection();
+        if (skipsCutBlocks)
+        {
+            found.ImportFromPem(text);
+            return found;
+        }
+
         foreach (var (_, line, bytes) in Blocks(text, label => label == "CERTIFICATE"))
         {
             try
             {
-                found.Add(X509CertificateLoader.LoadCertificate(bytes));
+                found.Add(X509Certificate2.CreateFromPem(PemEncoding.WriteString("CERTIFICATE", bytes)));
             }
             catch (CryptographicException e)
             {
@@ -34,8 +43,10 @@ internal static partial class Pem
     }
 
     /// <summary>The certificates, one at least.</summary>
-    public static X509Certificate2Collection RequireCertificates(string text) =>
-        ReadCertificates(text) is { Count: > 0 } found ? found : throw Missing("certificate", text);
+    public static X509Certificate2Collection RequireCertificates(string text) => RequireCertificates(text, skipsCutBlocks: false);
+
+    public static X509Certificate2Collection RequireCertificates(string text, bool skipsCutBlocks) =>
+        ReadCertificates(text, skipsCutBlocks) is { Count: > 0 } found ? found : throw Missing("certificate", text);
 
     /// <summary>The one private key: <see cref="ECDsa"/> or <see cref="RSA"/>.</summary>
     public static AsymmetricAlgorithm ReadKey(string text)

@@ -41,12 +41,9 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
         using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, uri) { Content = body };
         if (plan.Token is { } token)
         {
-            request.Headers.Authorization = new("Bearer", await token.GetAsync(stop).ConfigureAwait(false));
+            // Before the request: the token that it then carries lasts at least as long.
+            await token.GetAsync(stop).ConfigureAwait(false);
             TokenLife = token.Expires - plan.Time.GetUtcNow();
-            if (plan.Connection.Principal is { } principal)
-            {
-                request.Headers.Add(Model.RenewedToken.PrincipalHeader, principal);
-            }
         }
 
         var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop).ConfigureAwait(false);

@@ -10,7 +10,7 @@ namespace Quicksilver.Model;
 /// </summary>
 internal static class StaticSecret
 {
-    private const string Prefix = "qss_";
+    private const string Prefix = Credentials.SecretPrefix;
 
     /// <summary>No public key begins so.</summary>
     private const string KeyPrefix = "secret+/";

@@ -117,51 +117,6 @@ internal sealed class PeerCertificate
         }
     }
 
-    /// <summary>
-    /// True if a server has shown a valid certificate of one of the authorities that names a node, at whatever address. Otherwise it throws
-    /// <see cref="UntrustedNodeException"/>, the only way in which the reason gets from a handshake to its caller.
-    /// </summary>
-    /// <param name="host">If set, a proxy is accepted too: a server certificate of the authorities for this host name or address.</param>
-    public static bool IsOfNode(
-        X509Certificate? shown, X509Chain? sent, X509Certificate2Collection authorities, DateTimeOffset now, string? host = null)
-    {
-        using var chain = ChainOf(sent?.ChainPolicy.ExtraStore ?? [], authorities, now);
-        var problem = shown is not X509Certificate2 certificate ? "no certificate was sent"
-            : !chain.Build(certificate) ? ChainProblems.Of(chain, now)
-            : PeerName.Of(certificate) switch
-            {
-                null when host is null => ChainProblems.NoName,
-                null when IsOfServer(certificate, host) => null,
-                null => $"the certificate is neither that of a node nor a server certificate for {host}",
-                { IsNode: false } name => $"the certificate is for the application {name}, not for a node",
-                _ => null,
-            };
-        return problem is null ? true : throw new UntrustedNodeException(problem);
-    }
-
-    private static bool IsOfServer(X509Certificate2 certificate, string host)
-    {
-        const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
-        var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().FirstOrDefault();
-        return (usages is null || usages.EnhancedKeyUsages[ServerAuthentication] is not null)
-            && certificate.MatchesHostname(host, allowWildcards: true, allowCommonName: false);
-    }
-
-    private static X509Chain ChainOf(X509Certificate2Collection between, X509Certificate2Collection authorities, DateTimeOffset now)
-    {
-        var chain = new X509Chain
-        {
-            ChainPolicy =
-            {
-                TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true,
-                VerificationTime = now.LocalDateTime, VerificationTimeIgnored = false,
-            },
-        };
-        chain.ChainPolicy.CustomTrustStore.AddRange(authorities);
-        chain.ChainPolicy.ExtraStore.AddRange(between);
-        return chain;
-    }
-
     /// <summary>What is wrong with a certificate that another process shows, or null: it is of one of our authorities, not over, not revoked, and names somebody of this cluster.</summary>
     /// <param name="between">What it was sent with.</param>
     public string? ProblemOf(X509Certificate2? certificate, X509Certificate2Collection between, DateTimeOffset now) =>
@@ -170,7 +125,7 @@ internal sealed class PeerCertificate
     /// <summary>Why a connection with this certificate must not stay open, or null. It may have expired: a missed renewal stops no running cluster.</summary>
     public string? ProblemOfOpen(X509Certificate2 certificate, X509Certificate2Collection between, DateTimeOffset now)
     {
-        using var chain = ChainOf(between, _authorities, now);
+        using var chain = NodeTrust.ChainOf(between, _authorities, now);
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
         return chain.Build(certificate) ? RevocationOf(certificate) : ChainProblems.OtherAuthority;
     }
@@ -180,7 +135,7 @@ internal sealed class PeerCertificate
 
     private string? ProblemOfChain(X509Certificate2 certificate, X509Certificate2Collection between, DateTimeOffset now)
     {
-        using var chain = ChainOf(between, _authorities, now);
+        using var chain = NodeTrust.ChainOf(between, _authorities, now);
         if (!chain.Build(certificate))
         {
             return ChainProblems.Of(chain, now);

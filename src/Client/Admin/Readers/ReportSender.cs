@@ -9,15 +9,17 @@ namespace Quicksilver.Client;
 
 /// <summary>
 /// Reports for a reader that cannot do it itself, at the HTTP port of a node. Its methods throw <see cref="HttpRequestException"/>, which
-/// has a status if the node has answered.
+/// has a status if the node has answered. Not safe for concurrent use.
 /// </summary>
 internal sealed class ReportSender : IDisposable
 {
     private const int MaxAnswerBytes = 64 * 1024;
 
+    private static readonly NodeHttp s_http = ClientTokens.Http with { Proxy = ProxyUse.Never };
+
     private readonly TokenSource? _credentials;
     private readonly PeerTransport? _transport;
-    private readonly HttpClient _http;
+    private readonly Dictionary<Uri, HttpClient> _clients = [];
 
     /// <summary>Throws <see cref="ArgumentException"/> if the files cannot be used.</summary>
     /// <param name="credentials">Is disposed with this.</param>
@@ -25,18 +27,6 @@ internal sealed class ReportSender : IDisposable
     {
         _credentials = credentials;
         _transport = ClientCertificate.Load(certificate, time, NullLoggerFactory.Instance);
-        var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false, MaxResponseDrainSize = 0 };
-        if (_credentials is { } files)
-        {
-            handler.SslOptions.RemoteCertificateValidationCallback = (sender, presented, chain, errors) =>
-                files.Trusts(presented, chain, errors, ((System.Net.Security.SslStream)sender).TargetHostName);
-        }
-        else if (_transport is { } transport)
-        {
-            handler.SslOptions = transport.ForClient(static name => name.IsNode ? null : "it is not a node");
-        }
-
-        _http = new(handler) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
     /// <summary>True if the cluster has TLS, so that addresses must begin with <c>https</c>.</summary>
@@ -48,7 +38,7 @@ internal sealed class ReportSender : IDisposable
     {
         var query = prefix.Length == 0 ? "" : $"&prefix={Uri.EscapeDataString(prefix)}";
         using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(node, $"./v1/{keyspace}?watch{query}"));
-        return WatchCursor.TryParse(await SendAsync(request, "cursor", cancellation).ConfigureAwait(false), out var cursor)
+        return WatchCursor.TryParse(await SendAsync(node, request, "cursor", cancellation).ConfigureAwait(false), out var cursor)
             ? cursor
             : throw NotANode(HttpStatusCode.OK);
     }
@@ -64,25 +54,32 @@ internal sealed class ReportSender : IDisposable
         {
             Content = new StringContent(body.ToJsonString(), null, "application/json"),
         };
-        await SendAsync(request, "reload", cancellation).ConfigureAwait(false);
+        await SendAsync(node, request, "reload", cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Returns a field of the first line of the answer.</summary>
-    private async Task<string> SendAsync(HttpRequestMessage request, string field, CancellationToken cancellation)
+    private async Task<HttpResponseMessage> StartAsync(Uri node, HttpRequestMessage request, CancellationToken cancellation)
     {
+        if (!_clients.TryGetValue(node, out var http))
+        {
+            _clients[node] = http = _credentials is null && _transport is not null
+                ? s_http.Open(node, _transport.ForClient(static name => name.IsNode ? null : "it is not a node"))
+                : s_http.Open(node, _credentials ?? FixedToken.None);
+        }
+
         try
         {
-            if (_credentials is not null)
-            {
-                await _credentials.AuthorizeAsync(request, cancellation).ConfigureAwait(false);
-            }
+            return await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
         }
         catch (NoTokenException e)
         {
             throw new HttpRequestException(e.Message, e);
         }
+    }
 
-        using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation).ConfigureAwait(false);
+    /// <summary>Returns a field of the first line of the answer.</summary>
+    private async Task<string> SendAsync(Uri node, HttpRequestMessage request, string field, CancellationToken cancellation)
+    {
+        using var response = await StartAsync(node, request, cancellation).ConfigureAwait(false);
         try
         {
             var body = await response.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
@@ -114,7 +111,11 @@ internal sealed class ReportSender : IDisposable
 
     public void Dispose()
     {
-        _http.Dispose();
+        foreach (var http in _clients.Values)
+        {
+            http.Dispose();
+        }
+
         _credentials?.Dispose();
         _transport?.Dispose();
     }
