@@ -163,6 +163,7 @@ internal sealed class NodeEngines : IAsyncDisposable
         (_runtime.Role as HubRole)?.Observe(grains);
         if (_registration is { } table)
         {
+            table.ReportTo(Node.Store.Loops);
             _runtime.Meter.CreateObservableGauge(
                 "quicksilver.membership.reachable", () => table.AwayFor is null ? 1 : 0, description: "1 if the membership store answers.");
         }

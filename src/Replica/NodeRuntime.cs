@@ -30,6 +30,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
     {
         (_directory, _downstreams, Role) = (directory, downstreams, role);
         (Node, Store) = (role.Node, role.Node.Store);
+        Store.Loops.Logger = loggers.CreateLogger<BackgroundLoop>();
         _retainer = new(Store, () => downstreams?.FindHolds() ?? [], settings.Retention, time, loggers.CreateLogger<LogCompactor>());
         _scrubber = new(Store, settings.Scrub, (e, again) => role.OnCorrupted(e.Message, again), time, loggers.CreateLogger<Scrubber>());
         Monitor = new(role, downstreams, _scrubber, new(Store, () => _retainer.KeptBecause, time), notice, time);
@@ -108,6 +109,8 @@ internal sealed class NodeRuntime : IAsyncDisposable
         }
         finally
         {
+            Store.Loops.StopAll();
+
             // Whoever still has a View of the store may read it to the end.
             _downstreams?.Dispose();
             Store.Dispose();

@@ -120,10 +120,6 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         LargeValues.Start();
         Rollouts.Start();
         _ = ReportAsync(Sequencer.Loop);
-        _ = ReportAsync(_clocks.Loop);
-        _ = ReportAsync(Expiry.Loop);
-        _ = ReportAsync(LargeValues.Loop);
-        _ = ReportAsync(Rollouts.Loop);
         _ = Raft.Fault.ContinueWith(fault => _fault.TrySetResult(fault.Result), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
     }
 
@@ -141,7 +137,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         return new(_store, _applier, _options.RaftLog, Sequencer.OnApplied);
     }
 
-    /// <summary>A loop that ends by an exception is a fault of this member; nobody else would notice.</summary>
+    /// <summary>A driver that ends by an exception is a fault of this member; nobody else would notice.</summary>
     private async Task ReportAsync(Task loop)
     {
         await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -127,6 +127,8 @@ public sealed class NodeStore : IDisposable
 
     internal WritePace Pace { get; }
 
+    internal NodeLoops Loops { get; } = new();
+
     /// <summary>Which values this node keeps.</summary>
     internal ShardMaps Shards { get; }
 

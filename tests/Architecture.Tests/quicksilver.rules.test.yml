@@ -63,6 +63,7 @@ tests:
       - { alertname: QuicksilverValuesMismatched, eval_time: 1h }
       - { alertname: QuicksilverShardMoveUnfinished, eval_time: 1h }
       - { alertname: QuicksilverRolloutHeld, eval_time: 1h }
+      - { alertname: QuicksilverTaskFailing, eval_time: 1h }
       - { alertname: QuicksilverClockSkew, eval_time: 1h }
 
   # The hub has lost a member and its leader, after many elections. The region eu has every trouble; us has only little room above a high minimum.
@@ -223,6 +224,8 @@ tests:
       - { series: 'quicksilver_replication_paused{otel_scope_node="ap-0", otel_scope_region="ap"}', values: "1x61" }
       - { series: 'quicksilver_clock_skew_seconds{otel_scope_node="eu-0"}', values: "2x61" }
       - { series: 'quicksilver_clock_skew_seconds{otel_scope_node="us-0"}', values: "-60x61" }
+      - { series: 'quicksilver_task_failing{otel_scope_node="eu-0", task="scrub"}', values: "0x61" }
+      - { series: 'quicksilver_task_failing{otel_scope_node="eu-0", task="peers"}', values: "1x61" }
       - { series: 'quicksilver_rollouts_held{otel_scope_node="hub-0"}', values: "1x61" }
     alert_rule_test:
       - alertname: QuicksilverShardMoveUnfinished
@@ -233,6 +236,11 @@ tests:
         eval_time: 1h
         exp_alerts:
           - { exp_labels: { severity: warning }, exp_annotations: { summary: "A change of a staged keyspace was taken back." } }
+      - alertname: QuicksilverTaskFailing
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { severity: warning, otel_scope_node: eu-0, task: peers }
+            exp_annotations: { summary: "The background task peers of eu-0 keeps failing." }
       - alertname: QuicksilverClockSkew
         eval_time: 1h
         exp_alerts:

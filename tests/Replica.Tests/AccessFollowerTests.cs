@@ -191,7 +191,7 @@ public sealed class AccessFollowerTests : IDisposable
     {
         Remove();
         var obstacle = Directory.CreateDirectory(FilePath + ".partial");
-        await FollowAsync(_replica.Store, _hub.Store);
+        await Assert.ThrowsAsync<UnauthorizedAccessException>(() => FollowAsync(_replica.Store, _hub.Store));
         AssertRemoved(_replica.Store);
         Assert.False(File.Exists(FilePath));
 

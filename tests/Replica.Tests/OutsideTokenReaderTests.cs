@@ -102,7 +102,7 @@ public sealed class OutsideTokenReaderTests : IAsyncLifetime
 
         // The hourly refresh finds that its key is retired.
         _issuer.Rotate();
-        _ring.Start();
+        _ring.Start(new());
         _time.Advance(IssuerKeys.RefreshPeriod);
         await Eventually.TrueAsync(async () => (await AskAsync(token, "other")).Contains("not signed"), "the end of the old key", Stop);
         token = _issuer.Sign("web", seconds: 7_200);

@@ -116,6 +116,11 @@ groups:
         expr: max(quicksilver_rollouts_held) > 0
         labels: { severity: warning }
         annotations: { summary: "A change of a staged keyspace was taken back." }
+      - alert: QuicksilverTaskFailing
+        expr: quicksilver_task_failing == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "The background task {{ $labels.task }} of {{ $labels.otel_scope_node }} keeps failing." }
       - alert: QuicksilverClockSkew
         expr: abs(quicksilver_clock_skew_seconds) > 10
         for: 5m

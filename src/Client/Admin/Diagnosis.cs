@@ -40,6 +40,11 @@ internal static class Diagnosis
     /// <summary>What to do about a node of a region that does not respond, and owns no shards.</summary>
     public static string IfGone(string node) => $"If {node} is gone for good, run 'qs node retire {node}'.";
 
+    /// <summary>What is wrong with a node that has this loop, and the next step.</summary>
+    public static string Describe(FailingLoop loop) =>
+        $"the background task '{loop.Name}' has been failing for {ClockSkew.Duration(loop.For)} ({loop.Error}). "
+        + $"Until a retry works, {loop.Effect}. The node's log has the cause.";
+
     /// <summary>The cause in a message, without the stack trace and the dump of the call that Orleans puts behind it.</summary>
     public static string InShort(string message)
     {
@@ -218,6 +223,11 @@ internal static class Diagnosis
         if (node.Notice is { } notice)
         {
             yield return Say(2, $"{node.Node}: {notice}.", "quicksilvermembershipstoredown");
+        }
+
+        foreach (var loop in node.FailingLoops ?? [])
+        {
+            yield return Say(2, $"{node.Node}: {Describe(loop)}", "quicksilvertaskfailing");
         }
 
         if (node.Shards?.Problem is { } blocked)

@@ -120,6 +120,21 @@ internal static class NodeStatusJson
             json.WriteEndObject();
         }
 
+        if (node.FailingLoops is { } loops)
+        {
+            json.WriteStartArray("failingTasks");
+            foreach (var loop in loops)
+            {
+                json.WriteStartObject();
+                json.WriteString("task", loop.Name);
+                json.WriteNumber("seconds", Math.Round(loop.For.TotalSeconds));
+                json.WriteString("error", loop.Error);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+        }
+
         if (node.Scrub is { } scrub)
         {
             json.WriteStartObject("scrub");

@@ -203,6 +203,10 @@ public sealed record NodeStatus(
     /// <summary>Null from older nodes, and outside of a survey.</summary>
     [Id(95)]
     internal ReaderTableStatus? Readers { get; init; }
+
+    /// <summary>Null if no background loop keeps failing, and from older nodes.</summary>
+    [Id(110)]
+    internal FailingLoop[]? FailingLoops { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

@@ -3,6 +3,7 @@ using Orleans.Concurrency;
 using Orleans.Runtime;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
 
@@ -15,7 +16,7 @@ namespace Quicksilver.Grains;
 #pragma warning disable CS9113 // The released constructor has the manifests.
 public sealed class OverviewGrain(
     NodeContext node, INodeMonitor monitor, IReports reports, NodeSurvey survey, NodeDirectory nodes, INodeServiceClient services, IClusterManifestProvider manifests, TimeProvider time)
-    : Grain, IOverviewGrain
+    : Grain, IOverviewGrain, IDisposable
 #pragma warning restore CS9113
 {
     /// <summary>How long another node may take to send a report.</summary>
@@ -24,8 +25,8 @@ public sealed class OverviewGrain(
     /// <summary>How long the first node may take to answer before this one answers by itself.</summary>
     private static readonly TimeSpan PassTimeout = TimeSpan.FromSeconds(4);
 
+    private readonly BackgroundLoop _loop = new(LoopKind.Overview, OverviewBook.Soon, time);
     private OverviewBook? _book;
-    private IGrainTimer? _timer;
     private Task? _surveying;
 
     /// <summary>Which peers were expected and connected at the last survey.</summary>
@@ -40,9 +41,16 @@ public sealed class OverviewGrain(
     /// <inheritdoc/>
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        _timer = this.RegisterGrainTimer(StepAsync, new() { DueTime = TimeSpan.Zero, Period = OverviewBook.Soon, Interleave = true });
+        // On the grain's scheduler, where the steps interleave with its calls.
+        var turns = TaskScheduler.Current;
+        _loop.Start(
+            node.Store.Loops, TimeSpan.Zero,
+            stop => new(Task.Factory.StartNew(() => StepAsync(stop), stop, TaskCreationOptions.None, turns).Unwrap()));
         return Task.CompletedTask;
     }
+
+    /// <summary>Orleans calls it when the activation ends.</summary>
+    void IDisposable.Dispose() => _loop.Dispose();
 
     /// <inheritdoc/>
     public async ValueTask<Overview> Look()
@@ -78,7 +86,7 @@ public sealed class OverviewGrain(
         if (!wasWatched)
         {
             // It may have been put off for a minute.
-            _timer!.Change(TimeSpan.Zero, OverviewBook.Soon);
+            _loop.Wake();
         }
 
         // More than once if the survey that was under way was for an earlier book.
@@ -146,13 +154,13 @@ public sealed class OverviewGrain(
         return null;
     }
 
-    private async Task StepAsync(CancellationToken stop)
+    /// <summary>Returns the time until the next step.</summary>
+    private async Task<TimeSpan> StepAsync(CancellationToken stop)
     {
         if (FindEarlier(out var isCertain) is not null || !isCertain)
         {
             _book = null;
-            _timer!.Change(OverviewBook.Soon, OverviewBook.Soon);
-            return;
+            return OverviewBook.Soon;
         }
 
         var book = Book;
@@ -166,7 +174,7 @@ public sealed class OverviewGrain(
         }
         while (await ReportAsync(book) && !stop.IsCancellationRequested);
 
-        _timer!.Change(book.Pause, book.Pause);
+        return book.Pause;
     }
 
     private (NodeId Node, bool IsUp)[] Peers() => [.. nodes.Expected().Select(other => (other, nodes.Current(other, services) is not null))];

@@ -1,5 +1,6 @@
 using Orleans.Runtime;
 using Quicksilver.Contracts;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
 
@@ -14,42 +15,40 @@ public sealed class OverviewKeeper(IGrainFactory grains, TimeProvider time) : IL
 
     private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(5);
 
-    private readonly CancellationTokenSource _stop = new();
-    private Task _loop = Task.CompletedTask;
+    private readonly BackgroundLoop _loop = new(LoopKind.OverviewStart, AfterFailure, time);
+
+    internal NodeLoops? Loops { get; init; }
 
     /// <inheritdoc/>
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         nameof(OverviewKeeper), ServiceLifecycleStage.Active,
         _ =>
         {
-            _loop = RunAsync();
+            _loop.Start(Loops, TimeSpan.Zero, StepAsync);
             return Task.CompletedTask;
         },
-        async _ =>
-        {
-            await _stop.CancelAsync();
-            await _loop;
-        });
+        _ => _loop.DisposeAsync().AsTask());
 
-    private async Task RunAsync()
+    private async ValueTask<TimeSpan> StepAsync(CancellationToken stop)
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        while (!_stop.IsCancellationRequested)
+        try
         {
-            var pause = Period;
-            try
-            {
-                await grains.GetGrain<IOverviewGrain>(0).Wanted().AsTask().WaitAsync(_stop.Token);
-            }
-            catch (Exception e) when (e is not OutOfMemoryException)
-            {
-                pause = AfterFailure;
-            }
-
-            await Task.Delay(pause, time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await grains.GetGrain<IOverviewGrain>(0).Wanted().AsTask().WaitAsync(stop);
+            return Period;
+        }
+        catch (TimeoutException)
+        {
+            // The grain may have waited for a silent peer.
+            return AfterFailure;
         }
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _stop.Dispose();
+    public void Dispose()
+    {
+        _loop.Dispose();
+
+        // A silo that is replaced may be given up before it has deactivated its grains.
+        Loops?.Running.FirstOrDefault(loop => loop.Kind == LoopKind.Overview)?.Dispose();
+    }
 }

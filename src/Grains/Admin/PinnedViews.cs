@@ -14,7 +14,7 @@ public sealed class PinnedViews(NodeStore store, TimeProvider time) : IDisposabl
     private readonly Lock _gate = new();
     private readonly Dictionary<long, (View View, long At)> _pins = [];
     private readonly SemaphoreSlim _hashing = new(1);
-    private ITimer? _sweeper;
+    private readonly BackgroundLoop _sweeper = new(LoopKind.Comparisons, SweepPeriod, time);
     private bool _disposed;
     private long _last;
 
@@ -31,7 +31,7 @@ public sealed class PinnedViews(NodeStore store, TimeProvider time) : IDisposabl
 
             var view = store.AcquireView();
             _pins.Add(++_last, (view, time.GetTimestamp()));
-            _sweeper ??= time.CreateTimer(_ => Sweep(), null, SweepPeriod, SweepPeriod);
+            _sweeper.Start(store.Loops, Sweep);
             return (_last, view.Progress);
         }
     }
@@ -115,7 +115,7 @@ public sealed class PinnedViews(NodeStore store, TimeProvider time) : IDisposabl
         lock (_gate)
         {
             _disposed = true;
-            _sweeper?.Dispose();
+            _sweeper.Dispose();
             foreach (var pinned in _pins.Values)
             {
                 pinned.View.Dispose();

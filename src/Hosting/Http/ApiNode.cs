@@ -50,7 +50,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
         _limits = new(time);
         _readers = new(engines.Node, calls);
         engines.Node.Readers.Start();
-        _issuers.Start();
+        _issuers.Start(engines.Node.Store.Loops);
     }
 
     private static QuicksilverClientOptions OptionsWith(TimeSpan deadline) => new()

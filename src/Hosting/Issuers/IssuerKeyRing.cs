@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
 using Quicksilver.Model;
 using Quicksilver.Policies;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;
 
@@ -17,14 +18,11 @@ internal sealed class IssuerKeyRing(
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<string, IssuerKeys> _issuers = [];
-
-    // Not disposed: a late request may still read it. It holds nothing that has to be given back.
-    private readonly CancellationTokenSource _stop = new();
-    private Task _loop = Task.CompletedTask;
+    private readonly BackgroundLoop _loop = new(LoopKind.IssuerKeys, s_period, time);
 
     public string Region => region;
 
-    public void Start() => _loop = RunAsync();
+    public void Start(NodeLoops node) => _loop.Start(node, Refresh);
 
     public IssuerKeys Of(string name, Issuer issuer)
     {
@@ -33,7 +31,7 @@ internal sealed class IssuerKeyRing(
             var source = IssuerKeys.SourceOf(issuer);
             if (!_issuers.TryGetValue(name, out var keys) || keys.Source != source)
             {
-                var stop = _stop.Token;
+                var stop = _loop.Stopping;
                 keys = _issuers[name] = new(
                     FileOf(name), source, row => new IssuerClient(row, access).FetchKeysAsync(stop), time,
                     loggers.CreateLogger<IssuerKeys>());
@@ -45,28 +43,6 @@ internal sealed class IssuerKeyRing(
     }
 
     private string FileOf(string name) => Path.Combine(dataDirectory, "issuers", name);
-
-    private async Task RunAsync()
-    {
-        while (true)
-        {
-            await Task.Delay(s_period, time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (_stop.IsCancellationRequested)
-            {
-                return;
-            }
-
-            try
-            {
-                Refresh();
-            }
-            catch (Exception e)
-                when (e is IOException or UnauthorizedAccessException or ObjectDisposedException or Storage.StorageException)
-            {
-                // The node reports the state of its store. The next round tries again.
-            }
-        }
-    }
 
     private void Refresh()
     {
@@ -92,8 +68,7 @@ internal sealed class IssuerKeyRing(
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
+        await _loop.DisposeAsync().ConfigureAwait(false);
         Task fetches;
         lock (_issuers)
         {

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Runtime;
 using Quicksilver.Client;
 using Quicksilver.Model;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting.Membership;
 
@@ -45,10 +46,8 @@ internal sealed partial class NodeRegistration(
     private const int MaxWrites = 8;
 
     private readonly ILogger _logger = logger;
-    private readonly CancellationTokenSource _stop = new();
+    private readonly BackgroundLoop _loop = new(LoopKind.Membership, Period, time, logger);
     private readonly TaskCompletionSource<Exception?> _firstAttempt = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private Task _loop = Task.CompletedTask;
     private MembershipConnection? _connection;
     private volatile IRegisteredNode? _node;
     private volatile TableView? _view;
@@ -68,26 +67,20 @@ internal sealed partial class NodeRegistration(
     public TimeSpan? AwayFor => _outage is { IsReported: true } outage ? time.GetElapsedTime(outage.Since) : null;
 
     /// <summary>Starts to read the table.</summary>
-    public void Start() => _loop = RunAsync();
+    public void Start() => _loop.Start(node: null, TimeSpan.Zero, async stop =>
+    {
+        await StepAsync(stop);
+        return _outage is null ? Period : 2 * Period;
+    });
+
+    /// <summary>The loop starts before the node has opened its store.</summary>
+    public void ReportTo(NodeLoops node) => _loop.ReportTo(node);
 
     /// <summary>From now on the node has a row. Its gateway must be open.</summary>
     public void Register(IRegisteredNode node)
     {
         _node = node;
-        _registered.TrySetResult();
-    }
-
-    private async Task RunAsync()
-    {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        while (!_stop.IsCancellationRequested)
-        {
-            var hasRow = _node is not null;
-            await StepAsync(_stop.Token);
-            var pause = _outage is null ? Period : 2 * Period;
-            var next = hasRow ? Task.Delay(pause, time, _stop.Token) : _registered.Task.WaitAsync(pause, time, _stop.Token);
-            await next.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        _loop.Wake();
     }
 
     /// <summary>Reads the table and corrects this node's row. Does not throw for what the store does.</summary>
@@ -245,8 +238,7 @@ internal sealed partial class NodeRegistration(
     /// <summary>Stops the loop and marks this node's row as dead, so that its neighbours need not wait for its silence. Gives up if the store is unreachable.</summary>
     public async Task LeaveAsync(CancellationToken cancellation)
     {
-        await _stop.CancelAsync();
-        await _loop;
+        await _loop.DisposeAsync();
         try
         {
             for (var writes = 0; writes < MaxWrites && _connection?.Table is { } table && _node?.NewRow() is { } own; writes++)
@@ -266,8 +258,7 @@ internal sealed partial class NodeRegistration(
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync();
-        await _loop;
+        await _loop.DisposeAsync();
         Disconnect();
     }
 

@@ -128,7 +128,8 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
         silo.AddGrainService<NodeService>();
         silo.Services.AddSingleton<INodeServiceClient, NodeServiceClient>();
         silo.Services.AddSingleton<NodeSurvey>();
-        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, OverviewKeeper>();
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            provider => new OverviewKeeper(provider.GetRequiredService<IGrainFactory>(), _time) { Loops = _engines.Node.Store.Loops });
         silo.UseGatewayHello(new(cluster.ClusterId, cluster.ServiceId, settings.NodeId, settings.Region, settings.Role, settings.GatewayNames), _time);
     }
 

@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using Microsoft.Extensions.Logging;
+using Orleans.Runtime;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -14,7 +14,7 @@ namespace Quicksilver.Replica;
 /// </summary>
 /// <param name="upstream">The session, or null while the link is down.</param>
 /// <param name="clock">Tells the lag of the store.</param>
-internal sealed partial class AccessFollower(
+internal sealed class AccessFollower(
     NodeStore store, Func<LinkSession?> upstream, ILogClock clock, TimeProvider time, ILogger<AccessFollower> logger) : IAsyncDisposable
 {
     /// <summary>Between two calls. Also the time that replication gets to bring a change first.</summary>
@@ -23,47 +23,42 @@ internal sealed partial class AccessFollower(
     /// <summary>Between two scans through an older upstream, and the lag below which there is none.</summary>
     private static readonly TimeSpan ScanPeriod = TimeSpan.FromSeconds(1);
 
-    private readonly CancellationTokenSource _stop = new();
+    private readonly BackgroundLoop _loop = new(LoopKind.Access, ScanPeriod, time, logger);
     private readonly AccessCopyFile _file = store.Access.Upstream;
-    private Task _loop = Task.CompletedTask;
 
     // What the upstream said last and was dealt with. Not the node's own version: an upstream that lags would never wait for that.
     private AccessVersion _seen;
 
     // Of an older upstream, before the last scan through it.
     private LogPosition _scanned;
-    private string? _problem;
 
-    public void Start() => _loop = RunAsync(_stop.Token);
+    public void Start() => _loop.Start(store.Loops, TimeSpan.Zero, StepAsync);
 
-    private async Task RunAsync(CancellationToken stop)
+    private async ValueTask<TimeSpan> StepAsync(CancellationToken stop)
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        Activity.Current = null;
-        while (!stop.IsCancellationRequested)
+        var session = upstream();
+        try
         {
-            try
+            if (session is not null)
             {
-                if (upstream() is { } session)
-                {
-                    using var bound = new CallCancellation(session.Lost, stop);
-                    await AskAsync(session, bound.Token).ConfigureAwait(false);
-                }
+                using var bound = new CallCancellation(session.Lost, stop);
+                await AskAsync(session, bound.Token).ConfigureAwait(false);
             }
-            catch (Exception e) when (e is MalformedDataException or StorageException)
-            {
-                Report(e.Message);
-                await Task.Delay(ScanPeriod, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            catch (Exception e) when (e is not OutOfMemoryException)
-            {
-                // The call is repeated, and the heartbeat finds out whether the link is lost.
-            }
-
-            Persist();
-            await Task.Delay(Pace, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+        catch (Exception e) when (session!.Lost.IsCancellationRequested || IsOfLink(e))
+        {
+            // The call is repeated, and the heartbeat finds out whether the link is lost.
+        }
+        finally
+        {
+            Persist();
+        }
+
+        return Pace;
     }
+
+    private static bool IsOfLink(Exception e) =>
+        e is TimeoutException or OperationCanceledException or OrleansException or QuicksilverException { IsTransient: true };
 
     private async Task AskAsync(LinkSession session, CancellationToken cancellation)
     {
@@ -150,43 +145,18 @@ internal sealed partial class AccessFollower(
     /// <summary>Saves a new copy, and drops one that the store has caught up with. What fails is repeated by the next call.</summary>
     internal void Persist()
     {
-        try
+        if (_file.Copy is { } copy && !_file.IsAhead(copy, store.Progress))
         {
-            if (_file.Copy is { } copy && !_file.IsAhead(copy, store.Progress))
-            {
-                // Order matters: a replica does not sync what it applies, and after a power loss it could be behind the copy again.
-                store.Sync();
-                _file.Set(null);
-            }
-
-            if (!_file.IsSaved)
-            {
-                _file.Save();
-                _problem = null;
-            }
+            // Order matters: a replica does not sync what it applies, and after a power loss it could be behind the copy again.
+            store.Sync();
+            _file.Set(null);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or StorageException)
+
+        if (!_file.IsSaved)
         {
-            Report(e.Message);
+            _file.Save();
         }
     }
 
-    private void Report(string problem)
-    {
-        if (problem != _problem)
-        {
-            _problem = problem;
-            LogNotKept(problem);
-        }
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
-        _stop.Dispose();
-    }
-
-    [LoggerMessage(1, LogLevel.Warning, "This node cannot keep the removals of access that it has not replicated yet: {Why}")]
-    private partial void LogNotKept(string why);
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 }

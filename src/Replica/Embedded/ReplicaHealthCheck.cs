@@ -1,14 +1,17 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Quicksilver.Client;
 
 namespace Quicksilver.Hosting;
 
 /// <summary>Unhealthy where <see cref="IQuicksilverReplica.NotReady"/> says why; never for a hub that cannot be reached.</summary>
+/// <remarks>Degraded while a background loop keeps failing, because <c>qs status</c> cannot ask an embedded replica.</remarks>
 internal sealed class ReplicaHealthCheck(IQuicksilverReplica replica) : IHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         var data = new Dictionary<string, object>();
-        if (replica.Status is { } status)
+        var status = replica.Status;
+        if (status is not null)
         {
             data["state"] = status.State;
             data["revision"] = status.Position.Revision.Value;
@@ -20,6 +23,7 @@ internal sealed class ReplicaHealthCheck(IQuicksilverReplica replica) : IHealthC
 
         return Task.FromResult(replica.NotReady is { } reason
             ? new HealthCheckResult(context.Registration.FailureStatus, reason, data: data)
+            : status?.FailingLoops is { } loops ? HealthCheckResult.Degraded(string.Join(' ', loops.Select(Diagnosis.Describe)), data: data)
             : HealthCheckResult.Healthy(data: data));
     }
 }

@@ -51,6 +51,10 @@ internal sealed class NodeInstruments : IDisposable
         _meter.CreateObservableCounter("quicksilver.scrub.bytes", () => scrubber.Bytes, unit: "By", description: "Rows and records checked by the scrub.");
         _meter.CreateObservableCounter("quicksilver.scrub.passes", () => scrubber.Passes, description: "Completed scrubs that found no corruption.");
         _meter.CreateObservableGauge("quicksilver.scrub.damaged", () => scrubber.Damage is null ? 0 : 1, description: "1 if corruption was found and is not repaired yet.");
+        _meter.CreateObservableGauge(
+            "quicksilver.task.failing",
+            () => node.Store.Loops.Running.SelectMany(loop => Measure<int>(loop.Failure is null ? 0 : 1, [new("task", loop.Kind.Name)])),
+            description: "1 while a background task keeps failing, by task.");
     }
 
     /// <param name="upstream">The tags that name the node's upstream.</param>

@@ -37,7 +37,19 @@ internal sealed class NodeMonitor(
                 Restore = _node.Store.Fence.Unconfirmed,
                 DismissedRestores = _node.Store.Fence.Dismissed is [_, ..] dismissed ? dismissed : null,
                 AccessPosition = _node.Store.Access.EnforcedAt(progress),
+                FailingLoops = FindFailingLoops().ToArray() is [_, ..] failing ? failing : null,
             });
+        }
+    }
+
+    private IEnumerable<FailingLoop> FindFailingLoops()
+    {
+        foreach (var loop in _node.Store.Loops.Running)
+        {
+            if (loop.Failure is { } failure)
+            {
+                yield return new(loop.Kind.Name, loop.Kind.Effect, failure.For, failure.Error);
+            }
         }
     }
 

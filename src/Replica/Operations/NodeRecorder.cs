@@ -1,5 +1,6 @@
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;
 
@@ -13,14 +14,18 @@ internal sealed class NodeRecorder(NodeContext node, TimeProvider time) : INodeR
 
     public const int MaxSamples = 180;
 
+    private readonly BackgroundLoop _loop = new(LoopKind.Trend, Period, time);
     private readonly Lock _gate = new();
     private readonly NodeSample[] _samples = new NodeSample[MaxSamples];
     private int _count;
     private long _last;
-    private ITimer? _timer;
 
     /// <summary>Takes the first sample, and one in each period from now on.</summary>
-    public void Start() => _timer = time.CreateTimer(_ => Take(), null, TimeSpan.Zero, Period);
+    public void Start()
+    {
+        _loop.Start(node.Store.Loops, Take);
+        _loop.Wake();
+    }
 
     private void Take()
     {
@@ -46,5 +51,5 @@ internal sealed class NodeRecorder(NodeContext node, TimeProvider time) : INodeR
     }
 
     /// <summary>When it is over, nothing asks the store any more.</summary>
-    public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 }

@@ -12,63 +12,48 @@ internal sealed partial class RevocationWatch(NodeStore store, PeerTransport tra
     /// <summary>Polled, because the list also changes by snapshots and subscriptions. An unchanged list costs two lookups.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
-    private readonly Lock _gate = new();
+    private readonly BackgroundLoop _loop = new(LoopKind.Revocations, Period, transport.Time, logger);
+    private readonly ILogger _logger = logger;
     private (ChainHash? Stored, AccessCopy? Copy) _read;
     private HashSet<string> _stored = [];
-    private string? _problem;
     private string? _revokedOwn;
-    private ITimer? _timer;
 
     /// <summary>The list of the store is in force on return.</summary>
     public void Start()
     {
-        Check();
-        _timer = transport.Time.CreateTimer(_ => Check(), null, Period, Period);
-    }
-
-    private void Check()
-    {
-        lock (_gate)
-        {
-            var problem = Read();
-            if (problem is not null && problem != _problem)
-            {
-                LogUnknown(problem);
-            }
-
-            _problem = problem;
-        }
-    }
-
-    /// <summary>Returns why the list cannot be read, or null. The last one stays in force then.</summary>
-    private string? Read()
-    {
         try
         {
-            // Order matters: a copy is dropped only after the store has caught up, so the View that is taken next has what is missed here.
-            var copy = store.Access.Upstream.Copy;
-            using var view = store.AcquireView();
-            var state = view.FindKeyspace(AccessPolicy.Keyspace) is { } keyspace ? view.FindKeyspace(keyspace.Id) : null;
-            var read = (state?.Chain, copy is not null && store.Access.Upstream.IsAhead(copy, view.Progress) ? copy : null);
-            if (read == _read)
-            {
-                return null;
-            }
-
-            // A store that is being replaced knows nothing yet.
-            if (!view.Progress.Cluster.IsNone)
-            {
-                _stored = state is null ? [] : KeysIn(view, state.Id);
-            }
-
-            _read = read;
-            Apply([.. _stored, .. _read.Copy?.Revoked ?? Enumerable.Empty<string>()]);
-            return null;
+            Read();
         }
-        catch (Exception e) when (e is StorageException or MalformedDataException or ObjectDisposedException)
+        catch (Exception e) when (e is StorageException or MalformedDataException)
         {
-            return e.Message;
+            // The node starts all the same. The loop retries, and reports it.
         }
+
+        _loop.Start(store.Loops, Read);
+    }
+
+    /// <summary>If it throws, the last list stays in force.</summary>
+    private void Read()
+    {
+        // Order matters: a copy is dropped only after the store has caught up, so the View that is taken next has what is missed here.
+        var copy = store.Access.Upstream.Copy;
+        using var view = store.AcquireView();
+        var state = view.FindKeyspace(AccessPolicy.Keyspace) is { } keyspace ? view.FindKeyspace(keyspace.Id) : null;
+        var read = (state?.Chain, copy is not null && store.Access.Upstream.IsAhead(copy, view.Progress) ? copy : null);
+        if (read == _read)
+        {
+            return;
+        }
+
+        // A store that is being replaced knows nothing yet.
+        if (!view.Progress.Cluster.IsNone)
+        {
+            _stored = state is null ? [] : KeysIn(view, state.Id);
+        }
+
+        _read = read;
+        Apply([.. _stored, .. _read.Copy?.Revoked ?? Enumerable.Empty<string>()]);
     }
 
     private static HashSet<string> KeysIn(View view, KeyspaceId keyspace)
@@ -97,10 +82,7 @@ internal sealed partial class RevocationWatch(NodeStore store, PeerTransport tra
         }
     }
 
-    public ValueTask DisposeAsync() => _timer?.DisposeAsync() ?? ValueTask.CompletedTask;
-
-    [LoggerMessage(1, LogLevel.Warning, "This node does not learn of revoked certificates: {Why}")]
-    private partial void LogUnknown(string why);
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     [LoggerMessage(2, LogLevel.Error, "The certificate of this node is revoked (key {Key}), so other nodes reject it. Install one with a new key")]
     private partial void LogOwnRevoked(string key);

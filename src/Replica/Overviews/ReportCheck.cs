@@ -12,6 +12,7 @@ internal static class ReportCheck
     private const int MaxGatewayLength = 300;
     private const int MaxNodes = 1_000;
     private const int MaxNames = 100;
+    private const int MaxLoops = 32;
 
     /// <summary>The regions of a report, its own first; empty where that cannot be taken. Others that are not as they must be are left out.</summary>
     /// <param name="self">Who is told: nobody is told of himself.</param>
@@ -64,10 +65,15 @@ internal static class ReportCheck
         NotReady = node.NotReady is { } notReady ? Clean(notReady, MaxTextLength) : null,
         Steering = node.Steering is { } steering ? new(null, [], Clean(steering.Pause), Clean(steering.Pin)) : null,
         Shards = node.Shards is { } shards ? Clean(shards) : null,
+        FailingLoops = node.FailingLoops?.Where(loop => loop is not null).Take(MaxLoops).Select(Clean).ToArray(),
         Copy = node.Copy is { } copy && NodeId.TryParse(copy.Source.Value, out _) ? copy : null,
         Scrub = node.Scrub is { } scrub ? scrub with { Damage = scrub.Damage is { } damage ? Clean(damage, MaxTextLength) : null } : null,
         Disk = node.Disk is { ChangeLogKeptBecause: { } because } disk ? disk with { ChangeLogKeptBecause = Clean(because, MaxTextLength) } : node.Disk,
     };
+
+    private static FailingLoop Clean(FailingLoop loop) => new(
+        Clean(loop.Name, MaxStateLength), Clean(loop.Effect, MaxStateLength * 2), loop.For < TimeSpan.Zero ? TimeSpan.Zero : loop.For,
+        Clean(loop.Error, MaxStateLength));
 
     private static ShardStatus Clean(ShardStatus shards)
     {

@@ -19,48 +19,27 @@ internal sealed partial class ShardDriver(NodeStore store, ShardMover mover, IVa
     /// <summary>Between two questions for the table while the disk is low.</summary>
     private static readonly TimeSpan AskPeriod = TimeSpan.FromSeconds(1);
 
-    private readonly CancellationTokenSource _stop = new();
+    private readonly BackgroundLoop _loop = new(LoopKind.Shards, MaxPause, time, logger);
     private readonly ILogger _logger = logger;
-    private Task _loop = Task.CompletedTask;
     private TimeSpan _pause = Period;
     private string? _reported;
     private bool _isWorking;
     private long _askedAt;
 
-    public void Start() => _loop = RunAsync();
-
-    private async Task RunAsync()
-    {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        while (!_stop.IsCancellationRequested)
-        {
-            var rest = MaxPause;
-            try
-            {
-                rest = await StepAsync().ConfigureAwait(false);
-            }
-            catch (Exception e) when (e is not OutOfMemoryException && !_stop.IsCancellationRequested)
-            {
-                // Whatever it is: without this loop the node would never get the values of its shards.
-                LogFailed(e);
-            }
-
-            await Task.Delay(rest, time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
+    public void Start() => _loop.Start(store.Loops, TimeSpan.Zero, StepAsync);
 
     /// <returns>The time until the next one.</returns>
-    private async Task<TimeSpan> StepAsync()
+    private async ValueTask<TimeSpan> StepAsync(CancellationToken stop)
     {
         if (time.GetElapsedTime(_askedAt) >= AskPeriod)
         {
-            await mover.AskForTableAsync(_stop.Token).ConfigureAwait(false);
+            await mover.AskForTableAsync(stop).ConfigureAwait(false);
             _askedAt = time.GetTimestamp();
         }
 
         var map = PrepareReads();
         var begun = time.GetTimestamp();
-        var result = await mover.StepAsync(_stop.Token).ConfigureAwait(false);
+        var result = await mover.StepAsync(stop).ConfigureAwait(false);
         Report(result, map);
         if (result == MoveResult.Working)
         {
@@ -109,12 +88,7 @@ internal sealed partial class ShardDriver(NodeStore store, ShardMover mover, IVa
         _reported = problem;
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _stop.Dispose();
-    }
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     [LoggerMessage(1, LogLevel.Information, "Checking all rows against the shard table of revision {Table}")]
     private partial void LogBegun(Revision table);
@@ -124,7 +98,4 @@ internal sealed partial class ShardDriver(NodeStore store, ShardMover mover, IVa
 
     [LoggerMessage(3, LogLevel.Warning, "This node has a problem with its shards or its cache: {Problem}")]
     private partial void LogProblem(string problem);
-
-    [LoggerMessage(4, LogLevel.Error, "Unexpected error while moving values; the move goes on later")]
-    private partial void LogFailed(Exception e);
 }

@@ -136,8 +136,9 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
                 WakeAll(view.Progress);
             }
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception)
         {
+            // Even a lack of memory must not end the router, which nothing would start again.
             // Each watch reads for itself, and reports the cause if it concerns it.
             lock (_gate)
             {

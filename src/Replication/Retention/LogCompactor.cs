@@ -5,20 +5,19 @@ using Quicksilver.Storage;
 namespace Quicksilver.Replication;
 
 /// <summary>
-/// Cuts the change log of a node from time to time, as <see cref="RetentionPolicy"/> says, and has disk space reclaimed. Owns one loop, from
-/// <see cref="Start"/> to <see cref="DisposeAsync"/>.
+/// Cuts the change log of a node from time to time, as <see cref="RetentionPolicy"/> says, and has disk space reclaimed.
+/// Owns two loops, from <see cref="Start"/> to <see cref="DisposeAsync"/>.
 /// </summary>
 /// <param name="holds">The children that still need something.</param>
 public sealed partial class LogCompactor(
     NodeStore store, Func<IReadOnlyCollection<RetentionHold>> holds, RetentionOptions options, TimeProvider time,
     ILogger<LogCompactor> logger) : IAsyncDisposable
 {
-    private readonly CancellationTokenSource _stop = new();
+    private readonly BackgroundLoop _loop = new(LoopKind.Truncation, options.Period, time, logger);
+    private readonly BackgroundLoop _reclaiming = new(LoopKind.DiskSpace, options.Period, time, logger);
     private readonly ILogger _logger = logger;
     private readonly ConditionWindow _window = new();
     private readonly SpaceReclaimer _reclaimer = new(store, time);
-    private Task _loop = Task.CompletedTask;
-    private Task _reclaiming = Task.CompletedTask;
     private volatile string? _keptBecause;
     private NodeId? _warnedOf;
 
@@ -28,52 +27,30 @@ public sealed partial class LogCompactor(
     /// <summary>Why the log is not shorter, for people; null before the first check.</summary>
     internal string? KeptBecause => _keptBecause;
 
-    public void Start() => _loop = RunAsync();
-
-    private async Task RunAsync()
+    public void Start()
     {
-        using var timer = new PeriodicTimer(options.Period, time);
+        _reclaiming.Start(store.Loops, TimeSpan.MaxValue, ReclaimAsync);
+        _loop.Start(store.Loops, Step);
+    }
+
+    private void Step()
+    {
         try
         {
-            while (await timer.WaitForNextTickAsync(_stop.Token).ConfigureAwait(false))
-            {
-                try
-                {
-                    LookOnce(_stop.Token);
-                }
-                catch (Exception e) when (e is not OutOfMemoryException && !_stop.IsCancellationRequested)
-                {
-                    // Damage is found out by whoever reads it, and a failed write has stopped the store; the log is only longer than it should be.
-                    // Whatever else it was: without this loop the log would fill the disk.
-                    LogFailed(e.Message);
-                }
-
-                if (_reclaiming.IsCompleted)
-                {
-                    // On a thread of its own: a compaction can take minutes, and the log must be truncated meanwhile.
-                    _reclaiming = Task.Factory.StartNew(Reclaim, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-                }
-            }
+            LookOnce(_loop.Stopping);
         }
-        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
+        finally
         {
-            // Stopped in order.
+            _reclaiming.Wake();
         }
     }
 
-    private void Reclaim()
+    /// <summary>In a loop and on a thread of its own: a compaction can take minutes, and the log must be truncated meanwhile.</summary>
+    private async ValueTask<TimeSpan> ReclaimAsync(CancellationToken stop)
     {
-        try
-        {
-            _reclaimer.Reclaim(_stop.Token);
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            if (!_stop.IsCancellationRequested)
-            {
-                LogNotReclaimed(e.Message);
-            }
-        }
+        await Task.Factory.StartNew(() => _reclaimer.Reclaim(stop), stop, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+            .ConfigureAwait(false);
+        return TimeSpan.MaxValue;
     }
 
     /// <summary>Cuts what is due now. Throws <see cref="StorageException"/>.</summary>
@@ -162,18 +139,10 @@ public sealed partial class LogCompactor(
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
-        await _reclaiming.ConfigureAwait(false);
-        _stop.Dispose();
+        await _loop.DisposeAsync().ConfigureAwait(false);
+        await _reclaiming.DisposeAsync().ConfigureAwait(false);
     }
 
     [LoggerMessage(1, LogLevel.Warning, "Change log truncated before downstream {Child} had read it: limit of {Bytes} bytes reached (Retention:MaxBytes + MaxHoldBytes). {Child} will install a snapshot")]
     private partial void LogNotHeld(NodeId child, long bytes);
-
-    [LoggerMessage(2, LogLevel.Warning, "Truncating the change log failed: {Why}")]
-    private partial void LogFailed(string why);
-
-    [LoggerMessage(3, LogLevel.Warning, "Reclaiming disk space failed: {Why}")]
-    private partial void LogNotReclaimed(string why);
 }

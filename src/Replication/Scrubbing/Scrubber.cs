@@ -38,9 +38,8 @@ public sealed partial class Scrubber(
 
     private static readonly TimeSpan MaxTimer = TimeSpan.FromDays(30);
 
-    private readonly CancellationTokenSource _stop = new();
+    private readonly BackgroundLoop _loop = new(LoopKind.Scrub, Pause, time, logger);
     private readonly ILogger _logger = logger;
-    private Task _loop = Task.CompletedTask;
     private long _copies;
     private int _failedReads;
     private int _healed;
@@ -60,33 +59,19 @@ public sealed partial class Scrubber(
     /// <summary>Bytes looked at.</summary>
     public long Bytes { get; private set; }
 
-    public void Start() => _loop = options.BytesPerSecond > 0 ? RunAsync() : Task.CompletedTask;
-
-    private async Task RunAsync()
+    public void Start()
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        try
+        if (options.BytesPerSecond > 0)
         {
-            while (true)
-            {
-                var begun = time.GetTimestamp();
-                try
-                {
-                    await PassAsync().ConfigureAwait(false);
-                    await RestAsync(begun).ConfigureAwait(false);
-                }
-                catch (Exception e) when (e is not OutOfMemoryException && !_stop.IsCancellationRequested)
-                {
-                    // Whatever it is: without this loop nobody would ever look for damage again.
-                    LogFailed(e);
-                    await Task.Delay(Pause, time, _stop.Token).ConfigureAwait(false);
-                }
-            }
+            _loop.Start(store.Loops, TimeSpan.Zero, _ => StepAsync());
         }
-        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException && _stop.IsCancellationRequested)
-        {
-            // Stopped in order; the store may have been closed first.
-        }
+    }
+
+    private async ValueTask<TimeSpan> StepAsync()
+    {
+        var begun = time.GetTimestamp();
+        await PassAsync().ConfigureAwait(false);
+        return await RestAsync(begun).ConfigureAwait(false);
     }
 
     /// <summary>One pass, at its pace; it ends early where damage is found. Throws only where it is cancelled.</summary>
@@ -98,7 +83,7 @@ public sealed partial class Scrubber(
         {
             while (true)
             {
-                _stop.Token.ThrowIfCancellationRequested();
+                _loop.Stopping.ThrowIfCancellationRequested();
                 var start = time.GetTimestamp();
                 var bytes = walk.Step(StepBytes);
                 if (bytes == 0)
@@ -155,33 +140,33 @@ public sealed partial class Scrubber(
         onDamage(damage, _healed > 0);
     }
 
-    private async Task RestAsync(long begun)
+    /// <summary>Waits for the repair of what is damaged. Returns the time until the next pass.</summary>
+    private async Task<TimeSpan> RestAsync(long begun)
     {
         if (_failedReads > 0)
         {
-            await Task.Delay(Pause < options.Every ? Pause : options.Every, time, _stop.Token).ConfigureAwait(false);
-            return;
+            return Pause < options.Every ? Pause : options.Every;
         }
 
         if (Damage is null && store.Progress.FullCopies != _copies)
         {
             // A copy came under the pass, which saw what was there before: nobody has looked at it yet.
-            return;
+            return TimeSpan.Zero;
         }
 
         while (Damage is not null && time.GetElapsedTime(begun) < options.Every)
         {
             // Another copy mends it; for all else it is looked at again when its time has come.
-            await Task.Delay(TimeSpan.FromSeconds(1), time, _stop.Token).ConfigureAwait(false);
+            await Task.Delay(TimeSpan.FromSeconds(1), time, _loop.Stopping).ConfigureAwait(false);
             if (store.Progress.FullCopies != _copies)
             {
                 Damage = null;
                 _healed++;
-                return;
+                return TimeSpan.Zero;
             }
         }
 
-        await WaitAsync(options.Every - time.GetElapsedTime(begun)).ConfigureAwait(false);
+        return options.Every - time.GetElapsedTime(begun);
     }
 
     /// <summary>A timer of the runtime takes 49 days at most, and a setting may say a year.</summary>
@@ -189,16 +174,11 @@ public sealed partial class Scrubber(
     {
         for (var left = pause; left > TimeSpan.Zero; left -= MaxTimer)
         {
-            await Task.Delay(left < MaxTimer ? left : MaxTimer, time, _stop.Token).ConfigureAwait(false);
+            await Task.Delay(left < MaxTimer ? left : MaxTimer, time, _loop.Stopping).ConfigureAwait(false);
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _stop.Dispose();
-    }
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     [LoggerMessage(1, LogLevel.Information, "Scrub completed: {Rows} rows, {Records} records, no corruption")]
     private partial void LogPassed(long rows, long records);
@@ -208,9 +188,6 @@ public sealed partial class Scrubber(
 
     [LoggerMessage(4, LogLevel.Error, "{Copies} snapshots installed because of corruption; the last one is corrupted too. Check the log of its upstream")]
     private partial void LogDamagedAgain(int copies);
-
-    [LoggerMessage(5, LogLevel.Error, "Unexpected error of the scrub; it begins again")]
-    private partial void LogFailed(Exception e);
 
     [LoggerMessage(2, LogLevel.Error, "Scrub found corruption: {What}")]
     private partial void LogDamaged(string what);

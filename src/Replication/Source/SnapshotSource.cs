@@ -43,7 +43,7 @@ public sealed class SnapshotSource(
     private readonly SemaphoreSlim _reading = new(options.MaxReading);
     private readonly Dictionary<NodeId, Session> _sessions = [];
     private readonly Dictionary<NodeId, (Revision From, long At, TimeSpan HoldFor)> _sent = [];
-    private ITimer? _sweeper;
+    private readonly BackgroundLoop _sweeper = new(LoopKind.Snapshots, SweepPeriod, time);
     private bool _disposed;
 
     // A source that restarts must not give out the numbers of its last life.
@@ -191,7 +191,7 @@ public sealed class SnapshotSource(
             var needs = request.Adds && request.Applied >= Revision.None && request.Applied < end ? request.Applied.Next : end.Next;
             var session = new Session(++_lastSession, view, selection, needs, time.GetTimestamp()) { HasKeptRows = content.HasKeptRows, Stubs = stubs };
             _sessions.Add(request.Child, session);
-            _sweeper ??= time.CreateTimer(_ => Sweep(), null, SweepPeriod, SweepPeriod);
+            _sweeper.Start(store.Loops, Sweep);
             var header = new ByteWriter();
             content.Write(header);
             return new(new OpenSnapshotAnswer(SnapshotStatus.Ok, session.Id, new(header.WrittenMemory)));
@@ -344,7 +344,7 @@ public sealed class SnapshotSource(
         lock (_gate)
         {
             _disposed = true;
-            _sweeper?.Dispose();
+            _sweeper.Dispose();
             Forget(_ => true);
         }
 

@@ -25,21 +25,18 @@ internal sealed partial class ClockWatch(
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
     private readonly string _path = Path.Combine(raft.LogDirectory, FileName);
-    private readonly CancellationTokenSource _stop = new();
+    private readonly BackgroundLoop _loop = new(LoopKind.Clocks, Period, time, logger);
     private readonly ILogger _logger = logger;
     private readonly Lock _gate = new();
-    private Task _loop = Task.CompletedTask;
+    private TimeSpan _pause = FirstPause;
     private volatile bool _hasHeard;
     private bool _wasOwnClockWrong;
     private bool _wasLogTimeWrong;
 
-    /// <summary>Ends only when disposed. A fault of it is the fault of this member.</summary>
-    public Task Loop => _loop;
-
     public void Start()
     {
         clock.SkewedUntil = Load();
-        _loop = RunAsync();
+        _loop.Start(store.Loops, TimeSpan.Zero, _ => StepAsync());
     }
 
     /// <summary>
@@ -55,14 +52,11 @@ internal sealed partial class ClockWatch(
         clock.BeginTerm();
     }
 
-    private async Task RunAsync()
+    private async ValueTask<TimeSpan> StepAsync()
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        for (var pause = FirstPause; !_stop.IsCancellationRequested; pause = 2 * pause < Period ? 2 * pause : Period)
-        {
-            var isConclusive = await CheckAsync().ConfigureAwait(false);
-            await Task.Delay(isConclusive ? Period : pause, time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        var pause = _pause;
+        _pause = 2 * pause < Period ? 2 * pause : Period;
+        return await CheckAsync().ConfigureAwait(false) ? Period : pause;
     }
 
     /// <returns>True if the clocks of a majority agree.</returns>
@@ -120,7 +114,7 @@ internal sealed partial class ClockWatch(
         try
         {
             using var limit = new CancellationTokenSource(AskTimeout, time);
-            using var bound = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _stop.Token);
+            using var bound = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _loop.Stopping);
             return await MemberCard.AskAsync(member, raft.Transport, bound.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -187,15 +181,7 @@ internal sealed partial class ClockWatch(
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (!_stop.IsCancellationRequested)
-        {
-            await _stop.CancelAsync().ConfigureAwait(false);
-            await _loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _stop.Dispose();
-        }
-    }
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     [LoggerMessage(40, LogLevel.Warning, "The clock of this node is {Skew} the clocks of the other hub members, and is not used. Check NTP")]
     private partial void LogOwnClockWrong(string skew);

@@ -27,7 +27,8 @@ public sealed partial class ExpirySweeper(
     /// <summary>After what time a key is looked for again that could not be read.</summary>
     private static readonly TimeSpan UnreadablePause = TimeSpan.FromMinutes(1);
 
-    private readonly SweepLoop _loop = new(time, logger);
+    private readonly BackgroundLoop _loop = new(LoopKind.Expiry, Period, time, logger);
+    private readonly UnreadableRows _unreadable = new(time, logger);
     private readonly ILogger _logger = logger;
 
     // Everything up to this was deleted, by the log, whoever leads: the next look begins behind it, and does not pass what was deleted before.
@@ -41,13 +42,17 @@ public sealed partial class ExpirySweeper(
     /// <summary>Keys that this process had looked at because their time was over.</summary>
     public long Swept { get; private set; }
 
-    /// <summary>The loop; it ends only when stopped. A fault of it is the fault of this member.</summary>
+    /// <summary>The loop; it ends only when stopped.</summary>
     public Task Loop => _loop.Completion;
 
-    /// <summary>As <see cref="SweepLoop.Start"/>.</summary>
+    /// <summary>Called every few minutes while all sweeps fail: those of another member may work.</summary>
     internal Action OnStuck { get; init; } = static () => { };
 
-    public void Start() => _loop.Start(Period, SweepAsync, OnStuck);
+    public void Start()
+    {
+        _loop.OnStuck = _ => OnStuck();
+        _loop.Start(store.Loops, SweepAsync);
+    }
 
     private async Task SweepAsync(CancellationToken cancellation)
     {
@@ -136,7 +141,7 @@ public sealed partial class ExpirySweeper(
             }
             catch (StorageException e)
             {
-                _loop.Warn(e);
+                _unreadable.Warn(e);
 
                 // Not from where this round begins: the one before it may be on its way, and fail.
                 _leftOut ??= (_from, time.GetTimestamp());
@@ -149,7 +154,7 @@ public sealed partial class ExpirySweeper(
     /// <param name="IsFull">There may be more that is due.</param>
     private sealed record Round(List<Expiry> Due, Expiry End, LogTime Now, bool IsFull);
 
-    public Task StopAsync() => _loop.StopAsync();
+    public Task StopAsync() => _loop.DisposeAsync().AsTask();
 
     public ValueTask DisposeAsync() => _loop.DisposeAsync();
 

@@ -31,7 +31,8 @@ public sealed partial class ValueSweeper(
     /// </summary>
     private const int NextParts = 4;
 
-    private readonly SweepLoop _loop = new(time, logger);
+    private readonly BackgroundLoop _loop = new(LoopKind.LargeValues, Period, time, logger);
+    private readonly UnreadableRows _unreadable = new(time, logger);
     private readonly ILogger _logger = logger;
     private Dictionary<(KeyspaceId Keyspace, ValueId Value), Sighting> _unused = [];
 
@@ -41,13 +42,17 @@ public sealed partial class ValueSweeper(
     /// <summary>Values that this process had deleted.</summary>
     public long Swept { get; private set; }
 
-    /// <summary>The loop; it ends only when stopped. A fault of it is the fault of this member.</summary>
+    /// <summary>The loop; it ends only when stopped.</summary>
     public Task Loop => _loop.Completion;
 
-    /// <summary>As <see cref="SweepLoop.Start"/>.</summary>
+    /// <summary>Called every few minutes while all sweeps fail: those of another member may work.</summary>
     internal Action OnStuck { get; init; } = static () => { };
 
-    public void Start() => _loop.Start(Period, SweepOnceAsync, OnStuck);
+    public void Start()
+    {
+        _loop.OnStuck = _ => OnStuck();
+        _loop.Start(store.Loops, SweepOnceAsync);
+    }
 
     /// <summary>One look at all large values and, where this member leads, the deletion of what is due. Throws <see cref="StorageException"/>.</summary>
     public async Task SweepOnceAsync(CancellationToken cancellation)
@@ -122,7 +127,7 @@ public sealed partial class ValueSweeper(
             catch (StorageException e)
             {
                 // Nobody knows whether it is in use. The others go on.
-                _loop.Warn(e);
+                _unreadable.Warn(e);
                 continue;
             }
 
@@ -174,7 +179,7 @@ public sealed partial class ValueSweeper(
             }
             catch (StorageException e)
             {
-                _loop.Warn(e);
+                _unreadable.Warn(e);
             }
         }
 
@@ -208,7 +213,7 @@ public sealed partial class ValueSweeper(
     /// <param name="SeenAt">The last revision when that was first seen.</param>
     private readonly record struct Unused(KeyspaceId Keyspace, ValueId Value, Key Owner, Revision SeenAt);
 
-    public Task StopAsync() => _loop.StopAsync();
+    public Task StopAsync() => _loop.DisposeAsync().AsTask();
 
     public ValueTask DisposeAsync() => _loop.DisposeAsync();
 

@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
 using Quicksilver.Storage;
@@ -19,7 +20,7 @@ internal sealed partial class RolloutDriver(
     /// <summary>Steps that could not read their data, after which another member is to lead.</summary>
     private const int MaxUnreadable = 12;
 
-    private readonly SweepLoop _loop = new(time, logger);
+    private readonly BackgroundLoop _loop = new(LoopKind.Rollouts, Period, time, logger);
     private readonly RolloutWriter _writer = new(sequencer, clock, random);
     private readonly Dictionary<string, Runner> _runners = [];
     private readonly ILogger _logger = logger;
@@ -28,7 +29,16 @@ internal sealed partial class RolloutDriver(
     private int _unreadable;
 
     /// <param name="Term">In which the machine was made. A new leadership begins each bake again.</param>
-    private sealed record Runner(Term Term, RolloutStateMachine Machine, Task Steps);
+    private sealed record Runner(Term Term, RolloutStateMachine Machine)
+    {
+        public Task Steps { get; set; } = Task.CompletedTask;
+
+        /// <summary>Whether the last step has failed.</summary>
+        public bool HasFailed { get; set; }
+
+        /// <summary>Why the retry of a step has failed too; null after a good step.</summary>
+        public ExceptionDispatchInfo? RepeatedFailure { get; set; }
+    }
 
     /// <summary>Asks for the reports of all regions. Without it, no ring advances by itself.</summary>
     public Func<CancellationToken, Task<IReadOnlyList<RegionEvidence>>>? Observe { get; set; }
@@ -36,10 +46,18 @@ internal sealed partial class RolloutDriver(
     /// <summary>Called while a step cannot read its data: another member may be able to.</summary>
     public Action OnStuck { get; init; } = static () => { };
 
-    /// <summary>The loop; it ends only when stopped.</summary>
-    public Task Loop => _loop.Completion;
-
-    public void Start() => _loop.Start(Period, TickAsync, OnStuck);
+    public void Start()
+    {
+        _loop.OnStuck = e =>
+        {
+            // Another leader's commit would be rejected too, and the bakes of all keyspaces would begin again.
+            if (e is not RolloutStalledException)
+            {
+                OnStuck();
+            }
+        };
+        _loop.Start(store.Loops, TickAsync);
+    }
 
     private Task TickAsync(CancellationToken stop)
     {
@@ -60,9 +78,15 @@ internal sealed partial class RolloutDriver(
         {
             if (_runners.GetValueOrDefault(name) is var runner && runner?.Steps.IsCompleted != false)
             {
-                var machine = runner?.Term == leadership.Term ? runner.Machine : new(name);
-                _runners[name] = new(leadership.Term, machine, RunAsync(name, machine, stop));
+                runner = _runners[name] = runner?.Term == leadership.Term ? runner : new(leadership.Term, new(name));
+                runner.Steps = RunAsync(name, runner, stop);
             }
+        }
+
+        // Last, so that a keyspace that cannot go on shows in the status and delays no other.
+        foreach (var name in policy.InUse)
+        {
+            _runners[name].RepeatedFailure?.Throw();
         }
 
         return Task.CompletedTask;
@@ -82,13 +106,14 @@ internal sealed partial class RolloutDriver(
         await Task.Delay(LookPeriod, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task RunAsync(string name, RolloutStateMachine machine, CancellationToken stop)
+    private async Task RunAsync(string name, Runner runner, CancellationToken stop)
     {
         try
         {
-            while (await StepAsync(name, machine, stop).ConfigureAwait(false))
+            for (var hasWork = true; hasWork; stop.ThrowIfCancellationRequested())
             {
-                stop.ThrowIfCancellationRequested();
+                hasWork = await StepAsync(name, runner.Machine, stop).ConfigureAwait(false);
+                (runner.HasFailed, runner.RepeatedFailure) = (false, null);
             }
         }
         catch (Exception e) when (stop.IsCancellationRequested || e is RolloutStalledException { IsExpected: true })
@@ -98,6 +123,7 @@ internal sealed partial class RolloutDriver(
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // No reason to stop a member: what it serves does not depend on it.
+            (runner.HasFailed, runner.RepeatedFailure) = (true, runner.HasFailed ? ExceptionDispatchInfo.Capture(e) : null);
             LogStalled(name, e.Message);
             if (e is StorageException && Interlocked.Increment(ref _unreadable) % MaxUnreadable == 0)
             {
@@ -179,15 +205,11 @@ internal sealed partial class RolloutDriver(
 
     public async Task StopAsync()
     {
-        await _loop.StopAsync().ConfigureAwait(false);
+        await _loop.DisposeAsync().ConfigureAwait(false);
         await Task.WhenAll(_runners.Values.Select(runner => runner.Steps).Append(_looking)).ConfigureAwait(false);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await StopAsync().ConfigureAwait(false);
-        await _loop.DisposeAsync().ConfigureAwait(false);
-    }
+    public ValueTask DisposeAsync() => new(StopAsync());
 
     [LoggerMessage(2, LogLevel.Warning, "The rollout of keyspace {Keyspace} cannot go on, retrying: {Why}")]
     private partial void LogStalled(string keyspace, string why);

@@ -21,7 +21,7 @@ internal sealed class RowAdmitter : IDisposable
     public static readonly TimeSpan FillPeriod = TimeSpan.FromMilliseconds(1);
 
     private readonly NodeStore _store;
-    private readonly ITimer _timer;
+    private readonly BackgroundLoop _loop;
     private readonly Lock _gate = new();
 
     // Each key with its keyspace, after its length.
@@ -31,7 +31,8 @@ internal sealed class RowAdmitter : IDisposable
     public RowAdmitter(NodeStore store, TimeProvider time)
     {
         _store = store;
-        _timer = time.CreateTimer(_ => Admit(), null, Period, Period);
+        _loop = new(LoopKind.RowCache, Period, time);
+        _loop.Start(store.Loops, Period, _ => new(Admit()));
     }
 
     /// <summary>Never waits.</summary>
@@ -53,25 +54,24 @@ internal sealed class RowAdmitter : IDisposable
         _gate.Exit();
     }
 
-    private void Admit()
+    /// <summary>Returns the time until the next call.</summary>
+    private TimeSpan Admit()
     {
         if (_length == 0)
         {
-            return;
+            return Period;
         }
 
         lock (_gate)
         {
             try
             {
-                if (Offer(_noted.AsSpan(0, _length)))
-                {
-                    _timer.Change(FillPeriod, Period);
-                }
+                return Offer(_noted.AsSpan(0, _length)) ? FillPeriod : Period;
             }
             catch (Exception e) when (e is StorageException or ObjectDisposedException)
             {
                 // Whoever reads the row hears of its damage, and a store that has closed needs no cache.
+                return Period;
             }
             finally
             {
@@ -103,5 +103,5 @@ internal sealed class RowAdmitter : IDisposable
         return view.Database.Hot is { HasRoom: true } hot && hot.Count - before >= FillingRows;
     }
 
-    public void Dispose() => _timer.Dispose();
+    public void Dispose() => _loop.Dispose();
 }

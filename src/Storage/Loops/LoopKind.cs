@@ -1,0 +1,28 @@
+namespace Quicksilver.Storage;
+
+/// <summary>The periodic work that nodes and embedded replicas do.</summary>
+/// <param name="Name">In the status, the log and the metric.</param>
+/// <param name="Effect">What an operator has to expect while the loop fails.</param>
+internal sealed record LoopKind(string Name, string Effect)
+{
+    public static readonly LoopKind Expiry = new("expiry", "expired keys are not deleted");
+    public static readonly LoopKind LargeValues = new("large-values", "unused parts of large values are not deleted");
+    public static readonly LoopKind Rollouts = new("rollouts", "staged changes may neither advance nor be taken back");
+    public static readonly LoopKind Clocks = new("clocks", "the clocks of the hub members are not compared");
+    public static readonly LoopKind RestoreCheck = new("restore-check", "a hub that was restored on other machines may not be noticed");
+    public static readonly LoopKind Truncation = new("truncation", "the change log grows");
+    public static readonly LoopKind DiskSpace = new("disk-space", "the disk space of deleted data is not reclaimed");
+    public static readonly LoopKind Scrub = new("scrub", "the data is not checked for corruption");
+    public static readonly LoopKind Snapshots = new("snapshots", "abandoned snapshots keep their disk space");
+    public static readonly LoopKind Comparisons = new("comparisons", "abandoned runs of 'qs verify' keep their disk space");
+    public static readonly LoopKind Shards = new("shards", "the node does not fetch or drop the values of shards");
+    public static readonly LoopKind RowCache = new("row-cache", "rows do not enter the row cache, so reads are slower");
+    public static readonly LoopKind Access = new("access", "the node may accept removed credentials while it lags");
+    public static readonly LoopKind Revocations = new("revocations", "the node accepts certificates that were revoked since");
+    public static readonly LoopKind IssuerKeys = new("issuer-keys", "the signing keys of issuers are not refreshed in advance");
+    public static readonly LoopKind Peers = new("peers", "the node does not learn of new nodes and relays");
+    public static readonly LoopKind Membership = new("membership", "the node neither reads nor updates the membership table");
+    public static readonly LoopKind Overview = new("overview", "the hub and the dashboard may lack the state of this region");
+    public static readonly LoopKind OverviewStart = new("overview-start", "the node may stop reporting the state of its region");
+    public static readonly LoopKind Trend = new("trend", "the dashboard's charts of this node get no new samples");
+}
