@@ -75,17 +75,17 @@ public sealed partial class NodeHost : IAsyncDisposable
     /// <summary>All ports of a node, with the settings that name them.</summary>
     internal static IEnumerable<(string Setting, IPEndPoint Endpoint)> PortsOf(NodeSettings settings)
     {
-        yield return ("Quicksilver:Ports:Gateway", new(settings.Listening, settings.Ports.Gateway));
-        yield return ("Quicksilver:Ports:Silo", new(settings.Listening, settings.Ports.Silo));
-        yield return ("Quicksilver:Ports:Http", new(settings.Listening, settings.Ports.Http));
+        yield return (KnownSettings.GatewayPort.Name, new(settings.Listening, settings.Ports.Gateway));
+        yield return (KnownSettings.SiloPort.Name, new(settings.Listening, settings.Ports.Silo));
+        yield return (KnownSettings.HttpPort.Name, new(settings.Listening, settings.Ports.Http));
         if (settings.Consul is { } consul)
         {
-            yield return ("Quicksilver:Consul:Port", new(settings.Listening, consul.Port));
+            yield return (KnownSettings.ConsulPort.Name, new(settings.Listening, consul.Port));
         }
 
         if (settings.RaftEndpoint is { } raft)
         {
-            yield return ("Quicksilver:Hub:Members", raft);
+            yield return (KnownSettings.HubMembers.Name, raft);
         }
     }
 

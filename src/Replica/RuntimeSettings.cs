@@ -20,7 +20,7 @@ internal sealed record RuntimeSettings(NodeId NodeId, RegionName Region, string 
 
     public long BlockCacheBytes { get; init; }
 
-    public int HotRows { get; init; } = 20_000;
+    public int HotRows { get; init; }
 
     public long CacheBytes { get; init; }
 

@@ -12,7 +12,7 @@ public sealed record SequencerOptions
     public int MaxEntryBytes { get; init; } = 1024 * 1024;
 
     /// <summary>Most commands that wait for their entry; beyond it the answer is Overloaded. Default 65,536.</summary>
-    public int MaxQueuedCommands { get; init; } = 65_536;
+    public int MaxQueuedCommands { get; init; } = KnownSettings.MaxQueuedCommands.Default;
 
     /// <summary>Most bytes of commands that wait for their entry. Default 64 MiB.</summary>
     public long MaxQueuedBytes { get; init; } = 64L << 20;

@@ -38,7 +38,7 @@ public sealed record NodeStoreOptions
     public int HotRows { get; init; } = 20_000;
 
     /// <summary>Most reads that wait for a revision at the same time. Default 10,000.</summary>
-    public int MaxWaiters { get; init; } = 10_000;
+    public int MaxWaiters { get; init; } = KnownSettings.MaxWaiters.Default;
 
     /// <summary>Rows in one file of an incoming snapshot, bytes before compression: what a restart may receive again. Default 64 MiB.</summary>
     public long SnapshotFileBytes { get; init; } = 64L << 20;

@@ -11,7 +11,8 @@ namespace Quicksilver.Hosting;
 /// <param name="Gateway">Where clients and links of other regions connect. Default 30000.</param>
 /// <param name="Silo">Where the silos of the same cluster connect. Default 11111.</param>
 /// <param name="Http">Health and metrics. Default 8080.</param>
-public sealed record NodePorts(int Gateway = 30000, int Silo = 11111, int Http = 8080);
+public sealed record NodePorts(
+    int Gateway = KnownSettings.DefaultGatewayPort, int Silo = KnownSettings.DefaultSiloPort, int Http = KnownSettings.DefaultHttpPort);
 
 /// <summary>Everything that configures one node, read once at start and checked.</summary>
 public sealed record NodeSettings
@@ -73,10 +74,10 @@ public sealed record NodeSettings
     internal TimeSpan? Patience { get; init; }
 
     /// <summary>Replica: how many nodes of the region pull from outside; the others pull from them. Default 1.</summary>
-    public int Relays { get; init; } = 1;
+    public int Relays { get; init; } = KnownSettings.Relays.Default;
 
     /// <summary>Replica: with more lag than this the node is not ready, while it knows of records that it does not have. Default 30 s.</summary>
-    public TimeSpan MaxLag { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan MaxLag { get; init; } = KnownSettings.MaxLag.Default;
 
     /// <summary>Replica: go on serving reads where the node stopped because it and its sources have different histories. Default no.</summary>
     public bool ServeWhenDiverged { get; init; }
@@ -127,16 +128,16 @@ public sealed record NodeSettings
     public static int DefaultHotRows { get; } = Storage.RowCache.CapacityFor(MemoryPlan.AvailableBytes);
 
     /// <summary>In a sharded region: most disk space for fetched values of shards that the node does not own, bytes; 0 for none. Default 1 GiB.</summary>
-    public long CacheMaxBytes { get; init; } = 1L << 30;
+    public long CacheMaxBytes { get; init; } = KnownSettings.CacheMaxBytes.Default;
 
     /// <summary>Most commands that wait for the sequencer. Default 65,536.</summary>
-    public int MaxQueuedCommands { get; init; } = 65_536;
+    public int MaxQueuedCommands { get; init; } = KnownSettings.MaxQueuedCommands.Default;
 
     /// <summary>Most reads that wait for a revision. Default 10,000.</summary>
-    public int MaxWaiters { get; init; } = 10_000;
+    public int MaxWaiters { get; init; } = KnownSettings.MaxWaiters.Default;
 
     /// <summary>Longest value that the hub takes, bytes. Default 25 MiB.</summary>
-    public long MaxValueBytes { get; init; } = 25L << 20;
+    public long MaxValueBytes { get; init; } = KnownSettings.MaxValueBytes.Default;
 
     /// <summary>What ports are bound to. Kestrel and Orleans know the wildcard that is for IPv4 too by its object.</summary>
     internal IPAddress Listening => BindAddress is null ? Address : BindAddress.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Any : BindAddress;

@@ -26,34 +26,12 @@ public sealed record ProcessSettings(bool IsDevelopment, IReadOnlyList<NodeSetti
 /// </summary>
 public static class SettingsReader
 {
-    public const string SectionName = "Quicksilver";
-
-    private static readonly HashSet<string> NodeKeys = new(StringComparer.OrdinalIgnoreCase)
-    {
-        "Role", "NodeId", "Region", "DataDirectory", "Address", "BindAddress", "AdvertisedGateway", "AllowInsecure", "Security:Certificate", "Security:Key", "Security:Authorities", "Security:Plain", "Ports:Gateway", "Ports:Silo", "Ports:Http",
-        "Consul:Port", "Consul:Keyspace", "Consul:Reads",
-        "Hub:Members", "Hub:RaftLog", "Upstreams", "Membership:Directory", "Membership:Redis", "Membership:RedisFile", "Membership:PostgreSql", "Membership:PostgreSqlFile", "Membership:AzureTable", "Membership:AzureTableFile", "Limits:BlockCacheBytes", "Limits:HotRows", "Limits:MaxQueuedCommands", "Limits:MaxWaiters", "Limits:MaxValueBytes", "Limits:MinFreeDiskBytes",
-        "Keyspaces", "Replication:Relays", "Replication:StaleSourceAfter", "Replication:ReturnAfter", "Replication:MaxLag", "Replication:ServeWhenDiverged",
-        "Rollouts:Ignore", "Discovery:Server", "Discovery:TokenFile", "Discovery:Authorities",
-        "Scrub:BytesPerSecond", "Scrub:Every", "Retention:MaxAge", "Retention:MaxBytes", "Retention:MaxHoldBytes", "Retention:Period",
-        "Flags:AllowedOrigins", "Flags:Keyspace", "Cache:MaxBytes",
-    };
-
-    private static readonly HashSet<string> ListKeys = new(StringComparer.OrdinalIgnoreCase) { "Hub:Members", "Upstreams", "Keyspaces", "Flags:AllowedOrigins" };
-
-    /// <summary>The regions of the development cluster take the ports after the hub's.</summary>
-    private const int FirstPortMax = 65_533;
+    public const string SectionName = Setting.Section;
 
     private static readonly string[] DevelopmentRegions = ["eu", "us"];
 
-    private static readonly HashSet<string> DevelopmentKeys = new(StringComparer.OrdinalIgnoreCase)
-    {
-        "Development:DataDirectory", "Development:GatewayPort", "Development:HttpPort", "Development:SiloPort", "Development:RaftPort", "Development:DashboardPort",
-        "Development:AllowedOrigins",
-    };
-
     /// <summary>Every setting that there is, below the section; docs/configuration.md has a row for each.</summary>
-    internal static IEnumerable<string> Keys => NodeKeys.Concat(DevelopmentKeys);
+    internal static IEnumerable<string> Keys => KnownSettings.ByKey.Keys;
 
     /// <summary>
     /// Reads the settings. Without any, the development cluster, unless <paramref name="environment"/> says otherwise. Throws
@@ -71,8 +49,8 @@ public static class SettingsReader
             }
         }
 
-        var isDevelopment = keys.TrueForAll(key => DevelopmentKeys.Contains(key.Key));
-        if (!isDevelopment && keys.Find(key => DevelopmentKeys.Contains(key.Key)) is { Key: { } mixed, Value: var mixedValue })
+        var isDevelopment = keys.TrueForAll(key => IsOfDevelopment(key.Key));
+        if (!isDevelopment && keys.Find(key => IsOfDevelopment(key.Key)) is { Key: { } mixed, Value: var mixedValue })
         {
             throw new ConfigurationException($"{SectionName}:{mixed}", mixedValue, "it is for the development cluster only and cannot be combined with the settings of a node. Remove one or the other.");
         }
@@ -82,17 +60,22 @@ public static class SettingsReader
         {
             if (!string.IsNullOrEmpty(environment) && !environment.Equals("Development", StringComparison.OrdinalIgnoreCase))
             {
-                throw new ConfigurationException($"{SectionName}:Role", null, $"a node needs configuration in environment {environment}. Set Role to 'hub' or 'replica', and NodeId, Region and DataDirectory.");
+                throw new ConfigurationException(
+                    KnownSettings.Role.Name, null,
+                    $"a node needs configuration in environment {environment}. "
+                    + "Set Role to 'hub' or 'replica', and NodeId, Region and DataDirectory.");
             }
 
-            return new(true, Development(section)) { DashboardPort = (int)Number(section, "Development:DashboardPort", 8090, 0, 65_535), Ambiguous = ambiguous };
+            return new(true, Development(section)) { DashboardPort = section.Read(KnownSettings.DashboardPort), Ambiguous = ambiguous };
         }
 
         return new(false, [Node(section)]) { Ambiguous = ambiguous };
     }
 
-    private static bool IsKnown(string key) => NodeKeys.Contains(key) || DevelopmentKeys.Contains(key)
-        || ListKeys.Contains(WithoutIndex(key));
+    private static bool IsKnown(string key) =>
+        KnownSettings.ByKey.ContainsKey(key) || KnownSettings.ByKey.GetValueOrDefault(WithoutIndex(key)) is ListSetting;
+
+    private static bool IsOfDevelopment(string key) => KnownSettings.ByKey.GetValueOrDefault(key) is { IsOfDevelopment: true };
 
     private static string WithoutIndex(string key)
     {
@@ -119,42 +102,48 @@ public static class SettingsReader
 
     private static NodeSettings Node(IConfigurationSection section)
     {
-        var role = section["Role"] switch
+        var role = section.Text(KnownSettings.Role) switch
         {
             "hub" => NodeRole.Hub,
             "replica" => NodeRole.Replica,
-            var other => throw new ConfigurationException($"{SectionName}:Role", other, "use 'hub' or 'replica'."),
+            var other => throw new ConfigurationException(KnownSettings.Role.Name, other, "use 'hub' or 'replica'."),
         };
-        if (!NodeId.TryParse(section["NodeId"], out var node))
+        if (!NodeId.TryParse(section.Text(KnownSettings.NodeId), out var node))
         {
-            throw new ConfigurationException($"{SectionName}:NodeId", section["NodeId"], "use a stable name such as 'eu-0': 1 to 63 of a-z, 0-9, '.', '_', '-', starting with a letter or digit.");
+            throw new ConfigurationException(
+                KnownSettings.NodeId.Name, section.Text(KnownSettings.NodeId),
+                "use a stable name such as 'eu-0': 1 to 63 of a-z, 0-9, '.', '_', '-', starting with a letter or digit.");
         }
 
-        var regionText = section["Region"] ?? (role == NodeRole.Hub ? "hub" : null);
+        var regionText = section.Text(KnownSettings.Region) ?? (role == NodeRole.Hub ? "hub" : null);
         if (!RegionName.TryParse(regionText, out var region))
         {
-            throw new ConfigurationException($"{SectionName}:Region", regionText, "set the name of the region this node serves, such as 'eu'.");
+            throw new ConfigurationException(
+                KnownSettings.Region.Name, regionText, "set the name of the region this node serves, such as 'eu'.");
         }
 
-        if (string.IsNullOrWhiteSpace(section["DataDirectory"]))
+        if (string.IsNullOrWhiteSpace(section.Text(KnownSettings.DataDirectory)))
         {
-            throw new ConfigurationException($"{SectionName}:DataDirectory", section["DataDirectory"], "set a directory on a local disk that no other node uses.");
+            throw new ConfigurationException(
+                KnownSettings.DataDirectory.Name, section.Text(KnownSettings.DataDirectory),
+                "set a directory on a local disk that no other node uses.");
         }
 
         if (role == NodeRole.Replica && region.Value == "hub")
         {
-            throw new ConfigurationException($"{SectionName}:Region", regionText, "'hub' is reserved for the hub. Use another region name.");
+            throw new ConfigurationException(
+                KnownSettings.Region.Name, regionText, "'hub' is reserved for the hub. Use another region name.");
         }
 
         var address = Address(section);
-        var ports = Distinct(
-            new NodePorts(Port(section, "Ports:Gateway", 30000), Port(section, "Ports:Silo", 11111), Port(section, "Ports:Http", 8080)));
+        var ports = Distinct(new(
+            section.Read(KnownSettings.GatewayPort), section.Read(KnownSettings.SiloPort), section.Read(KnownSettings.HttpPort)));
         var settings = new NodeSettings
         {
             Role = role,
             NodeId = node,
             Region = region,
-            DataDirectory = section["DataDirectory"]!,
+            DataDirectory = section.Text(KnownSettings.DataDirectory)!,
             Address = address,
             BindAddress = BindAddress(section),
             AdvertisedGateway = AdvertisedGateway(section),
@@ -163,46 +152,55 @@ public static class SettingsReader
             Ports = ports,
             Consul = ConsulPort.Read(section),
             Discovery = DiscoverySettings.Read(section),
-            HubMembers = role == NodeRole.Hub ? Members(section, node) : NotAllowed<HubMember>(section, "Hub:Members", "only hub nodes have members. Remove it."),
-            RaftLog = role == NodeRole.Hub ? RaftLog(section) : NotAllowed<RaftLogKind>(section, "Hub:RaftLog", "only hub nodes have a Raft log. Remove it.").FirstOrDefault(),
-            Upstreams = role == NodeRole.Replica ? Upstreams(section) : NotAllowed<string>(section, "Upstreams", "a hub node has no upstreams. Remove it."),
+            HubMembers = role == NodeRole.Hub
+                ? Members(section, node)
+                : NotAllowed<HubMember>(section, KnownSettings.HubMembers, "only hub nodes have members. Remove it."),
+            RaftLog = role == NodeRole.Hub
+                ? RaftLog(section)
+                : NotAllowed<RaftLogKind>(section, KnownSettings.RaftLog, "only hub nodes have a Raft log. Remove it.").FirstOrDefault(),
+            Upstreams = role == NodeRole.Replica
+                ? Upstreams(section)
+                : NotAllowed<string>(section, KnownSettings.Upstreams, "a hub node has no upstreams. Remove it."),
             Membership = Membership(section),
-            Keyspaces = role == NodeRole.Replica ? Keyspaces(section) : NotAllowed<Subscription>(section, "Keyspaces", "a hub node replicates all keyspaces. Remove it.").FirstOrDefault(Subscription.All),
-            FlagOrigins = Origins(section, "Flags:AllowedOrigins"),
+            Keyspaces = role == NodeRole.Replica
+                ? Keyspaces(section)
+                : NotAllowed<Subscription>(section, KnownSettings.Keyspaces, "a hub node replicates all keyspaces. Remove it.")
+                    .FirstOrDefault(Subscription.All),
+            FlagOrigins = Origins(section, KnownSettings.FlagOrigins),
             FlagKeyspace = FlagKeyspace(section),
-            Relays = (int)Number(section, "Replication:Relays", 1, 1, 64),
+            Relays = section.Read(KnownSettings.Relays),
             Sources = new()
             {
-                StaleAfter = Duration(section, "Replication:StaleSourceAfter", TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(1), TimeSpan.FromDays(1)),
-                ReturnAfter = Duration(section, "Replication:ReturnAfter", TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(1), TimeSpan.FromDays(1)),
+                StaleAfter = section.Read(KnownSettings.StaleSourceAfter),
+                ReturnAfter = section.Read(KnownSettings.ReturnAfter),
             },
-            MaxLag = Duration(section, "Replication:MaxLag", TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
-            ServeWhenDiverged = Flag(section, "Replication:ServeWhenDiverged"),
-            IgnoresRings = Flag(section, "Rollouts:Ignore"),
+            MaxLag = section.Read(KnownSettings.MaxLag),
+            ServeWhenDiverged = section.Read(KnownSettings.ServeWhenDiverged),
+            IgnoresRings = section.Read(KnownSettings.IgnoreRollouts),
             Scrub = new()
             {
-                BytesPerSecond = Number(section, "Scrub:BytesPerSecond", 4L << 20, 0, 1L << 40),
-                Every = Duration(section, "Scrub:Every", TimeSpan.FromDays(1), TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(365)),
+                BytesPerSecond = section.Read(KnownSettings.ScrubBytesPerSecond),
+                Every = section.Read(KnownSettings.ScrubEvery),
             },
             Retention = new()
             {
-                MaxAge = Duration(section, "Retention:MaxAge", TimeSpan.FromDays(7), TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650)),
-                MaxBytes = Number(section, "Retention:MaxBytes", 10L << 30, 1 << 20, 1L << 50),
-                IsMaxBytesSet = section["Retention:MaxBytes"] is not null,
-                MaxHoldBytes = Number(section, "Retention:MaxHoldBytes", 2L << 30, 0, 1L << 50),
-                Period = Duration(section, "Retention:Period", TimeSpan.FromSeconds(10), TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1)),
+                MaxAge = section.Read(KnownSettings.RetentionMaxAge),
+                MaxBytes = section.Read(KnownSettings.RetentionMaxBytes),
+                IsMaxBytesSet = section.Text(KnownSettings.RetentionMaxBytes) is not null,
+                MaxHoldBytes = section.Read(KnownSettings.RetentionMaxHoldBytes),
+                Period = section.Read(KnownSettings.RetentionPeriod),
             },
-            MinFreeDiskBytes = section["Limits:MinFreeDiskBytes"] is null ? null : Number(section, "Limits:MinFreeDiskBytes", 0, 0, 1L << 50),
-            BlockCacheBytes = Number(section, "Limits:BlockCacheBytes", NodeSettings.DefaultBlockCacheBytes, 8L << 20, 1L << 40),
-            HotRows = (int)Number(section, "Limits:HotRows", NodeSettings.DefaultHotRows, 0, 10_000_000),
-            CacheMaxBytes = section["Cache:MaxBytes"] == "0" ? 0 : Number(section, "Cache:MaxBytes", 1L << 30, 1 << 20, 1L << 50),
-            MaxQueuedCommands = (int)Number(section, "Limits:MaxQueuedCommands", 65_536, 1, 10_000_000),
-            MaxWaiters = (int)Number(section, "Limits:MaxWaiters", 10_000, 1, 10_000_000),
-            MaxValueBytes = Number(section, "Limits:MaxValueBytes", 25L << 20, Limits.MaxValueBytes, Limits.MaxLargeValueBytes),
+            MinFreeDiskBytes = section.Find(KnownSettings.MinFreeDiskBytes),
+            BlockCacheBytes = section.Find(KnownSettings.BlockCacheBytes) ?? NodeSettings.DefaultBlockCacheBytes,
+            HotRows = section.Find(KnownSettings.HotRows) ?? NodeSettings.DefaultHotRows,
+            CacheMaxBytes = section.Text(KnownSettings.CacheMaxBytes) == "0" ? 0 : section.Read(KnownSettings.CacheMaxBytes),
+            MaxQueuedCommands = section.Read(KnownSettings.MaxQueuedCommands),
+            MaxWaiters = section.Read(KnownSettings.MaxWaiters),
+            MaxValueBytes = section.Read(KnownSettings.MaxValueBytes),
         };
         if (settings.RaftEndpoint is { } raft && !IPAddress.IsLoopback(raft.Address) && !IsProtected(section))
         {
-            throw new ConfigurationException($"{SectionName}:Hub:Members", $"{node}={raft}", OpenAddress);
+            throw new ConfigurationException(KnownSettings.HubMembers.Name, $"{node}={raft}", OpenAddress);
         }
 
         return settings;
@@ -210,62 +208,80 @@ public static class SettingsReader
 
     private static IPAddress Address(IConfigurationSection section)
     {
-        var text = section["Address"] ?? "127.0.0.1";
+        var text = section.Text(KnownSettings.Address) ?? "127.0.0.1";
         if (!IPAddress.TryParse(text, out var address))
         {
-            throw new ConfigurationException($"{SectionName}:Address", text, "use an IP address of this machine.");
+            throw new ConfigurationException(KnownSettings.Address.Name, text, "use an IP address of this machine.");
         }
 
         if (IsWildcard(address))
         {
-            throw new ConfigurationException($"{SectionName}:Address", text, "other nodes connect to this address, so it cannot be a wildcard. Use an IP address of this machine, and set BindAddress to the wildcard.");
+            throw new ConfigurationException(
+                KnownSettings.Address.Name, text,
+                "other nodes connect to this address, so it cannot be a wildcard. "
+                + "Use an IP address of this machine, and set BindAddress to the wildcard.");
         }
 
-        return IPAddress.IsLoopback(address) || IsProtected(section) ? address : throw new ConfigurationException($"{SectionName}:Address", text, OpenAddress);
+        return IPAddress.IsLoopback(address) || IsProtected(section)
+            ? address
+            : throw new ConfigurationException(KnownSettings.Address.Name, text, OpenAddress);
     }
 
     private static bool IsWildcard(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
     private static IPAddress? BindAddress(IConfigurationSection section) =>
-        section["BindAddress"] is not { } text ? null
-        : !IPAddress.TryParse(text, out var address) ? throw new ConfigurationException($"{SectionName}:BindAddress", text, "use an IP address of this machine, or 0.0.0.0 or :: for all its addresses.")
+        section.Text(KnownSettings.BindAddress) is not { } text ? null
+        : !IPAddress.TryParse(text, out var address) ? throw new ConfigurationException(
+            KnownSettings.BindAddress.Name, text, "use an IP address of this machine, or 0.0.0.0 or :: for all its addresses.")
         : IPAddress.IsLoopback(address) || IsProtected(section) ? address
-        : throw new ConfigurationException($"{SectionName}:BindAddress", text, OpenAddress);
+        : throw new ConfigurationException(KnownSettings.BindAddress.Name, text, OpenAddress);
 
     private static string? AdvertisedGateway(IConfigurationSection section) =>
-        section["AdvertisedGateway"] is not { } text ? null
+        section.Text(KnownSettings.AdvertisedGateway) is not { } text ? null
         : GatewayAddress.TryParse(text, out var gateway) && !(IPAddress.TryParse(gateway.Host, out var address) && IsWildcard(address)) ? gateway.ToString()
-        : throw new ConfigurationException($"{SectionName}:AdvertisedGateway", text, "write it as HOST:PORT, as other nodes and clients reach the gateway port.");
+        : throw new ConfigurationException(
+            KnownSettings.AdvertisedGateway.Name, text, "write it as HOST:PORT, as other nodes and clients reach the gateway port.");
 
     private const string OpenAddress =
         "other machines reach this address, so it needs a certificate. Make one with 'qs certificates init' and 'qs certificates node', and set Security:Certificate to it; or set AllowInsecure to true if the network is trusted.";
 
-    private static bool IsProtected(IConfigurationSection section) => Certificate(section) is not null || Flag(section, "AllowInsecure");
+    private static bool IsProtected(IConfigurationSection section) =>
+        Certificate(section) is not null || section.Read(KnownSettings.AllowInsecure);
 
-    private static bool Plain(IConfigurationSection section) => section["Security:Plain"] switch
+    private static bool Plain(IConfigurationSection section) => section.Text(KnownSettings.Plain) switch
     {
         null or "" or "refuse" => false,
         "allow" when Certificate(section) is not null => true,
-        "allow" => throw new ConfigurationException($"{SectionName}:Security:Plain", "allow", "a node without a certificate has only plain connections. Set Security:Certificate, or remove it."),
-        var other => throw new ConfigurationException($"{SectionName}:Security:Plain", other, "use refuse or allow."),
+        "allow" => throw new ConfigurationException(
+            KnownSettings.Plain.Name,
+            "allow", "a node without a certificate has only plain connections. Set Security:Certificate, or remove it."),
+        var other => throw new ConfigurationException(KnownSettings.Plain.Name, other, "use refuse or allow."),
     };
 
     private static CertificateFiles? Certificate(IConfigurationSection section)
     {
-        var (certificate, key, authorities) = (section["Security:Certificate"], section["Security:Key"], section["Security:Authorities"]);
+        var (certificate, key, authorities) =
+            (section.Text(KnownSettings.Certificate), section.Text(KnownSettings.CertificateKey), section.Text(KnownSettings.Authorities));
         if (string.IsNullOrWhiteSpace(certificate))
         {
             return (certificate ?? key ?? authorities) is null
                 ? null
-                : throw new ConfigurationException($"{SectionName}:Security:Certificate", certificate, "set the path of the node's certificate: Key and Authorities belong to it.");
+                : throw new ConfigurationException(
+                    KnownSettings.Certificate.Name, certificate,
+                    "set the path of the node's certificate: Key and Authorities belong to it.");
         }
 
         var files = CertificateFiles.Of(certificate, key, authorities);
-        foreach (var (name, file) in new[] { ("Certificate", files.Certificate), ("Key", files.Key), ("Authorities", files.Authorities) })
+        (Setting, string)[] named =
+        [
+            (KnownSettings.Certificate, files.Certificate), (KnownSettings.CertificateKey, files.Key),
+            (KnownSettings.Authorities, files.Authorities),
+        ];
+        foreach (var (setting, file) in named)
         {
             if (!File.Exists(file))
             {
-                throw new ConfigurationException($"{SectionName}:Security:{name}", file, "file not found. Set the path of a PEM file.");
+                throw new ConfigurationException(setting.Name, file, "file not found. Set the path of a PEM file.");
             }
         }
 
@@ -274,19 +290,21 @@ public static class SettingsReader
 
     private static List<HubMember> Members(IConfigurationSection section, NodeId self)
     {
-        var texts = List(section, "Hub:Members");
+        var texts = section.List(KnownSettings.HubMembers);
         var members = new List<HubMember>();
         foreach (var text in texts)
         {
             var parts = text.Split('=');
             if (parts.Length != 2 || !NodeId.TryParse(parts[0].Trim(), out var node) || !HubMember.TryCreate(node, parts[1].Trim(), out var member))
             {
-                throw new ConfigurationException($"{SectionName}:Hub:Members", text, "write each member as NODE=HOST:RAFTPORT, for example hub-0=10.0.0.1:32000.");
+                throw new ConfigurationException(
+                    KnownSettings.HubMembers.Name, text, "write each member as NODE=HOST:RAFTPORT, for example hub-0=10.0.0.1:32000.");
             }
 
             if (members.Exists(other => other.Node == node || other.EndpointText == member.EndpointText))
             {
-                throw new ConfigurationException($"{SectionName}:Hub:Members", text, "a member or an endpoint is listed twice. List each once.");
+                throw new ConfigurationException(
+                    KnownSettings.HubMembers.Name, text, "a member or an endpoint is listed twice. List each once.");
             }
 
             members.Add(member);
@@ -294,27 +312,30 @@ public static class SettingsReader
 
         if (members.Count is not (1 or 3 or 5))
         {
-            throw new ConfigurationException($"{SectionName}:Hub:Members", string.Join(", ", texts), "a hub has 1, 3 or 5 members. List all of them.");
+            throw new ConfigurationException(
+                KnownSettings.HubMembers.Name, string.Join(", ", texts), "a hub has 1, 3 or 5 members. List all of them.");
         }
 
         return members.Exists(member => member.Node == self)
             ? members
-            : throw new ConfigurationException($"{SectionName}:Hub:Members", string.Join(", ", texts), $"this node ('{self}') is missing. Add it.");
+            : throw new ConfigurationException(
+                KnownSettings.HubMembers.Name, string.Join(", ", texts), $"this node ('{self}') is missing. Add it.");
     }
 
     private static List<string> Upstreams(IConfigurationSection section)
     {
-        var upstreams = List(section, "Upstreams");
+        var upstreams = section.List(KnownSettings.Upstreams);
         if (upstreams.Count == 0)
         {
-            throw new ConfigurationException($"{SectionName}:Upstreams", null, "set at least one gateway to replicate from, as HOST:PORT.");
+            throw new ConfigurationException(
+                KnownSettings.Upstreams.Name, null, "set at least one gateway to replicate from, as HOST:PORT.");
         }
 
         foreach (var upstream in upstreams)
         {
             if (!GatewayAddress.TryParse(upstream, out _))
             {
-                throw new ConfigurationException($"{SectionName}:Upstreams", upstream, "write each gateway as HOST:PORT.");
+                throw new ConfigurationException(KnownSettings.Upstreams.Name, upstream, "write each gateway as HOST:PORT.");
             }
         }
 
@@ -323,8 +344,8 @@ public static class SettingsReader
 
     private static MembershipStore? Membership(IConfigurationSection section)
     {
-        string[] keys = ["Directory", "Redis", "RedisFile", "PostgreSql", "PostgreSqlFile", "AzureTable", "AzureTableFile"];
-        var given = keys.Where(key => section[$"Membership:{key}"] is not null).ToList();
+        var given = KnownSettings.Membership.Where(one => section.Text(one) is not null)
+            .Select(one => ConfigurationPath.GetSectionKey(one.Key)).ToList();
         if (given.Count == 0)
         {
             return null;
@@ -346,7 +367,7 @@ public static class SettingsReader
         }
 
         MembershipStores.Check(store);
-        if (!Flag(section, "AllowInsecure") && MembershipStores.WhyOpen(store) is { } problem)
+        if (!section.Read(KnownSettings.AllowInsecure) && MembershipStores.WhyOpen(store) is { } problem)
         {
             throw new ConfigurationException(setting, null, problem);
         }
@@ -372,56 +393,37 @@ public static class SettingsReader
 
     private static Subscription Keyspaces(IConfigurationSection section)
     {
-        var patterns = List(section, "Keyspaces");
+        var patterns = section.List(KnownSettings.Keyspaces);
         return patterns.Count == 0 ? Subscription.All
             : Subscription.TryCreate(patterns, out var subscription, out var problem) ? subscription
-            : throw new ConfigurationException($"{SectionName}:Keyspaces", string.Join(", ", patterns), $"{problem}.");
+            : throw new ConfigurationException(KnownSettings.Keyspaces.Name, string.Join(", ", patterns), $"{problem}.");
     }
 
-    private static KeyspaceName FlagKeyspace(IConfigurationSection section) => section["Flags:Keyspace"] switch
+    private static KeyspaceName FlagKeyspace(IConfigurationSection section) => section.Text(KnownSettings.FlagKeyspace) switch
     {
         null => NodeSettings.DefaultFlagKeyspace,
         var text when KeyspaceName.TryParse(text, out var name) => name,
-        var text => throw new ConfigurationException($"{SectionName}:Flags:Keyspace", text, "use the name of a keyspace, such as 'flags'."),
+        var text => throw new ConfigurationException(KnownSettings.FlagKeyspace.Name, text, "use the name of a keyspace, such as 'flags'."),
     };
 
     /// <summary>As browsers send them: without a default port or a slash.</summary>
-    private static string[] Origins(IConfigurationSection section, string key) =>
+    private static string[] Origins(IConfigurationSection section, Setting setting) =>
     [
-        .. List(section, key).Select(text => Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Host.Length: > 0, PathAndQuery: "/", UserInfo: "", Fragment: "" }
+        .. section.List(setting).Select(text =>
+            Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Host.Length: > 0, PathAndQuery: "/", UserInfo: "", Fragment: "" }
             ? url.GetLeftPart(UriPartial.Authority)
-            : throw new ConfigurationException($"{SectionName}:{key}", text, "write each origin as SCHEME://HOST[:PORT], without a path or '*'.")),
+            : throw new ConfigurationException(setting.Name, text, "write each origin as SCHEME://HOST[:PORT], without a path or '*'.")),
     ];
 
-    private static T[] NotAllowed<T>(IConfigurationSection section, string key, string fix) =>
-        List(section, key) is { Count: > 0 } list ? throw new ConfigurationException($"{SectionName}:{key}", string.Join(", ", list), fix) : [];
+    private static T[] NotAllowed<T>(IConfigurationSection section, Setting setting, string fix) =>
+        section.List(setting) is { Count: > 0 } list ? throw new ConfigurationException(setting.Name, string.Join(", ", list), fix) : [];
 
-    /// <summary>A list: one value with commas, or numbered values.</summary>
-    private static List<string> List(IConfigurationSection section, string key)
-    {
-        var list = section.GetSection(key);
-        if (list.Value is not null && list.GetChildren().Any())
-        {
-            throw new ConfigurationException($"{SectionName}:{key}", list.Value, "it is set both as one value and as numbered values. Use one form.");
-        }
-
-        return list.Value is { } text
-            ? [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)]
-            : [.. list.GetChildren().Select(child => child.Value ?? "")];
-    }
-
-    private static RaftLogKind RaftLog(IConfigurationSection section) => section["Hub:RaftLog"]?.ToUpperInvariant() switch
+    private static RaftLogKind RaftLog(IConfigurationSection section) => section.Text(KnownSettings.RaftLog)?.ToUpperInvariant() switch
     {
         null or "DATABASE" => RaftLogKind.Database,
         "FILES" => RaftLogKind.Files,
-        _ => throw new ConfigurationException($"{SectionName}:Hub:RaftLog", section["Hub:RaftLog"], "use 'database' or 'files', or remove the setting."),
-    };
-
-    private static bool Flag(IConfigurationSection section, string key) => section[key] switch
-    {
-        null => false,
-        var text when bool.TryParse(text, out var value) => value,
-        var text => throw new ConfigurationException($"{SectionName}:{key}", text, "use true or false."),
+        _ => throw new ConfigurationException(
+            KnownSettings.RaftLog.Name, section.Text(KnownSettings.RaftLog), "use 'database' or 'files', or remove the setting."),
     };
 
     private static NodePorts Distinct(NodePorts ports) =>
@@ -429,39 +431,17 @@ public static class SettingsReader
             ? ports
             : throw new ConfigurationException($"{SectionName}:Ports", $"Gateway {ports.Gateway}, Silo {ports.Silo}, Http {ports.Http}", "the three ports must differ.");
 
-    private static int Port(IConfigurationSection section, string key, int fallback, int max = 65_535) => (int)Number(section, key, fallback, 1, max);
-
-    private static TimeSpan Duration(IConfigurationSection section, string key, TimeSpan fallback, TimeSpan min, TimeSpan max) =>
-        section[key] is not { } text ? fallback
-        : Durations.TryParseSetting(text, out var value) && value >= min && value <= max ? value
-        : throw new ConfigurationException(
-            $"{SectionName}:{key}", text,
-            $"{(Durations.MeaningIfAmbiguous(text) is { } meaning ? $"that is read as {meaning}; " : "")}use a time from {Durations.Format(min)} to {Durations.Format(max)}, with one of the units ms, s, m, h and d.");
-
-    private static long Number(IConfigurationSection section, string key, long fallback, long min, long max)
-    {
-        var text = section[key];
-        if (text is null)
-        {
-            return fallback;
-        }
-
-        return long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) && value >= min && value <= max
-            ? value
-            : throw new ConfigurationException($"{SectionName}:{key}", text, $"use a whole number from {min} to {max}.");
-    }
-
     /// <summary>What each of three nodes has that share a process with its memory.</summary>
     private const int DevelopmentHotRows = 20_000;
 
     /// <summary>A hub of one and the regions eu and us, all in this process.</summary>
     private static List<NodeSettings> Development(IConfigurationSection section)
     {
-        var data = section["Development:DataDirectory"] ?? ".quicksilver";
-        var gateway = Port(section, "Development:GatewayPort", 30000, FirstPortMax);
-        var http = Port(section, "Development:HttpPort", 8080, FirstPortMax);
-        var silo = Port(section, "Development:SiloPort", 31000, FirstPortMax);
-        var raft = Port(section, "Development:RaftPort", 32000);
+        var data = section.Text(KnownSettings.DevelopmentData) ?? ".quicksilver";
+        var gateway = section.Read(KnownSettings.DevelopmentGatewayPort);
+        var http = section.Read(KnownSettings.DevelopmentHttpPort);
+        var silo = section.Read(KnownSettings.DevelopmentSiloPort);
+        var raft = section.Read(KnownSettings.DevelopmentRaftPort);
         var hub = new NodeSettings
         {
             Role = NodeRole.Hub,
@@ -471,7 +451,7 @@ public static class SettingsReader
             Ports = new(gateway, silo, http),
             HubMembers = [new(NodeId.Parse("hub-0"), new(IPAddress.Loopback, raft))],
             HotRows = DevelopmentHotRows,
-            FlagOrigins = Origins(section, "Development:AllowedOrigins"),
+            FlagOrigins = Origins(section, KnownSettings.DevelopmentOrigins),
         };
         return
         [

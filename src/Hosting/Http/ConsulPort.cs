@@ -17,27 +17,31 @@ internal sealed record ConsulPort(int Port, KeyspaceName Keyspace, bool IsLinear
     /// <summary>Null if the port is off. Throws <see cref="ConfigurationException"/>.</summary>
     public static ConsulPort? Read(IConfigurationSection section)
     {
-        const string Name = $"{SettingsReader.SectionName}:Consul";
-        var (port, keyspace, reads) = (section["Consul:Port"], section["Consul:Keyspace"], section["Consul:Reads"]);
+        var port = section.Text(KnownSettings.ConsulPort);
+        var keyspace = section.Text(KnownSettings.ConsulKeyspace);
+        var reads = section.Text(KnownSettings.ConsulReads);
         var isLinearizable = reads?.ToUpperInvariant() switch
         {
             null or "LOCAL" => false,
             "LINEARIZABLE" => true,
-            _ => throw new ConfigurationException($"{Name}:Reads", reads, "use Local or Linearizable."),
+            _ => throw new ConfigurationException(KnownSettings.ConsulReads.Name, reads, "use Local or Linearizable."),
         };
         if ((port ?? keyspace) is null && !isLinearizable)
         {
             return null;
         }
 
-        if (!ushort.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number == 0)
+        if (!int.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            || !KnownSettings.ConsulPort.Allows(number))
         {
-            throw new ConfigurationException($"{Name}:Port", port, "set a port from 1 to 65535, such as 8500, or remove all settings of Consul.");
+            throw new ConfigurationException(
+                KnownSettings.ConsulPort.Name, port, "set a port from 1 to 65535, such as 8500, or remove all settings of Consul.");
         }
 
         return KeyspaceName.TryParse(keyspace, out var name)
             ? new(number, name, isLinearizable)
-            : throw new ConfigurationException($"{Name}:Keyspace", keyspace, "set the name of the keyspace that the port serves, such as 'routes'.");
+            : throw new ConfigurationException(
+                KnownSettings.ConsulKeyspace.Name, keyspace, "set the name of the keyspace that the port serves, such as 'routes'.");
     }
 
     /// <summary>Opens the port, secured as the HTTP port is.</summary>

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
 
@@ -37,7 +38,7 @@ internal sealed partial class HubHome(NodeSettings settings, DataDirectory direc
         {
             // It would form a second hub, and clients that prefer its gateway would write there.
             throw new ConfigurationException(
-                "Quicksilver:Hub:Members", alone.ToString(),
+                KnownSettings.HubMembers.Name, alone.ToString(),
                 $"the membership table has another node of this hub, at {other}. List all members of the hub, with this one; or remove Quicksilver:Membership if this is another cluster.");
         }
 

@@ -9,8 +9,9 @@ internal static class DiscoverySettings
     /// <summary>Null if none is set. Throws <see cref="ConfigurationException"/>.</summary>
     public static DiscoveryAccess? Read(IConfigurationSection section)
     {
-        const string Name = $"{SettingsReader.SectionName}:Discovery";
-        var (server, token, authorities) = (section["Discovery:Server"], section["Discovery:TokenFile"], section["Discovery:Authorities"]);
+        var server = section.Text(KnownSettings.DiscoveryServer);
+        var token = section.Text(KnownSettings.DiscoveryTokenFile);
+        var authorities = section.Text(KnownSettings.DiscoveryAuthorities);
         if ((server ?? token ?? authorities) is null)
         {
             return null;
@@ -19,17 +20,18 @@ internal static class DiscoverySettings
         if (!Uri.TryCreate(server, UriKind.Absolute, out var url) || url is not { Scheme: "https", PathAndQuery: "/", UserInfo: "" })
         {
             throw new ConfigurationException(
-                $"{Name}:Server", server, "set the only server that gets the token, such as https://kubernetes.default.svc.");
+                KnownSettings.DiscoveryServer.Name, server,
+                "set the only server that gets the token, such as https://kubernetes.default.svc.");
         }
 
         if (authorities is not null && !File.Exists(authorities))
         {
-            throw new ConfigurationException($"{Name}:Authorities", authorities, "there is no such file.");
+            throw new ConfigurationException(KnownSettings.DiscoveryAuthorities.Name, authorities, "there is no such file.");
         }
 
         // The value is not shown: it may be the token itself.
         return File.Exists(token)
             ? new(url, token, authorities)
-            : throw new ConfigurationException($"{Name}:TokenFile", "...", "set the path of a file that exists.");
+            : throw new ConfigurationException(KnownSettings.DiscoveryTokenFile.Name, "...", "set the path of a file that exists.");
     }
 }

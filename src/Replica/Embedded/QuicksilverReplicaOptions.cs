@@ -60,18 +60,18 @@ public sealed class QuicksilverReplicaOptions
     public long? MinFreeDiskBytes { get; set; }
 
     /// <summary>Maximum number of reads that wait for a revision; more fail with Overloaded. Default 10,000, 1 to 10,000,000.</summary>
-    public int MaxWaiters { get; set; } = 10_000;
+    public int MaxWaiters { get; set; } = KnownSettings.MaxWaiters.Default;
 
     /// <summary>
     /// The replica is not ready if it lags more than this and its upstream has newer data. Default 30 s, 1 s to 365 days.
     /// </summary>
-    public TimeSpan MaxLag { get; set; } = TimeSpan.FromSeconds(30);
+    public TimeSpan MaxLag { get; set; } = KnownSettings.MaxLag.Default;
 
     /// <summary>The replica fails over from an upstream that lags longer than this, if another one is ahead. Default 30 s, 1 s to 1 day.</summary>
-    public TimeSpan StaleSourceAfter { get; set; } = TimeSpan.FromSeconds(30);
+    public TimeSpan StaleSourceAfter { get; set; } = KnownSettings.StaleSourceAfter.Default;
 
     /// <summary>How long the replica stays with another upstream before it fails back to the preferred one. Default 30 s, 1 s to 1 day.</summary>
-    public TimeSpan ReturnAfter { get; set; } = TimeSpan.FromSeconds(30);
+    public TimeSpan ReturnAfter { get; set; } = KnownSettings.ReturnAfter.Default;
 
     /// <summary>PEM file with the certificate of this application, for a cluster with TLS (<c>qs certificates application</c>). Default none.</summary>
     public string? Certificate { get; set; }
@@ -86,7 +86,7 @@ public sealed class QuicksilverReplicaOptions
     public bool ServeWhenDiverged { get; set; }
 
     /// <summary>Rate of the background check for corruption, in bytes per second. Default 4 MiB, 0 to 1 TiB; 0: off.</summary>
-    public long ScrubBytesPerSecond { get; set; } = 4L << 20;
+    public long ScrubBytesPerSecond { get; set; } = KnownSettings.ScrubBytesPerSecond.Default;
 
     /// <summary>
     /// Age limit of the change log, which only this application's watches read. Default 1 day, 1 s to 3,650 days. The last 10,000 records are always kept.
@@ -138,19 +138,19 @@ public sealed class QuicksilverReplicaOptions
             throw Wrong(nameof(Keyspaces), string.Join(", ", Keyspaces), $"{problem}.");
         }
 
-        Require(nameof(Deadline), Deadline, TimeSpan.FromMilliseconds(10), TimeSpan.FromHours(1));
-        Require(nameof(StartTimeout), StartTimeout, TimeSpan.Zero, TimeSpan.FromDays(1));
-        Require(nameof(MaxLag), MaxLag, TimeSpan.FromSeconds(1), TimeSpan.FromDays(365));
-        Require(nameof(StaleSourceAfter), StaleSourceAfter, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
-        Require(nameof(ReturnAfter), ReturnAfter, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
-        Require(nameof(RetentionMaxAge), RetentionMaxAge, TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
-        Require(nameof(BlockCacheBytes), BlockCacheBytes, 8L << 20, 1L << 40);
+        Require(nameof(Deadline), Deadline, new(nameof(Deadline), TimeSpan.FromMilliseconds(10), TimeSpan.FromHours(1)));
+        Require(nameof(StartTimeout), StartTimeout, new(nameof(StartTimeout), TimeSpan.Zero, TimeSpan.FromDays(1)));
+        Require(nameof(MaxLag), MaxLag, KnownSettings.MaxLag);
+        Require(nameof(StaleSourceAfter), StaleSourceAfter, KnownSettings.StaleSourceAfter);
+        Require(nameof(ReturnAfter), ReturnAfter, KnownSettings.ReturnAfter);
+        Require(nameof(RetentionMaxAge), RetentionMaxAge, KnownSettings.RetentionMaxAge);
+        Require(nameof(BlockCacheBytes), BlockCacheBytes, KnownSettings.BlockCacheBytes);
         var memory = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
-        Require(nameof(HotRows), HotRows ?? 0, 0, Storage.RowCache.MaxCapacityFor(memory));
-        Require(nameof(MinFreeDiskBytes), MinFreeDiskBytes ?? 0, 0, 1L << 50);
-        Require(nameof(MaxWaiters), MaxWaiters, 1, 10_000_000);
-        Require(nameof(ScrubBytesPerSecond), ScrubBytesPerSecond, 0, 1L << 40);
-        Require(nameof(RetentionMaxBytes), RetentionMaxBytes, 1 << 20, 1L << 50);
+        Require(nameof(HotRows), HotRows ?? 0, KnownSettings.HotRows with { Max = Storage.RowCache.MaxCapacityFor(memory) });
+        Require(nameof(MinFreeDiskBytes), MinFreeDiskBytes ?? 0, KnownSettings.MinFreeDiskBytes);
+        Require(nameof(MaxWaiters), MaxWaiters, KnownSettings.MaxWaiters);
+        Require(nameof(ScrubBytesPerSecond), ScrubBytesPerSecond, KnownSettings.ScrubBytesPerSecond);
+        Require(nameof(RetentionMaxBytes), RetentionMaxBytes, KnownSettings.RetentionMaxBytes);
         return new(node, region, DataDirectory, [.. Upstreams], keyspaces)
         {
             Certificate = Certificate is null ? null : CertificateFiles.Of(Certificate, CertificateKey, Authorities),
@@ -167,19 +167,13 @@ public sealed class QuicksilverReplicaOptions
         };
     }
 
-    private static void Require(string option, TimeSpan value, TimeSpan min, TimeSpan max)
+    private static void Require<T>(string option, T value, RangeSetting<T> range)
+        where T : struct, IComparable<T>, IFormattable
     {
-        if (value < min || value > max)
+        if (!range.Allows(value))
         {
-            throw Wrong(option, value.ToString("c", CultureInfo.InvariantCulture), $"use a time from {min:c} to {max:c}.");
-        }
-    }
-
-    private static void Require(string option, long value, long min, long max)
-    {
-        if (value < min || value > max)
-        {
-            throw Wrong(option, value.ToString(CultureInfo.InvariantCulture), $"use a whole number from {min} to {max}.");
+            var kind = value is TimeSpan ? "time" : "whole number";
+            throw Wrong(option, value.ToString(null, CultureInfo.InvariantCulture), $"use a {kind} from {range.Min} to {range.Max}.");
         }
     }
 

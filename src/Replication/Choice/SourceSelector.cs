@@ -7,10 +7,10 @@ namespace Quicksilver.Replication;
 public sealed record SourceOptions
 {
     /// <summary>A source that was not level with the hub for longer is left for one that is further. Default 30 s.</summary>
-    public TimeSpan StaleAfter { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan StaleAfter { get; init; } = KnownSettings.StaleSourceAfter.Default;
 
     /// <summary>How long another source is pulled from before a better one is looked at, and between two looks at it. Default 30 s.</summary>
-    public TimeSpan ReturnAfter { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan ReturnAfter { get; init; } = KnownSettings.ReturnAfter.Default;
 
     /// <summary>As <see cref="ReturnAfter"/>, for the first two sources of a process: nodes that start together see each other late, and one that begins with a neighbour's copy goes on elsewhere. Default 3 s.</summary>
     public TimeSpan FirstReturnAfter { get; init; } = TimeSpan.FromSeconds(3);

@@ -5,13 +5,13 @@ namespace Quicksilver.Replication;
 /// <summary>How much of the change log a node keeps.</summary>
 public sealed record RetentionOptions
 {
-    internal const long DefaultMaxBytes = 10L << 30, OwnerMaxBytes = 2L << 30, EdgeMaxBytes = 256L << 20;
+    internal const long OwnerMaxBytes = 2L << 30, EdgeMaxBytes = 256L << 20;
 
     /// <summary>Records older than this are cut, by log time. Default 7 days.</summary>
-    public TimeSpan MaxAge { get; init; } = TimeSpan.FromDays(7);
+    public TimeSpan MaxAge { get; init; } = KnownSettings.RetentionMaxAge.Default;
 
     /// <summary>The log is cut where its tables are larger than this, bytes. Default 10 GiB; in a sharded region 2 GiB on an owner and 256 MiB on an edge.</summary>
-    public long MaxBytes { get; init; } = DefaultMaxBytes;
+    public long MaxBytes { get; init; } = KnownSettings.RetentionMaxBytes.Default;
 
     /// <summary>True if <see cref="MaxBytes"/> holds in a sharded region too, although it equals the default.</summary>
     internal bool IsMaxBytesSet { get; init; }
@@ -20,7 +20,7 @@ public sealed record RetentionOptions
     /// How much more is kept for children that pull or copy and are not that far yet, bytes. Past it the log is cut all the same, and they
     /// begin with a copy: a full disk would stop everybody. Default 2 GiB.
     /// </summary>
-    public long MaxHoldBytes { get; init; } = 2L << 30;
+    public long MaxHoldBytes { get; init; } = KnownSettings.RetentionMaxHoldBytes.Default;
 
     /// <summary>
     /// The last records that are kept whatever else is set, as far back as <see cref="IRetainedLog.WindowStart"/>: the node itself reads them. Default
@@ -38,14 +38,14 @@ public sealed record RetentionOptions
     public TimeSpan OperationsAge { get; init; }
 
     /// <summary>Between two looks at the log. Default 10 s.</summary>
-    public TimeSpan Period { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan Period { get; init; } = KnownSettings.RetentionPeriod.Default;
 
     /// <summary>Records have whole values on every node, so in a sharded region a long log would undo what stubs save.</summary>
     /// <param name="diskBytes">Size of the disk, of which the default takes a sixteenth at most.</param>
     internal RetentionOptions InShardedRegion(bool keepsValues, long diskBytes) => this with
     {
         MinRecords = Math.Min(MinRecords, 1),
-        MaxBytes = IsMaxBytesSet || MaxBytes != DefaultMaxBytes
+        MaxBytes = IsMaxBytesSet || MaxBytes != KnownSettings.RetentionMaxBytes.Default
             ? MaxBytes
             : Math.Min(keepsValues ? OwnerMaxBytes : EdgeMaxBytes, diskBytes / 16),
     };

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Replication;
@@ -7,10 +8,10 @@ namespace Quicksilver.Replication;
 public sealed record ScrubOptions
 {
     /// <summary>Most bytes of rows and records a second. Default 4 MiB; 0 for never.</summary>
-    public long BytesPerSecond { get; init; } = 4L << 20;
+    public long BytesPerSecond { get; init; } = KnownSettings.ScrubBytesPerSecond.Default;
 
     /// <summary>Time between the beginnings of two passes. Default 1 day.</summary>
-    public TimeSpan Every { get; init; } = TimeSpan.FromDays(1);
+    public TimeSpan Every { get; init; } = KnownSettings.ScrubEvery.Default;
 }
 
 /// <summary>

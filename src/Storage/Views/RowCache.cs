@@ -94,7 +94,7 @@ internal sealed class RowCache
     /// <summary>
     /// The largest capacity for such a process. The index takes about 32 bytes for each row at once, and so a quarter of it.
     /// </summary>
-    public static int MaxCapacityFor(long memoryBytes) => (int)Math.Min(memoryBytes / 128, 10_000_000);
+    public static int MaxCapacityFor(long memoryBytes) => (int)Math.Min(memoryBytes / 128, KnownSettings.HotRows.Max);
 
     /// <summary>False where none are kept: then there is no need to ask.</summary>
     public bool IsOn => _sets.Length > 0;
