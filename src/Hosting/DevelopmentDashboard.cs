@@ -33,7 +33,7 @@ internal sealed record DevelopmentDashboard(DashboardServer? Server, string Text
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
-            return new(null, $"not started: {e.Message.TrimEnd('.')}. Quicksilver:Development:DashboardPort sets another port.");
+            return new(null, $"not started: {e.Message.TrimEnd('.')}. {KnownSettings.DashboardPort.Name} sets another port.");
         }
     }
 

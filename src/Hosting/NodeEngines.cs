@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -118,7 +119,8 @@ internal sealed class NodeEngines : IAsyncDisposable
         var peers = new HubPeers(settings, locator, time, loggers);
         var raft = new RaftNodeOptions
         {
-            Self = settings.NodeId, Members = settings.HubMembers, ListenAt = settings.RaftEndpointOf, LogDirectory = directory.RaftPath,
+            Self = settings.NodeId, Members = settings.HubMembers, LogDirectory = directory.RaftPath,
+            ListenAt = self => RaftEndpointOf(settings, self), MayMove = settings.IsOfDevelopment,
             Transport = settings.Transport, Report = report, Gateway = settings.OwnGateway,
         };
         try
@@ -131,6 +133,21 @@ internal sealed class NodeEngines : IAsyncDisposable
         {
             home.Store?.Dispose();
             throw;
+        }
+    }
+
+    /// <param name="self">As the hub knows it. Only the port of the settings has been checked so far.</param>
+    private static IPEndPoint RaftEndpointOf(NodeSettings settings, HubMember self)
+    {
+        var endpoint = settings.RaftEndpointOf(self);
+        try
+        {
+            PortCheck.Require(endpoint.Port == settings.RaftEndpoint?.Port ? [] : [(KnownSettings.HubMembers.Name, endpoint)]);
+            return endpoint;
+        }
+        catch (PortInUseException e) when (e.IsTaken)
+        {
+            throw e.WithAdvice(PortCheck.RaftAdvice);
         }
     }
 

@@ -75,17 +75,19 @@ public sealed partial class NodeHost : IAsyncDisposable
     /// <summary>All ports of a node, with the settings that name them.</summary>
     internal static IEnumerable<(string Setting, IPEndPoint Endpoint)> PortsOf(NodeSettings settings)
     {
-        yield return (KnownSettings.GatewayPort.Name, new(settings.Listening, settings.Ports.Gateway));
-        yield return (KnownSettings.SiloPort.Name, new(settings.Listening, settings.Ports.Silo));
-        yield return (KnownSettings.HttpPort.Name, new(settings.Listening, settings.Ports.Http));
+        string Name(Setting ofNode, Setting ofDevelopment) => (settings.IsOfDevelopment ? ofDevelopment : ofNode).Name;
+        IPEndPoint At(int port) => new(settings.Listening, port);
+        yield return (Name(KnownSettings.GatewayPort, KnownSettings.DevelopmentGatewayPort), At(settings.Ports.Gateway));
+        yield return (Name(KnownSettings.SiloPort, KnownSettings.DevelopmentSiloPort), At(settings.Ports.Silo));
+        yield return (Name(KnownSettings.HttpPort, KnownSettings.DevelopmentHttpPort), At(settings.Ports.Http));
         if (settings.Consul is { } consul)
         {
-            yield return (KnownSettings.ConsulPort.Name, new(settings.Listening, consul.Port));
+            yield return (KnownSettings.ConsulPort.Name, At(consul.Port));
         }
 
         if (settings.RaftEndpoint is { } raft)
         {
-            yield return (KnownSettings.HubMembers.Name, raft);
+            yield return (Name(KnownSettings.HubMembers, KnownSettings.DevelopmentRaftPort), raft);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
@@ -13,12 +14,23 @@ public sealed class PortInUseException(string setting, IPEndPoint endpoint, Sock
         _ => $"Cannot listen on {endpoint} ({setting}): {error}. Use an address of this machine.",
     })
 {
+    private string? Advice { get; init; }
+
+    /// <inheritdoc/>
+    public override string Message => Advice is null ? base.Message : $"Port {Endpoint.Port} on {Endpoint.Address} is in use. {Advice}";
+
     internal string Setting { get; } = setting;
 
     internal IPEndPoint Endpoint { get; } = endpoint;
 
     /// <summary>Whether this machine has no such address, or does not have it yet.</summary>
     internal bool HasNoAddress { get; } = error == SocketError.AddressNotAvailable;
+
+    internal bool IsTaken { get; } = error == SocketError.AddressAlreadyInUse;
+
+    /// <summary>For a port in use whose setting would not help. Other errors stay as they are.</summary>
+    internal PortInUseException WithAdvice(string advice) =>
+        IsTaken ? new(Setting, Endpoint, SocketError.AddressAlreadyInUse) { Advice = advice } : this;
 }
 
 /// <summary>
@@ -29,6 +41,24 @@ internal static partial class PortCheck
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ComplainPeriod = TimeSpan.FromSeconds(30);
+
+    /// <summary>For the Raft port of a hub member that has data.</summary>
+    public static string RaftAdvice =>
+        $"It is the Raft port: stop the process that uses it. {KnownSettings.HubMembers.Name} sets it only until the node is a member; "
+        + "after that, 'qs hub remove' and 'qs hub add --endpoint' move it.";
+
+    public static bool IsFree(IPEndPoint endpoint)
+    {
+        try
+        {
+            Require([("", endpoint)]);
+            return true;
+        }
+        catch (PortInUseException)
+        {
+            return false;
+        }
+    }
 
     public static void Require(IEnumerable<(string Setting, IPEndPoint Endpoint)> ports)
     {
@@ -75,6 +105,10 @@ internal static partial class PortCheck
             {
                 Require(ports);
                 return;
+            }
+            catch (PortInUseException e) when (hasRun && e.IsTaken && e.Setting == KnownSettings.HubMembers.Name)
+            {
+                throw e.WithAdvice(RaftAdvice);
             }
             catch (PortInUseException e) when (hasRun && e.HasNoAddress)
             {

@@ -72,10 +72,9 @@ public static class QuicksilverProcess
             var settings = SettingsReader.Read(configuration, environment);
             LogSettings.Check(configuration);
 
-            if (settings.IsDevelopment)
+            if (settings.Development is { } layout)
             {
-                // Of all its nodes together; a single one looks at its own.
-                PortCheck.Require(settings.Nodes.SelectMany(NodeHost.PortsOf));
+                settings = DevelopmentPorts.Choose(layout).ToSettings() with { Ambiguous = settings.Ambiguous };
             }
 
             void Log(ILoggingBuilder logging, NodeSettings node)
@@ -226,7 +225,7 @@ public static class QuicksilverProcess
     /// <summary>What stands behind a name that is not known may be a password.</summary>
     private static string WithoutValue(string argument) => argument.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at ? $"{argument[..at]}=..." : argument;
 
-    private static void Announce(ProcessSettings settings, string? dashboard, TextWriter output)
+    internal static void Announce(ProcessSettings settings, string? dashboard, TextWriter output)
     {
         if (!settings.IsDevelopment)
         {
@@ -252,6 +251,12 @@ public static class QuicksilverProcess
         }
 
         output.WriteLine();
+        if (settings.Development?.Notices is [_, ..] notices)
+        {
+            output.WriteLine(string.Join(output.NewLine, notices));
+            output.WriteLine();
+        }
+
         output.WriteLine("Try, in another terminal:");
         var hub = settings.Nodes[0].GatewayText;
         var qs = IsTool ? "qs" : "dotnet run --project src/Cli --";

@@ -108,7 +108,8 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     /// <summary>Starts all but Raft.</summary>
     internal void Start()
     {
-        if (Agreed is var agreed && agreed.Has(_raft.Self) && !agreed.Members.ToHashSet().SetEquals(_raft.Members))
+        if (Agreed is var agreed && agreed.Has(_raft.Self) && !agreed.Members.ToHashSet().SetEquals(_raft.Members)
+            && !(_raft.MayMove && agreed.Members.Count == 1))
         {
             LogOtherMembers(string.Join(", ", _raft.Members), string.Join(", ", agreed.Members));
         }

@@ -52,6 +52,9 @@ public sealed record NodeSettings
     /// <summary>For an issuer that gives its keys only to callers with a token; null, the default, for none.</summary>
     internal DiscoveryAccess? Discovery { get; init; }
 
+    /// <summary>True for a node of the development cluster, whose ports have other settings.</summary>
+    internal bool IsOfDevelopment { get; init; }
+
     /// <summary>Hub only: all members, this one included.</summary>
     public IReadOnlyList<HubMember> HubMembers { get; init; } = [];
 

@@ -16,6 +16,9 @@ public sealed record ProcessSettings(bool IsDevelopment, IReadOnlyList<NodeSetti
     /// <summary>Port of the dashboard of a development cluster; 0 for none.</summary>
     public int DashboardPort { get; init; }
 
+    /// <summary>Null for a single node.</summary>
+    internal DevelopmentLayout? Development { get; init; }
+
     /// <summary>Values that may mean something else than their writer thinks.</summary>
     internal IReadOnlyList<AmbiguousSetting> Ambiguous { get; init; } = [];
 }
@@ -27,8 +30,6 @@ public sealed record ProcessSettings(bool IsDevelopment, IReadOnlyList<NodeSetti
 public static class SettingsReader
 {
     public const string SectionName = Setting.Section;
-
-    private static readonly string[] DevelopmentRegions = ["eu", "us"];
 
     /// <summary>Every setting that there is, below the section; docs/configuration.md has a row for each.</summary>
     internal static IEnumerable<string> Keys => KnownSettings.ByKey.Keys;
@@ -66,7 +67,8 @@ public static class SettingsReader
                     + "Set Role to 'hub' or 'replica', and NodeId, Region and DataDirectory.");
             }
 
-            return new(true, Development(section)) { DashboardPort = section.Read(KnownSettings.DashboardPort), Ambiguous = ambiguous };
+            var layout = DevelopmentLayout.Read(section, Origins(section, KnownSettings.DevelopmentOrigins));
+            return layout.ToSettings() with { Ambiguous = ambiguous };
         }
 
         return new(false, [Node(section)]) { Ambiguous = ambiguous };
@@ -430,43 +432,4 @@ public static class SettingsReader
         ports.Gateway != ports.Silo && ports.Gateway != ports.Http && ports.Silo != ports.Http
             ? ports
             : throw new ConfigurationException($"{SectionName}:Ports", $"Gateway {ports.Gateway}, Silo {ports.Silo}, Http {ports.Http}", "the three ports must differ.");
-
-    /// <summary>What each of three nodes has that share a process with its memory.</summary>
-    private const int DevelopmentHotRows = 20_000;
-
-    /// <summary>A hub of one and the regions eu and us, all in this process.</summary>
-    private static List<NodeSettings> Development(IConfigurationSection section)
-    {
-        var data = section.Text(KnownSettings.DevelopmentData) ?? ".quicksilver";
-        var gateway = section.Read(KnownSettings.DevelopmentGatewayPort);
-        var http = section.Read(KnownSettings.DevelopmentHttpPort);
-        var silo = section.Read(KnownSettings.DevelopmentSiloPort);
-        var raft = section.Read(KnownSettings.DevelopmentRaftPort);
-        var hub = new NodeSettings
-        {
-            Role = NodeRole.Hub,
-            NodeId = NodeId.Parse("hub-0"),
-            Region = RegionName.Parse("hub"),
-            DataDirectory = Path.Combine(data, "hub-0"),
-            Ports = new(gateway, silo, http),
-            HubMembers = [new(NodeId.Parse("hub-0"), new(IPAddress.Loopback, raft))],
-            HotRows = DevelopmentHotRows,
-            FlagOrigins = Origins(section, KnownSettings.DevelopmentOrigins),
-        };
-        return
-        [
-            hub,
-            .. DevelopmentRegions.Select((region, i) => new NodeSettings
-            {
-                Role = NodeRole.Replica,
-                NodeId = NodeId.Parse($"{region}-0"),
-                Region = RegionName.Parse(region),
-                DataDirectory = Path.Combine(data, $"{region}-0"),
-                Ports = new(gateway + 1 + i, silo + 1 + i, http + 1 + i),
-                Upstreams = [hub.GatewayText],
-                HotRows = DevelopmentHotRows,
-                FlagOrigins = hub.FlagOrigins,
-            }),
-        ];
-    }
 }

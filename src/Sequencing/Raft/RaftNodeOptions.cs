@@ -28,6 +28,9 @@ public sealed record RaftNodeOptions
     /// <summary>Where this member listens, as the hub knows it. By default at its endpoint.</summary>
     internal Func<HubMember, IPEndPoint> ListenAt { get; init; } = static self => self.Endpoint;
 
+    /// <summary>While it is the only member, it listens where <see cref="Members"/> says, and not where it was formed.</summary>
+    internal bool MayMove { get; init; }
+
     /// <summary>Is told what a member does, or waits for, until it takes part: for people.</summary>
     internal Action<string> Report { get; init; } = static _ => { };
 

@@ -146,7 +146,8 @@ internal sealed partial class RaftSession : IAsyncDisposable
 
         _watching = WatchAsync();
         await _cluster.StartAsync(cancellation).ConfigureAwait(false);
-        await _server.StartAsync(_options.ListenAt(Self), cancellation).ConfigureAwait(false);
+        var listening = leadsAlone && _options is { MayMove: true, Members: [var configured] } ? configured : Self;
+        await _server.StartAsync(_options.ListenAt(listening), cancellation).ConfigureAwait(false);
         _cluster.Follow();
     }
 
