@@ -110,6 +110,33 @@ public sealed class ImportTests
         Assert.All(imported.Warnings, said => Assert.Matches($"^4: .*{warning}", said));
     }
 
+    [Theory]
+    [InlineData("Logging__LogLevel__Acme.Export.Json=Debug", "Logging:LogLevel:Acme.Export.Json=Debug", 1)]
+    [InlineData("A:B.Json=1\nA:C.JSON=true\nA:D.json=\nA:E=x", "A:B.Json=1 A:C.JSON=true A:D.json= A:E=x", 3)]
+    [InlineData("B.Json=first\nb.json=last\nA___B.Json=x", "A:_B.Json=x B.Json=last", 3)]
+    [InlineData("A.json='{\"C\":1}'\nA__B.Json=x", "A:B.Json=x A:C=1", 1)]
+    [InlineData("Hosts.Json='[1]'\nMax.json=5", "Hosts:0=1 Max=5", 0)]
+    [InlineData("prod/B.Json=x\nother/B.Json=y", "B.Json=x other:B.Json=y", 2)]
+    public void Env_name_that_ends_in_json_is_a_setting_unless_it_has_a_document(string text, string expected, int warnings)
+    {
+        var imported = new Imported(ImportFormat.Env, text, into: "app/");
+        var settings = imported.Settings("app/", "app/prod/").AsEnumerable().Where(setting => setting.Value is not null);
+        Assert.Equal(expected, string.Join(' ', settings.Select(one => $"{one.Key}={one.Value}").Order(StringComparer.Ordinal)));
+        Assert.Equal(warnings, imported.Warnings.Length);
+
+        // The test server and Aspire seed the same keys.
+        using var directory = new Testing.TempDirectory();
+        File.WriteAllText(directory.Sub(".env"), text);
+        Assert.Equal(imported.Keys, Model.SeedFile.Read(directory.Sub(".env")).ToDictionary(key => $"app/{key.Key}", key => key.Value));
+    }
+
+    [Fact]
+    public void Env_name_that_ends_in_json_is_refused_if_no_key_can_hold_it()
+    {
+        Assert.Matches("^2: .*outside of --prefix", Assert.Single(new Imported(ImportFormat.Env, "\nA__B.Json=x", prefix: "A__").Problems));
+        Assert.Matches("line 2", Assert.Throws<FormatException>(() => new Imported(ImportFormat.Env, ".json={}\nB.Json=x")).Message);
+    }
+
     [Fact]
     public void Flags_of_a_consul_key_are_named() => Assert.StartsWith(
         "2: the number in 'flags'",

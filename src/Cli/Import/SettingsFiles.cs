@@ -35,8 +35,7 @@ internal static class SettingsFiles
             records = format switch
             {
                 ImportFormat.AppSettings => AppSettings(AppSettingsFile.Parse(await TextAsync(text, format, cancellation)), context),
-                ImportFormat.Env => EnvFile.Parse(await TextAsync(text, format, cancellation))
-                    .Select(key => RecordReader.Of(key.Line, key.Key, key.Value, key.Warnings)),
+                ImportFormat.Env => Env(EnvFile.Parse(await TextAsync(text, format, cancellation)), context),
                 ImportFormat.Flags => FlagsFile.Parse(await TextAsync(text, format, cancellation))
                     .Select(flag => ImportedFlag.Of(flag.Line, context.Into, flag.Key, flag.Key, flag.Value, flag.Warnings)),
                 _ => await KvSetAsync(text, format == ImportFormat.KvSetFlags, context, cancellation),
@@ -91,6 +90,25 @@ internal static class SettingsFiles
             yield return RecordReader.Of(key.Line, key.Key, key.Value, warnings);
         }
     }
+
+    private static IEnumerable<ReadRecord> Env(List<ParsedKey> variables, ImportContext context) =>
+        EnvSettings.KeysOf(variables).Select(key =>
+        {
+            if (key.Members.FirstOrDefault(member => context.Loses(member.Key, key.Key)) is { } lost)
+            {
+                return new ReadRecord(
+                    lost.Line, null,
+                    $"'{lost.Key}' would be read as JSON, and its section '{key.Key}' is outside of --prefix; use a shorter prefix");
+            }
+
+            var record = RecordReader.Of(key.Line, key.Key, key.Value, key.Warnings);
+            var moved =
+                from member in key.Members
+                from text in member.Warnings.Prepend($"a setting is kept as a member of the key '{key.Key}', "
+                    + "because its name ends in '.json' and its value is not a JSON document")
+                select new ImportWarning(member.Line, text);
+            return record with { Warnings = [.. record.Warnings, .. moved] };
+        });
 
     /// <summary>Settings and flags are imported apart, because they belong in different keyspaces.</summary>
     private static async Task<IEnumerable<ReadRecord>> KvSetAsync(

@@ -9,4 +9,7 @@ internal sealed record ParsedKey(string Key, string Value, int Line)
     /// without a value.
     /// </summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
+
+    /// <summary>The variables that this key holds because they cannot have keys of their own.</summary>
+    public IReadOnlyList<ParsedKey> Members { get; init; } = [];
 }

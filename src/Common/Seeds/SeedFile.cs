@@ -13,7 +13,8 @@ internal static class SeedFile
     {
         var parts = Path.GetFileName(path).ToUpperInvariant().Split('.');
         var isEnv = parts[^1] != "JSON" && parts.Contains("ENV");
-        return TextFile.Parse(path, isStrict: true, text => isEnv ? Pairs(EnvFile.Parse(text)) : ParseJson(text), keepsBlanks: isEnv);
+        return TextFile.Parse(
+            path, isStrict: true, text => isEnv ? Pairs(EnvSettings.KeysOf(EnvFile.Parse(text))) : ParseJson(text), keepsBlanks: isEnv);
     }
 
     /// <summary>A file that has flags, as <see cref="FlagsFile"/> describes it. Throws as <see cref="TextFile.Parse"/>.</summary>
