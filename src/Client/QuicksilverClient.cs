@@ -17,7 +17,8 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     private readonly ConcurrentDictionary<KeyspaceName, KeyspaceClient> _keyspaces = new(concurrencyLevel: 1, capacity: 1);
 
     /// <summary>
-    /// Creates a client, which connects in the background. Throws <see cref="ArgumentException"/> for invalid options.
+    /// Creates a client, which connects in the background. Throws <see cref="ArgumentException"/> for invalid options, and
+    /// <see cref="NotSupportedException"/> if native AOT is used without <see cref="QuicksilverClientOptions.UseHttp"/>.
     /// </summary>
     public QuicksilverClient(QuicksilverClientOptions options, TimeProvider time, ILoggerFactory loggers)
         : this(NewSession(options, time, loggers), options, time, loggers)
@@ -35,7 +36,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     }
 
     private QuicksilverClient(ILink link, Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
-        : this(link, options, time, options is { FollowLeader: true, IsOfPrincipal: false } ? NewWriteLink(link, session, links, time, loggers) : null, session)
+        : this(link, options, time, NewWriteLink(link, session, options, links, time, loggers), session)
     {
         _transport = links.Transport;
         session.Writer = () => _transport is null ? null : Author.Of(_transport.Current.Name);
@@ -153,17 +154,26 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
             throw new ArgumentException($"Invalid client options: {problem}.", nameof(options));
         }
 
+        if (!options.IsOverHttp && !OrleansTransport.IsSupported)
+        {
+            var change = options.Certificate is null ? "Set UseHttp = true" : "Replace Certificate by Credentials (qs access add)";
+            throw OrleansTransport.Unsupported(
+                $"{change} in the options of the Quicksilver client, and name HTTP ports of nodes as Gateways, such as 127.0.0.1:8080.");
+        }
+
         return new(time);
     }
 
-    private static WriteLink NewWriteLink(ILink link, Session session, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers) =>
-        new(link, links, time, loggers) { Newest = () => session.History };
+    private static WriteLink? NewWriteLink(
+        ILink link, Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time,
+        ILoggerFactory loggers) =>
+        options is { FollowLeader: true, IsOverHttp: false } ? new(link, links, time, loggers) { Newest = () => session.History } : null;
 
     private static GatewayLink StartLink(Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
     {
         links = GatewayLink.Checked(links, time, loggers);
-        IGatewayDialer dialer = ClientTokens.Open(options, time, loggers) is { } tokens
-            ? new ApiDialer(links, tokens, time, loggers)
+        IGatewayDialer dialer = options.IsOverHttp
+            ? new ApiDialer(links, ClientTokens.Open(options, time, loggers) ?? FixedToken.None, time, loggers)
             : new GatewayDialer(links, time, loggers);
 
         // Of a single gateway nothing is asked: there is nothing to choose.

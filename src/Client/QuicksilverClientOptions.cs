@@ -87,7 +87,16 @@ public sealed class QuicksilverClientOptions
     internal bool IsOfPrincipal => Credentials is not null || HasToken;
 
     /// <summary>
-    /// With <see cref="Credentials"/>: after its first calls the client sends them over one long-lived connection, if node and
+    /// Connects to the HTTP ports of nodes instead of using Orleans, which does not work with native AOT. <see cref="Gateways"/>
+    /// are HTTP ports then, by default <c>127.0.0.1:8080</c>. Credentials and tokens always connect this way, and a
+    /// <see cref="Certificate"/> cannot. Default false.
+    /// </summary>
+    public bool UseHttp { get; set; }
+
+    internal bool IsOverHttp => UseHttp || IsOfPrincipal;
+
+    /// <summary>
+    /// At an HTTP port: after its first calls the client sends them over one long-lived connection, if node and
     /// proxies permit it. Default true, which is faster. False: each call is a gRPC request, which a proxy can log and balance.
     /// </summary>
     public bool UseFrames { get; set; } = true;
@@ -108,6 +117,8 @@ public sealed class QuicksilverClientOptions
 
     /// <summary>The gateway that is used if <see cref="Gateways"/> is empty.</summary>
     public const string DefaultGateway = "127.0.0.1:30000";
+
+    private const string DefaultHttpGateway = "127.0.0.1:8080";
 
     private static readonly TimeSpan MinReturnAfter = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxReturnAfter = TimeSpan.FromDays(1);
@@ -142,6 +153,11 @@ public sealed class QuicksilverClientOptions
             return "Set only one of TokenFile, TokenCallback, Certificate and Credentials";
         }
 
+        if (UseHttp && Certificate is not null)
+        {
+            return "UseHttp does not work with a Certificate; set Credentials (qs access add) or a token instead";
+        }
+
         if (HasToken && Gateways.Count == 0)
         {
             return "A token needs Gateways: the HTTP ports of nodes, as HOST:PORT";
@@ -169,7 +185,8 @@ public sealed class QuicksilverClientOptions
 
     internal GatewayLinkOptions ToLinkOptions(PeerTransport? transport = null) => new()
     {
-        Gateways = Gateways.Count > 0 ? [.. Gateways] : [DefaultGateway], ResponseTimeout = ResponseTimeout, Transport = transport,
+        Gateways = Gateways.Count > 0 ? [.. Gateways] : [UseHttp ? DefaultHttpGateway : DefaultGateway],
+        ResponseTimeout = ResponseTimeout, Transport = transport,
         UseFrames = UseFrames, RequiresFrames = RequiresFrames,
     };
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Configuration;
 
 namespace Quicksilver.Configuration;
@@ -5,6 +6,8 @@ namespace Quicksilver.Configuration;
 /// <summary>Options of settings from a keyspace.</summary>
 public sealed class QuicksilverConfigurationOptions : QuicksilverSourceOptions
 {
+    private const string Reflection = "Binds by reflection. Use ValidateWith(name, section => section.Get<YourOptions>()).";
+
     internal List<SectionCheck> Checks { get; } = [];
 
     /// <summary>
@@ -13,11 +16,22 @@ public sealed class QuicksilverConfigurationOptions : QuicksilverSourceOptions
     /// </summary>
     /// <param name="section">Such as <c>Shop:Payment</c>; empty for the root.</param>
     /// <param name="isValid">A further check; not called if the section does not exist. An exception counts as false.</param>
-    public QuicksilverConfigurationOptions Validate<T>(string section, Func<T, bool>? isValid = null)
+    [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection)]
+    public QuicksilverConfigurationOptions Validate<T>(string section, Func<T, bool>? isValid = null) =>
+        ValidateWith(section, settings => settings.Get<T>(), isValid);
+
+    /// <summary>As <see cref="Validate"/>, for an application that is trimmed or uses native AOT.</summary>
+    /// <param name="bind">
+    /// Such as <c>section => section.Get&lt;ShopOptions&gt;()</c>, for which the compiler generates the code. It throws for invalid
+    /// settings, and returns null if there are none.
+    /// </param>
+    public QuicksilverConfigurationOptions ValidateWith<T>(string section, Func<IConfiguration, T?> bind, Func<T, bool>? isValid = null)
     {
         ArgumentNullException.ThrowIfNull(section);
+        ArgumentNullException.ThrowIfNull(bind);
         Checks.Add(new(
-            section, typeof(T).Name, root => (section.Length == 0 ? root : root.GetSection(section)).Get<T>(), bound => isValid?.Invoke((T)bound) ?? true));
+            section, typeof(T).Name, root => bind(section.Length == 0 ? root : root.GetSection(section)),
+            bound => isValid?.Invoke((T)bound) ?? true));
         return this;
     }
 }

@@ -10,7 +10,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
-/// <summary>Finds nodes at their HTTP ports, for a client that has credentials instead of a certificate.</summary>
+/// <summary>Finds nodes at their HTTP ports, for a client that does not use Orleans.</summary>
 /// <remarks>
 /// Each session and each probe has a connection pool of its own. A shared pool would give the next session the silent connection that the last one was
 /// lost with.
@@ -36,10 +36,12 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         _start = time as StartClock;
     }
 
+    private bool IsAnonymous => _credentials == FixedToken.None;
+
     /// <param name="accepted">Is completed when the gateway has accepted a connection.</param>
     private HttpClient NewPool(string gateway, bool followsRedirects = true, TaskCompletionSource? accepted = null)
     {
-        var http = ClientTokens.Http with { FollowsRedirects = followsRedirects };
+        var http = IsAnonymous ? new() : ClientTokens.Http with { FollowsRedirects = followsRedirects };
         return http.Open(AddressOf(gateway), _credentials, handler =>
         {
             (handler.EnableMultipleHttp2Connections, handler.ConnectTimeout) = (true, _options.ProbeTimeout);
@@ -113,7 +115,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unauthenticated or StatusCode.PermissionDenied)
         {
-            return new(ProbeResult.Closed, null, $"refuses the credentials: {e.Status.Detail}");
+            return new(ProbeResult.Closed, null, $"refuses {(IsAnonymous ? "a client without" : "the")} credentials: {e.Status.Detail}");
         }
         catch (RpcException e) when (e.Status.DebugException?.GetBaseException() is NoTokenException none)
         {
@@ -126,7 +128,9 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
             var why = e.StatusCode == StatusCode.DeadlineExceeded ? "no answer in time" : e.Status.Detail;
-            return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of a node ({why})");
+            var node = IsAnonymous ? "a node without TLS" : "a node";
+            var advice = IsAnonymous ? "; a node with TLS needs Credentials" : "";
+            return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of {node} ({why}){advice}");
         }
         catch (FormatException e)
         {

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
@@ -89,9 +90,13 @@ internal sealed partial class GatewayConnection(
             }))
             .AddClusterConnectionLostHandler((_, _) => Drop()));
         MappedConnectionFactory.Wrap(builder.Services, endpoint);
-        builder.Services.Configure<TypeManifestOptions>(o => o.Copiers.Add(typeof(TraceOnlyContext<,>)));
+        builder.Services.Configure<TypeManifestOptions>(AddCopier);
         return builder.Build();
     }
+
+    [DynamicDependency(DynamicallyAccessedMemberTypes.All, typeof(TraceOnlyContext<,>))]
+    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "The dependency keeps all members of the copier.")]
+    private static void AddCopier(TypeManifestOptions options) => options.Copiers.Add(typeof(TraceOnlyContext<,>));
 
     private async Task HoldAsync(ConnectionContext connection, ConnectionDelegate next)
     {

@@ -7,11 +7,15 @@ namespace Quicksilver.Client;
 /// </summary>
 internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider time, ILoggerFactory loggers) : IGatewayDialer
 {
-    /// <inheritdoc/>
-    public IGatewayConnection Create(FoundGateway found) =>
-        new GatewayConnection(
+    // Invariant: only this makes Orleans clients, so that the trimmer can remove them. It fails before any loop would retry.
+    private readonly Func<FoundGateway, IGatewayConnection> _create = OrleansTransport.IsSupported
+        ? found => new GatewayConnection(
             found.Gateway!, found.Probe!.Endpoint!, found.Probe.Hello!, found.Probe.IsSecured ? options : options with { Transport = null },
-            StartClock.Unpaused(time), loggers);
+            StartClock.Unpaused(time), loggers)
+        : throw OrleansTransport.Unsupported("Administration and backups of Quicksilver need it: use qs, or remove that setting.");
+
+    /// <inheritdoc/>
+    public IGatewayConnection Create(FoundGateway found) => _create(found);
 
     /// <inheritdoc/>
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)

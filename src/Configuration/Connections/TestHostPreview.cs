@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.FileProviders;
@@ -28,6 +29,7 @@ internal sealed class TestHostPreview : IHostBuilder
 
     /// <summary>The sources that the test will add, not loaded yet. Null unless a factory is starting the calling application.</summary>
     /// <param name="properties">Of the application's configuration builder; they have the base path of files.</param>
+    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "The factory casts the builder, and reads no property by name.")]
     public static IConfigurationBuilder? Run(IConfiguration current, IDictionary<string, object> properties)
     {
         if (!IsFactoryLoaded)

@@ -36,6 +36,11 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
     public QuicksilverReplica(QuicksilverReplicaOptions options, TimeProvider time, ILoggerFactory loggers)
     {
         ArgumentNullException.ThrowIfNull(options);
+        if (!OrleansTransport.IsSupported)
+        {
+            throw OrleansTransport.Unsupported("The embedded replica needs it: use the client with UseHttp, or remove that setting.");
+        }
+
         _settings = options.ToSettings();
         _startTimeout = options.StartTimeout;
         _time = time;
