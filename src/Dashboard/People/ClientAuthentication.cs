@@ -19,7 +19,9 @@ internal sealed class ClientAuthentication(DashboardSignIn signIn) : DelegatingH
         _isBasic = signIn.ClientSecret is not null && (methods.Count == 0 || methods.Contains("client_secret_basic"));
         if (_isBasic)
         {
-            received.TokenEndpointRequest!.ClientSecret = null;
+            // Okta takes even the ID in the body for a second set of credentials.
+            var request = received.TokenEndpointRequest!;
+            (request.ClientId, request.ClientSecret) = (null, null);
         }
     }
 
