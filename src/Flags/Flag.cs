@@ -58,6 +58,11 @@ internal sealed class Flag
         try
         {
             document = FlagDocument.Parse(text);
+            if (ForeignObject.FindFault(document) is { } foreign)
+            {
+                return new(name) { Document = document, Fault = foreign };
+            }
+
             var tooLarge = isInApplication ? null : document.FindExcess();
             if (!document.IsEnabled)
             {

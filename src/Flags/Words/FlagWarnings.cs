@@ -32,6 +32,11 @@ internal static class FlagWarnings
             yield return $"An object has the name '{repeated}' twice. The last value counts.";
         }
 
+        if (flag.Json.ContainsKey(ForeignObject.OldFilters) && flag.Json.ContainsKey("enabled"))
+        {
+            yield return $"The field '{ForeignObject.OldFilters}' is of the older schema, and has no effect. {ForeignObject.Conversion}.";
+        }
+
         List<(JsonNode? Parent, string[] Known)> places =
         [
             (flag.Json, ["enabled", "conditions", "variants", "allocation"]),
