@@ -44,7 +44,9 @@ internal sealed class JsonSettings
         var document = path is null ? element.GetRawText() : $"{{\"{JsonEncodedText.Encode(path)}\":{element.GetRawText()}}}";
         try
         {
-            Values.AddRange(Reader.Read(document));
+            var values = Reader.Read(document);
+            CorrectEmptyValues(values, path, element);
+            Values.AddRange(values);
         }
         catch (Exception e) when (e is FormatException or JsonException && element.ValueKind is JsonValueKind.Object or JsonValueKind.Array)
         {
@@ -53,6 +55,21 @@ internal sealed class JsonSettings
             {
                 AddValues(below, child);
             }
+        }
+    }
+
+    /// <summary>Before version 10 the provider swaps these two. A stored value must be the same setting in every application.</summary>
+    private static void CorrectEmptyValues(IDictionary<string, string?> values, string? path, JsonElement element)
+    {
+        var isNull = element.ValueKind == JsonValueKind.Null;
+        if (path is not null && (isNull || (element.ValueKind == JsonValueKind.Array && element.GetArrayLength() == 0)))
+        {
+            values[path] = isNull ? null : "";
+        }
+
+        foreach (var (below, child) in Children(path, element))
+        {
+            CorrectEmptyValues(values, below, child);
         }
     }
 

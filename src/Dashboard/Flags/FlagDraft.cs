@@ -14,6 +14,12 @@ namespace Quicksilver.Dashboard;
 /// <param name="IsOn">Null leaves the switch as it is.</param>
 internal sealed record FlagDraft(byte[] Key, byte[]? Value = null, JsonObject? Fields = null, bool? IsOn = null, ViewerZone? Zone = null)
 {
+    public static readonly JsonSerializerOptions FormJson = new(JsonSerializerDefaults.Web)
+    {
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+    };
+
     public async Task<FlagPreview> PreviewAsync(IKeyspace keyspace, DateTimeOffset now, CancellationToken cancellation)
     {
         var (key, zone) = (Model.Key.From(Key), ViewerZone.Find(Zone));
@@ -66,7 +72,7 @@ internal sealed record FlagDraft(byte[] Key, byte[]? Value = null, JsonObject? F
         var edits = new List<FlagEdit>();
         if (form is not null && Fields is not null)
         {
-            var old = JsonSerializer.SerializeToNode(form, FlagEdit.Json)!;
+            var old = JsonSerializer.SerializeToNode(form, FormJson)!;
             var changed = old.DeepClone().AsObject();
             Merge(changed, Fields);
 
@@ -114,7 +120,7 @@ internal sealed record FlagDraft(byte[] Key, byte[]? Value = null, JsonObject? F
     {
         try
         {
-            return form.Deserialize<FlagForm>(FlagEdit.Json)!;
+            return form.Deserialize<FlagForm>(FormJson)!;
         }
         catch (JsonException e)
         {

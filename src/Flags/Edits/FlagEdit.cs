@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
 
 namespace Quicksilver.Flags;
@@ -6,13 +5,6 @@ namespace Quicksilver.Flags;
 /// <summary>A change of a flag, which leaves all other fields as they are. <see cref="FlagEditor"/> applies it.</summary>
 internal abstract record FlagEdit
 {
-    /// <summary>For forms.</summary>
-    public static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
-    {
-        RespectNullableAnnotations = true,
-        RespectRequiredConstructorParameters = true,
-    };
-
     public enum Targeting
     {
         Include,

@@ -55,7 +55,7 @@ internal static class FlagEditor
 
         if (!document.Json.ContainsKey("id"))
         {
-            document.Json.Insert(0, "id", (JsonNode)name);
+            document.Json.AddFirst("id", name);
         }
 
         return FlagDocument.TextOf(document.Json);

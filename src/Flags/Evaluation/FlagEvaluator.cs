@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
 
@@ -63,9 +62,7 @@ internal static class FlagEvaluator
 
     /// <summary>From the stored JSON: the library turns <c>true</c> and <c>5</c> into text.</summary>
     private static byte[]? ValueOf(FlagDocument document, string variant) =>
-        document.Variants.FirstOrDefault(one => one.Text("name") == variant).Field("configuration_value") is { } value
-            ? JsonSerializer.SerializeToUtf8Bytes(value)
-            : null;
+        document.Variants.FirstOrDefault(one => one.Text("name") == variant).Field("configuration_value")?.ToUtf8();
 
     private static string ReasonOf(FlagRules? rules)
     {

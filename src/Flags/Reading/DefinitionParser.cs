@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Configuration;
 using Microsoft.FeatureManagement;
@@ -46,6 +45,7 @@ internal static class DefinitionParser
         var flag = document.Json.DeepClone().AsObject();
         (flag["id"], flag["enabled"]) = (NameForParser, isEnabled);
         AddOffsets(flag);
+        ReplaceNulls(flag);
 
         // The library reads percentiles in the culture of the thread, in which 12.5 can be 125.
         var culture = CultureInfo.CurrentCulture;
@@ -53,7 +53,7 @@ internal static class DefinitionParser
         try
         {
             var file = new JsonObject { ["feature_management"] = new JsonObject { ["feature_flags"] = new JsonArray(flag) } };
-            using var bytes = new MemoryStream(JsonSerializer.SerializeToUtf8Bytes(file));
+            using var bytes = new MemoryStream(file.ToUtf8());
             using var parser = new ConfigurationFeatureDefinitionProvider(new ConfigurationBuilder().AddJsonStream(bytes).Build());
 
             // It completes at once.
@@ -71,6 +71,22 @@ internal static class DefinitionParser
         finally
         {
             CultureInfo.CurrentCulture = culture;
+        }
+    }
+
+    /// <summary>Before version 10, configuration reads null as empty text, which is not a number. All versions read {} as null.</summary>
+    private static void ReplaceNulls(JsonNode node)
+    {
+        if (node is JsonObject fields)
+        {
+            fields.ToList().ForEach(field => ReplaceNulls(fields[field.Key] ??= new JsonObject()));
+        }
+        else if (node is JsonArray items)
+        {
+            for (var i = 0; i < items.Count; i++)
+            {
+                ReplaceNulls(items[i] ??= new JsonObject());
+            }
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -31,9 +32,6 @@ internal sealed class FlagDocument
     {
         AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip, MaxDepth = 60,
     };
-
-    private static readonly JsonSerializerOptions Compact = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-    private static readonly JsonSerializerOptions Indented = new(Compact) { WriteIndented = true, NewLine = "\n" };
 
     private int _values;
     private int _containers;
@@ -114,7 +112,9 @@ internal sealed class FlagDocument
     /// <summary>Whether a text was meant to be an object, which a comment may precede.</summary>
     public static bool BeginsAsJson(string text) => text.AsSpan().TrimStart('\uFEFF').TrimStart() is ['{', ..] or ['/', '/' or '*', ..];
 
-    public static string TextOf(JsonNode node, bool isIndented = false) => node.ToJsonString(isIndented ? Indented : Compact);
+    public static string TextOf(JsonNode node, bool isIndented = false) => Encoding.UTF8
+        .GetString(node.ToUtf8(new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, Indented = isIndented }))
+        .Replace("\r\n", "\n", StringComparison.Ordinal);
 
     public IEnumerable<JsonObject> FiltersOf(FilterKind kind) => Filters.Where(filter => FilterNames.KindOf(filter.Text("name")!) == kind);
 

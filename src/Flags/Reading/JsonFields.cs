@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 
 namespace Quicksilver.Flags;
@@ -52,6 +54,42 @@ internal static class JsonFields
         {
             parent[name] = value;
         }
+    }
+
+    /// <summary>.NET 8 cannot insert into an object.</summary>
+    public static void AddFirst(this JsonObject parent, string name, JsonNode value)
+    {
+        var others = parent.ToList();
+        parent.Clear();
+        parent.Add(name, value);
+        others.ForEach(parent.Add);
+    }
+
+    /// <summary>Returns how many items were removed. .NET 8 lacks this method.</summary>
+    public static int RemoveAll(this JsonArray list, Func<JsonNode?, bool> isRemoved)
+    {
+        var before = list.Count;
+        for (var i = before - 1; i >= 0; i--)
+        {
+            if (isRemoved(list[i]))
+            {
+                list.RemoveAt(i);
+            }
+        }
+
+        return before - list.Count;
+    }
+
+    /// <summary>Without the serializer, which needs reflection.</summary>
+    public static byte[] ToUtf8(this JsonNode node, JsonWriterOptions options = default)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(bytes, options))
+        {
+            node.WriteTo(writer);
+        }
+
+        return bytes.WrittenSpan.ToArray();
     }
 
     public static void AddTexts(this JsonObject parent, string name, IEnumerable<string> texts)

@@ -92,8 +92,8 @@ public sealed class FlagModelTests
         {
             var json = new RandomFlags(seed).Definition();
             json["id"] = "f";
-            var sent = JsonSerializer.Serialize(FlagForm.Of(FlagDocument.Parse(json.ToJsonString())), FlagEdit.Json);
-            var form = JsonSerializer.Deserialize<FlagForm>(sent, FlagEdit.Json)!;
+            var sent = JsonSerializer.Serialize(FlagForm.Of(FlagDocument.Parse(json.ToJsonString())), Dashboard.FlagDraft.FormJson);
+            var form = JsonSerializer.Deserialize<FlagForm>(sent, Dashboard.FlagDraft.FormJson)!;
             var saved = FlagEditor.Apply("f", json.ToJsonString(), new FlagEdit.Form(form));
             Assert.True(JsonNode.DeepEquals(json, JsonNode.Parse(saved.Text)), saved.Text);
         },
@@ -222,6 +222,7 @@ public sealed class FlagModelTests
     [Theory]
     [InlineData("""{"enabled":true,"conditions":{"clientFilters":[]}}""", "Write 'client_filters'")]
     [InlineData("""{"enabled":true,"variants":[{"name":"a","StatusOverride":"Disabled"}]}""", "Write 'status_override'")]
+    [InlineData("""{"enabled":true,"EnabledFor":[{"Name":"Browser"}]}""", "older schema")]
     [InlineData("""{"enable":true}""", "Write 'enabled'")]
     [InlineData("""{"enabled":true,"Enabled":false}""", "twice")]
     [InlineData("""{"enabled":true,"conditions":{"client_filters":[{"name":"Browser"}]}}""", "register the filter 'Browser'")]
@@ -231,6 +232,28 @@ public sealed class FlagModelTests
         Assert.Null(Flag.Read("f", text).Problem);
         Assert.Contains(warning, Assert.Single(Flag.Read("f", text).Warnings));
     }
+
+    [Theory]
+    [InlineData("""{"EnabledFor":[{"Name":"AlwaysOn"}]}""", "older schema")]
+    [InlineData("""{"id":"f","requirementType":"All","enabledFor":[]}""", "older schema")]
+    [InlineData("""{"FeatureManagement":{"f":true}}""", "whole file")]
+    [InlineData("""{"feature_management":{"feature_flags":[{"id":"f","enabled":true}]}}""", "whole file")]
+    [InlineData("""{"state":"ENABLED","variants":{"on":true},"defaultVariant":"on"}""", "without the field 'enabled'")]
+    [InlineData("""{"f":{"enabled":true}}""", "without the field 'enabled'")]
+    [InlineData("""{"id":7,"price":3}""", "without the field 'enabled'")]
+    [InlineData("{}", "without the field 'enabled'")]
+    public void An_object_that_is_not_a_flag_is_invalid_and_can_be_switched_off(string text, string cause)
+    {
+        Assert.Contains(cause, Flag.Read("f", text).Problem);
+        Assert.Contains(cause, Flag.Read("f", text, isInApplication: true).Fault?.WithoutValues);
+        Assert.True(FlagEditor.Apply("f", text, new FlagEdit.Switch(IsOn: false)).Flag is { Problem: null, IsEnabled: false });
+    }
+
+    [Theory]
+    [InlineData("""{"id":"f"}""")]
+    [InlineData("""{"Description":"soon","conditions":{"client_filters":[]}}""")]
+    public void A_flag_of_the_schema_without_enabled_is_off(string text) =>
+        Assert.True(Flag.Read("f", text) is { Problem: null, IsEnabled: false });
 
     [Fact]
     public void Near_names_are_typing_errors_and_the_same_name_in_another_folder() => Assert.Equal(
