@@ -108,7 +108,7 @@ public sealed class ArrowTests
     public void Every_package_version_is_exact()
     {
         var versions = System.Xml.Linq.XDocument.Load(Repository.PathOf("Directory.Packages.props")).Descendants("PackageVersion")
-            .Where(version => (string?)version.Attribute("Include") is not (null or "@(ExactVersion)")).ToList();
+            .Where(version => (string?)version.Attribute("Include") is not null).ToList();
         Assert.NotEmpty(versions);
         Assert.All(versions, version => Assert.Matches(@"^\[[^,\]]+\]$", (string)version.Attribute("Version")!));
     }

@@ -126,18 +126,29 @@ public sealed class Installation : IAsyncLifetime
     /// <summary>Runs a program to its end and returns its standard output; fails with all that it printed where the exit code is not 0.</summary>
     public async Task<string> RunAsync(string program, string directory, CancellationToken stop, params string[] args)
     {
-        await using var process = ChildProcess.StartFile(
-            program, args,
-            new Dictionary<string, string>
-            {
-                ["NUGET_PACKAGES"] = Sub("restored"), ["DOTNET_NOLOGO"] = "1", ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1", ["MSBUILDDISABLENODEREUSE"] = "1",
-            },
-            directory);
+        await using var process = Start(program, directory, args);
 
         // In a clone, to pack is to compile all of it.
         var code = await process.WaitAsync(stop, TimeSpan.FromMinutes(15));
         Assert.True(code == 0, $"{program} {string.Join(' ', args)} ended with {code}:\n{process.Output}\n{process.Errors}");
         return process.Output.Trim();
+    }
+
+    /// <summary>Starts a program with the package folder of this installation.</summary>
+    public ChildProcess Start(string program, string directory, params string[] args) => ChildProcess.StartFile(
+        program, args,
+        new Dictionary<string, string>
+        {
+            ["NUGET_PACKAGES"] = Sub("restored"), ["DOTNET_NOLOGO"] = "1", ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1",
+            ["MSBUILDDISABLENODEREUSE"] = "1",
+        },
+        directory);
+
+    /// <summary>Sets a key, or creates a keyspace if the path has no key.</summary>
+    public async Task PutAsync(string path, string value = "")
+    {
+        using var http = new HttpClient { BaseAddress = Http };
+        (await http.PutAsync($"/v1/{path}", new StringContent(value), TestContext.Current.CancellationToken)).EnsureSuccessStatusCode();
     }
 
     /// <summary>Builds a program of the folder Programs against the packages; returns its executable.</summary>

@@ -16,21 +16,23 @@ public sealed class LiveConfigurationTests(Installation installation)
         }
 
         using var http = new HttpClient { BaseAddress = installation.Http };
-        async Task PutAsync(string path, string value) => (await http.PutAsync($"/v1/{path}", new StringContent(value), stop)).EnsureSuccessStatusCode();
-        await PutAsync("shop", "");
-        await PutAsync("flags", "");
-        await PutAsync("shop/base/Title", "Shop");
+        await installation.PutAsync("shop", "");
+        await installation.PutAsync("flags", "");
+        await installation.PutAsync("shop/base/Title", "Shop");
         await installation.DotnetAsync(folder, stop, "build");
         var output = Path.Combine(folder, "bin", "Debug");
         Assert.DoesNotContain(Directory.GetFiles(Path.Combine(output, "net8.0")), file => Path.GetFileName(file).StartsWith("Orleans", StringComparison.Ordinal));
+        var newer = DependencyFile.PackagesOf(Path.Combine(output, "net8.0", "Live.deps.json"))
+            .Where(package => Version.Parse(package.Value).Major > 8);
+        Assert.Empty(newer);
 
         var url = $"http://127.0.0.1:{Ports.Free()}";
         await using var app = ChildProcess.StartFile(
             "dotnet", [Path.Combine(output, "net10.0", "Live.dll"), $"--urls={url}", $"--ConnectionStrings:quicksilver={installation.Http}"], directory: folder);
         await app.WaitForOutputAsync("Application started", stop);
         Assert.Equal("Shop False", await http.GetStringAsync(url, stop));
-        await PutAsync("shop/prod/Title", "Sale");
-        await PutAsync("flags/checkout", "on");
+        await installation.PutAsync("shop/prod/Title", "Sale");
+        await installation.PutAsync("flags/checkout", "on");
         await Eventually.TrueAsync(async () => await http.GetStringAsync(url, stop) == "Sale True", "the new setting and flag", stop);
     }
 }

@@ -19,5 +19,5 @@ internal sealed class TraceOnlyContext<TKey, TValue>(IDeepCopier<TKey> keys, IDe
 
     public Dictionary<TKey, TValue> DeepCopy(Dictionary<TKey, TValue>? input, CopyContext context) => input is Dictionary<string, object> requestContext
         ? (Dictionary<TKey, TValue>)(object)requestContext.Where(CarriedTrace.IsTrace).ToDictionary()
-        : _others.DeepCopy(input, context)!;
+        : _others.DeepCopy(input!, context)!;
 }

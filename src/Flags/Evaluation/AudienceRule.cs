@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Configuration;
 using Microsoft.FeatureManagement.FeatureFilters;
 
@@ -28,6 +29,8 @@ internal sealed record AudienceRule(TargetingFilterSettings ForUsers, string See
         new(new() { Audience = new() { DefaultRolloutPercentage = result ? 100 : 0 } }, seed, NeedsUser: true);
 
     /// <summary>Throws <see cref="InvalidFlagException"/>, or what the binder throws.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "ReflectedMembers keeps the settings.")]
+    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "The settings have only lists of reference types.")]
     public static AudienceRule Read(IConfiguration parameters, string seed)
     {
         var settings = parameters.Get<TargetingFilterSettings>();
