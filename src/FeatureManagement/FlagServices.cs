@@ -14,6 +14,7 @@ internal static class FlagServices
 {
     public static IFeatureManagementBuilder AddFeatureManagement(IServiceCollection services)
     {
+        ReflectedMembers.Keep();
         var isScoped = services.Any(one => one.ServiceType == typeof(IFeatureManager) && one.Lifetime == ServiceLifetime.Scoped);
         return isScoped ? services.AddScopedFeatureManagement() : services.AddFeatureManagement();
     }
@@ -29,7 +30,12 @@ internal static class FlagServices
         }
 
         var lifetime = Last<FeatureManager>(services).Lifetime;
-        services.AddSingleton<FlagSources>();
+        services.AddSingleton(provider =>
+        {
+            // All registrations are known by now, and the library has not created a filter yet.
+            ReflectedMembers.CheckOwnTypes(services);
+            return ActivatorUtilities.CreateInstance<FlagSources>(provider);
+        });
         services.Add(new(typeof(FlagManager), provider => FlagManager.Create(provider, lifetime), lifetime));
         services.Add(new(typeof(IFeatureFilterMetadata), CreateAudienceFilter, lifetime));
         services.Add(new(
@@ -92,6 +98,7 @@ internal static class FlagServices
             var scope = scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
             {
+                _ = scope.ServiceProvider.GetRequiredService<FlagSources>();
                 try
                 {
                     _ = scope.ServiceProvider.GetRequiredService<FlagManager>();
