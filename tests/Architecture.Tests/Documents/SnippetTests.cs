@@ -31,7 +31,8 @@ public sealed partial class SnippetTests
     public void Every_snippet_of_a_document_is_a_part_of_a_test_and_every_such_part_is_in_a_document()
     {
         var shown = Document.All.SelectMany(document => document.Blocks()).Where(block => block.Language == "csharp").Select(Shown).ToList();
-        var tested = TestNames.Sources.SelectMany(Tested).ToList();
+        var samples = Directory.EnumerateFiles(Repository.PathOf("samples"), "*.cs", SearchOption.AllDirectories);
+        var tested = TestNames.Sources.Concat(samples).SelectMany(Tested).ToList();
         Assert.NotEmpty(shown);
         var problems = new List<string>();
         foreach (var snippet in shown)
