@@ -27,9 +27,9 @@ jobs:
       - uses: actions/setup-node@v5.0.0
         with:
           node-version: 24.16.0
-      # Warnings are errors, so an advisory fails the restore, and so does an advisory database that is unreachable.
+      # An advisory database that is unreachable fails this step too.
       - name: NuGet
-        run: dotnet restore Quicksilver.Orleans.sln -p:NuGetAudit=true -p:NuGetAuditMode=all -p:NuGetAuditLevel=low
+        run: infra/release/check.sh --advisories
       - name: npm
         if: ${{ !cancelled() }}
         working-directory: src/Dashboard/page

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Checks that this clone can be released, and names the fix for each problem. build.sh runs it first.
-#   infra/release/check.sh TAG          everything
-#   infra/release/check.sh --runtime    only that the pinned patch of .NET is the newest
+#   infra/release/check.sh TAG             everything
+#   infra/release/check.sh --runtime       only that the pinned patch of .NET is the newest
+#   infra/release/check.sh --advisories    only that no NuGet package has an advisory
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-[ $# -eq 1 ] || { echo "usage: infra/release/check.sh TAG|--runtime" >&2; exit 2; }
+[ $# -eq 1 ] || { echo "usage: infra/release/check.sh TAG|--runtime|--advisories" >&2; exit 2; }
 
 failed=0
 reject() {
@@ -52,6 +53,21 @@ END
         reject "the newest patch of .NET is $newest, not $pinned. Set ShippedRuntimeVersion in Directory.Packages.props to $newest."
 }
 
-[ "$1" = --runtime ] || check_sources "$1"
-[ "$failed" -ne 0 ] || check_runtime
+# Other builds only warn. Without --force NuGet would repeat what it found at the last restore.
+check_advisories() {
+    local log
+    log=$(dotnet restore Quicksilver.Orleans.sln --force -v quiet -p:FailOnAdvisories=true \
+        -p:NuGetAudit=true -p:NuGetAuditMode=all -p:NuGetAuditLevel=low 2>&1) ||
+        reject "the audit of the packages failed. For an advisory, raise Version or Oldest in Directory.Packages.props:"$'\n'"$log"
+}
+
+case $1 in
+    --runtime) check_runtime ;;
+    --advisories) check_advisories ;;
+    *)
+        check_sources "$1"
+        [ "$failed" -ne 0 ] || check_runtime
+        [ "$failed" -ne 0 ] || check_advisories
+        ;;
+esac
 exit "$failed"

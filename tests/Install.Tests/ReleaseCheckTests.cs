@@ -71,6 +71,7 @@ public sealed class ReleaseCheckTests : IDisposable
         Write("Directory.Packages.props", "<ShippedRuntimeVersion>10.0.9</ShippedRuntimeVersion>\n");
         Write("infra/chart/Chart.yaml", "version: 1.2.3\nappVersion: \"1.2.3\"\n");
         Write("CHANGELOG.md", "## [1.2.3] - 2026-01-31\n");
+        Write("Quicksilver.Orleans.sln", "Microsoft Visual Studio Solution File, Format Version 12.00\n");
         Write(".gitignore", "/artifacts/\n/feed/\n");
         Write("nuget.config", """<configuration><packageSources><clear /><add key="a" value="feed" /></packageSources></configuration>""");
         Assert.Equal((0, ""), await RunAsync("chmod +x infra/release/* && git init -q -b main && git add . && git commit -q -m first"));
