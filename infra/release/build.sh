@@ -126,7 +126,7 @@ unpack_tool() {
 # archive NAME PLATFORM PROGRAM
 archive() {
     local name=$1 platform=$2
-    cp LICENSE "$work/$name/"
+    infra/notices/check.sh "$work/$name"
     check_programs "$platform" "$work/$name" "$3"
     list_contents "$name" "dir:$work/$name"
     if [[ $platform == win-* ]]; then
@@ -162,6 +162,7 @@ build_image() {
     infra/image/build.sh --arch "$2" --node "$work/node" "$scratch:$2" >"$work/log" || fail "$(cat "$work/log")"
     rm -r "$work/node"
     check_programs "$1" artifacts/image node/Quicksilver.Orleans.Silo qs/qs qs/quicksilver-operator
+    infra/notices/check.sh artifacts/image
     list_contents "$name" dir:artifacts/image libc6@ libssl3@ ca-certificates@
     buildah push --quiet "$scratch:$2" "oci-archive:$out/$name.oci.tar:$image:$version"
     images+=("$out/$name.oci.tar")
@@ -180,12 +181,25 @@ build_manifest_list() {
 build_chart() {
     step "Chart and Compose file"
     cp -rL infra/chart "$work/chart"
+    cp LICENSE "$work/chart/"
     sed -i "/^image:/,/^[a-z]/ { /^  # Required/d; s|^  repository:.*|  repository: $image|; }" "$work/chart/values.yaml"
     helm lint --quiet --strict "$work/chart"
     helm package "$work/chart" --version "$version" --app-version "$version" --destination "$out" >/dev/null
     helm template release "$out/quicksilver-$version.tgz" >"$work/rendered"
     grep -qF "$image:$version" "$work/rendered" || fail "The packed chart does not use $image:$version. Check 'image' in its values.yaml."
     sed "s|\${QUICKSILVER_IMAGE:-[^}]*}|\${QUICKSILVER_IMAGE:-$image:$version}|" infra/compose/compose.yaml >"$out/compose.yaml"
+}
+
+# The packages of the tools for a platform are checked as archives.
+check_package_notices() {
+    local tool dashboard=$out/packages/Quicksilver.Orleans.Dashboard.$version.nupkg
+    for tool in Cli Node; do
+        unpack_tool "$tool" any "$work/$tool.any"
+        infra/notices/check.sh "$work/$tool.any"
+        rm -r "${work:?}/$tool.any"
+    done
+    unzip -p "$dashboard" THIRD-PARTY-NOTICES.txt | cmp -s - src/Dashboard/THIRD-PARTY-NOTICES.txt ||
+        fail "$dashboard lacks src/Dashboard/THIRD-PARTY-NOTICES.txt."
 }
 
 install_tools
@@ -197,6 +211,7 @@ rm -rf artifacts/publish/Quicksilver.{Cli,Silo}
 ToolPlatforms=$(IFS=';' && echo "${platforms[*]}") dotnet pack Quicksilver.Orleans.sln -c Release -o "$out/packages" -p:Precompile=true \
     -p:WarnOnPackingNonPackableProject=false -v minimal -tl:off |
     sed -nuE "s|.*Successfully created package '.*/(.*\.nupkg)'.*|    \1|p; /: (error|warning)/p"
+check_package_notices
 
 for platform in "${platforms[@]}"; do
     build_archives "$platform"

@@ -1,12 +1,15 @@
 // Writes the page to ../wwwroot, which is committed: `dotnet build` needs no Node.
 import { build } from 'esbuild';
-import { copyFile, mkdir, readFile, rm } from 'node:fs/promises';
+import { copyFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 
 const target = new URL('../wwwroot/', import.meta.url).pathname;
 await rm(target, { recursive: true, force: true });
 await mkdir(target);
 // Their licences ask to be part of each copy.
-const licences = await Promise.all(['preact', '@preact/signals', 'uplot'].map(async name => `${name}:\n${await readFile(`node_modules/${name}/LICENSE`, 'utf8')}`));
+const { packages } = JSON.parse(await readFile('package-lock.json', 'utf8'));
+const licences = await Promise.all(Object.entries(packages).filter(([folder, { dev }]) => folder && !dev).map(
+    async ([folder, { version }]) => `${folder.replace('node_modules/', '')} ${version}\n${await readFile(`${folder}/LICENSE`, 'utf8')}`));
+await writeFile('../THIRD-PARTY-NOTICES.txt', licences.join('\n').replaceAll('\r', ''));
 await build({
     entryPoints: { dashboard: 'src/main.tsx' },
     outdir: target,
