@@ -49,7 +49,7 @@ jobs:
       - uses: actions/setup-node@v5.0.0
         with:
           node-version: 24.16.0
-      - uses: mamba-org/setup-micromamba@v2.0.5
+      - uses: mamba-org/setup-micromamba@v3.2.1
         with:
           micromamba-version: 2.9.0-0
           micromamba-binary-path: /usr/local/bin/micromamba
