@@ -1,29 +1,65 @@
 #!/usr/bin/env bash
 # Builds everything in Release and runs the tests. As root on Debian, it installs what they need. Otherwise it skips the tests
 # that lack something, and lists them. With CI=true it installs through sudo if necessary, and a skipped test is a failure.
-#   ./test.sh               the fast tests
-#   ./test.sh --soak [N]    the long ones, each with N rounds, or with one
-#   ./test.sh --soak full   the long ones, each with its own number of rounds
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
+# The lines of the table of areas, without its comments.
+area_lines() { grep '^[a-z]' tests/areas.txt; }
+
+areas=($(area_lines | awk '!seen[$1]++ { print $1 }'))
+projects=($(cd tests && echo *.Tests Simulation))
+# These install nothing and start no cluster.
+unit_projects=(Replica.Tests Replication.Tests Storage.Tests Client.Tests Simulation Model.Tests Testing.Tests)
+
+help() {
+    cat <<END
+usage: ./test.sh                                  all fast tests
+       ./test.sh --unit                           those that need no other program and no cluster
+       ./test.sh PROJECT [CLASS]                  those of one project or class, such as: Storage ViewTests
+       ./test.sh --soak [AREA] [N|full]           the long tests, with one round each, with N, or in their full size
+       ./test.sh --soak PROJECT [CLASS] [N|full]
+
+CLASS can also be the start of CLASS.METHOD. Results, and the logs of nodes after a failure, are in artifacts/test-results.
+
+$(fold -s -w 120 <<<"Projects: ${projects[*]%.Tests}")
+$(fold -s -w 120 <<<"Areas: ${areas[*]}")
+END
+}
+
 usage() {
-    echo "usage: ./test.sh [--soak [N|full]]" >&2
+    { echo "$1"; echo; help; } >&2
     exit 2
 }
 
-explicit=off
+explicit=off area='' class='' scope=all
 # What the tests run against, as Debian packages.
 packages=(publicsuffix strace curl nginx chromium-headless-shell fonts-liberation
     protobuf-compiler protobuf-compiler-grpc libprotobuf-dev python3-grpcio python3-protobuf)
 if [ "${1:-}" = --soak ]; then
     explicit=only
     packages+=(nftables iproute2 libfaketime redis-server postgresql buildah podman runc file jq unzip zip wine wine64)
-    [[ "${2:-1}" =~ ^([1-9][0-9]*|full)$ ]] || usage
-    [ $# -le 2 ] || usage
-    if [ "${2:-}" = full ]; then unset QS_SOAK; else export QS_SOAK="${2:-1}"; fi
+    shift
+    export QS_SOAK=1
+    if [[ ${!#} =~ ^([1-9][0-9]*|full)$ ]]; then
+        if [ "${!#}" = full ]; then unset QS_SOAK; else QS_SOAK=${!#}; fi
+        set -- "${@:1:$#-1}"
+    fi
+fi
+
+if [[ ${1:-} =~ ^(-h|--help)$ ]]; then
+    help
+    exit
+elif [ "$explicit $*" = "off --unit" ]; then
+    scope=unit projects=("${unit_projects[@]}")
+elif [[ $explicit == only && $# -eq 1 && " ${areas[*]} " == *" $1 "* ]]; then
+    scope=some area=$1 projects=($(area_lines | awk -v area="$1" '$1 == area && !seen[$2]++ { print $2 }'))
 elif [ $# -gt 0 ]; then
-    usage
+    [ $# -le 2 ] || usage "There are too many arguments."
+    name=$(basename -- "$1" .Tests)
+    name=$(printf '%s\n' "${projects[@]}" | grep -ixF -e "$name" -e "$name.Tests") || usage "'$1' is not a project, or an area after --soak."
+    scope=some projects=("$name") class=${2:-}
+    [[ $explicit == only || " ${unit_projects[*]} " != *" $name "* ]] || scope=unit
 fi
 
 work=$(mktemp -d)
@@ -93,7 +129,7 @@ install_programs() {
 }
 
 # The build does not need the packages, so both go on at the same time. A test that still lacks one says so.
-{ install_packages; install_programs; } &
+[ "$scope" = unit ] || { install_packages; install_programs; } &
 installing=$!
 export PATH="$work/programs/bin:$PATH"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
@@ -107,19 +143,40 @@ export DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=400 DOTNET_EnableDiagnost
 [ "$explicit" = off ] && export DOTNET_GCRetainVM=1 MALLOC_TRIM_THRESHOLD_=268435456 MALLOC_MMAP_THRESHOLD_=33554432
 echo "Building ..."
 start=$SECONDS
+solution=Quicksilver.Orleans.sln
+if [ "$scope" != all ]; then
+    list=$(for name in "${projects[@]}"; do echo "\"tests/$name/$name.csproj\""; done | paste -sd,)
+    echo "{ \"solution\": { \"path\": \"$PWD/$solution\", \"projects\": [$list] } }" >"$work/selected.slnf"
+    solution=$work/selected.slnf
+fi
 # Copies of the libraries would be more than a gigabyte, which the disk writes while the first tests wait for their flushes.
-dotnet build Quicksilver.Orleans.sln -c Release --nologo -v quiet -clp:ErrorsOnly -p:CreateHardLinksForCopyLocalIfPossible=true || {
+dotnet build "$solution" -c Release --nologo -v quiet -clp:ErrorsOnly -p:CreateHardLinksForCopyLocalIfPossible=true || {
     echo "0 passed, 1 failed, 0 skipped"
     exit 1
 }
 wait "$installing"
 echo "Built in $((SECONDS - start)) s."
 
+# The arguments of a project's runner that select the class or the area, one on each line.
+filters_of() {
+    [ -z "$class" ] || printf -- '-method\n*.%s*\n' "$class"
+    [ -z "$area" ] || area_lines | awk -v area="$area" -v project="$1" '
+        $2 == project { rest = rest || ($1 == area && NF == 2); for (i = 3; i <= NF; i++) own[$i] = $1 == area }
+        END { for (name in own) if (own[name] != rest) print (rest ? "-method-" : "-method") "\n*." name "*" }'
+}
+
 # Runs one project and leaves "passed failed skipped" in a file of its name, and beside it a line "reason<tab>test" for each skipped test.
 run_project() {
-    local name=$1 explicit=$2 work=$3 runner start=$SECONDS limit threads="" output code line
+    local name=$1 explicit=$2 work=$3 runner start=$SECONDS limit threads="" output code line options
     runner="artifacts/bin/$name/release/$name"
     [ -x "$runner" ] || { echo "$name was not built: add it to the solution." >&2; echo "0 1 0" >"$work/$name"; return; }
+
+    local results=$PWD/artifacts/test-results/$name
+    rm -rf "$results"
+    mkdir -p "$results"
+    export QS_LOGS=$results/logs
+    mapfile -t options < <(filters_of "$name")
+    options+=(-noColor -explicit "$explicit" -result-xml "$results/results.xml")
 
     # Tests with several processes each: more than two at a time would measure the machine.
     [ "$name" = Cluster.Tests ] && threads="-maxThreads 2"
@@ -132,17 +189,20 @@ run_project() {
     # Far above what any takes: one that hangs must not hang everything in silence. At an interrupt it ends its nodes, which would go on without it.
     limit="timeout --foreground -s INT -k 60 2400 env --default-signal=INT"
     if [ "$explicit" = only ]; then
-        # A project takes up to hours, so each test is shown when it ends, and a failure at once.
-        "$runner" -noColor -explicit only -reporter verbose $threads 2>&1 | tee "$work/$name.log" |
+        # A project takes many minutes, so each test is shown when it ends, and a failure at once.
+        "$runner" "${options[@]}" -reporter verbose $threads 2>&1 | tee "$work/$name.log" |
             grep --line-buffered -E '\[FAIL\]$|\[FINISHED\] Time: ([1-9]|0\.)'
         code=${PIPESTATUS[0]}
         output=$(grep -vE '\[(STARTING|NOT RUN)\]$|\[FINISHED\] Time: ' "$work/$name.log")
     else
-        output=$($limit "$runner" -noColor -explicit off $threads 2>&1)
+        output=$($limit "$runner" "${options[@]}" $threads 2>&1)
         code=$?
     fi
     line=$(grep -oE "Total: [0-9]+, Errors: [0-9]+, Failed: [0-9]+, Skipped: [0-9]+, Not Run: [0-9]+" <<<"$output" | tail -n 1)
-    if [ -z "$line" ]; then
+    if [[ -z $line && $output == *"Total: 0"* ]]; then
+        echo "0 0 0" >"$work/$name"
+        return
+    elif [ -z "$line" ]; then
         printf '%s\n%s ended with code %d and no result.\n' "$output" "$name" "$code"
         echo "0 1 0" >"$work/$name"
         return
@@ -153,14 +213,18 @@ run_project() {
     [ "$code" -ne 0 ] && [ $((bad + errors)) -eq 0 ] && errors=1
     if [ $((bad + errors)) -gt 0 ]; then
         echo "$output"
-        sed -nE "s/^ *([A-Za-z0-9_.]+)(\\(.*\\))? \\[FAIL\\].*/To run it again: ${runner//\//\\/} -explicit on -method '\\1'/p" <<<"$output" | sort -u
+        sed -nE "s/^ *([A-Za-z0-9_.+]+)(\\(.*\\))? \\[FAIL\\].*/To run it again: ${runner//\//\\/} -explicit on -method '\\1'/p" <<<"$output" | sort -u
+        [ ! -d "$QS_LOGS" ] || echo "The logs of its nodes are in ${QS_LOGS#"$PWD/"}."
+    else
+        rm -rf "$QS_LOGS"
     fi
     awk -v project="$name" '/ \[SKIP\]$/ { test = $1; sub(/\(.*/, "", test); n = split(test, part, "."); getline; sub(/^ +/, "")
         print $0 "\t" project ": " part[n - 1] "." part[n] }' <<<"$output" >"$work/$name.skipped"
     echo "$((total - bad - skip - notrun)) $((bad + errors)) $skip" >"$work/$name"
     printf '%-22s %4d run, %d failed, %d skipped, %d s\n' "$name" $((total - notrun)) $((bad + errors)) "$skip" $((SECONDS - start))
 }
-export -f run_project
+export -f run_project filters_of area_lines
+export area class
 
 # run_projects LANES PRIORITY NAME...
 run_projects() {
@@ -171,14 +235,14 @@ run_projects() {
 foreground=(Scenarios.Tests Sequencing.Tests Upgrade.Tests Replication.Tests Cluster.Tests Storage.Tests Install.Tests Dashboard.Tests)
 # These only compute and have no deadlines. They get the processor time that the others leave.
 background=(Simulation Model.Tests Architecture.Tests Testing.Tests)
-for project in tests/*.Tests; do
-    name=$(basename "$project")
+for name in "${projects[@]}"; do
     [[ " ${foreground[*]} ${background[*]} " == *" $name "* ]] || foreground+=("$name")
 done
-projects=("${foreground[@]}" "${background[@]}")
 if [ "$explicit" = only ]; then
     # Long tests measure, and have the machine for themselves.
     run_projects 1 0 "${projects[@]}"
+elif [ "$scope" != all ]; then
+    run_projects 2 0 "${projects[@]}"
 else
     # A pipe, because a job that is started with & ignores an interrupt.
     { run_projects 1 5 "${background[@]}" >&3 | run_projects 2 0 "${foreground[@]}"; } 3>&1
@@ -196,5 +260,6 @@ if [ "$skipped" -gt 0 ]; then
     echo
     is_ci && echo "With CI=true a skipped test is a failure."
 fi
+[ $((passed + failed + skipped)) -gt 0 ] || echo "No test matches. Check the name, and whether it is a fast test or needs --soak."
 echo "$passed passed, $failed failed, $skipped skipped"
 [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ] && { [ "$skipped" -eq 0 ] || ! is_ci; }

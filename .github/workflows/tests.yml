@@ -1,4 +1,5 @@
-# The fast tests for every change, and the soak tests every night. test.sh installs what they need, and fails if one is skipped.
+# The fast tests for every change. Every night, each area of the soak tests in a job of its own, and the fast tests on a busy machine.
+# test.sh installs what they need, and fails if one is skipped.
 name: Tests
 
 on:
@@ -23,10 +24,34 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test:
-    name: ${{ (github.event_name == 'schedule' || inputs.soak) && 'soak' || 'fast' }}
+  plan:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.soak) && 360 || 60 }}
+    timeout-minutes: 5
+    outputs:
+      runs: ${{ steps.list.outputs.runs }}
+    steps:
+      - uses: actions/checkout@v5.0.0
+        with:
+          persist-credentials: false
+      - id: list
+        env:
+          SOAK: ${{ github.event_name == 'schedule' || inputs.soak }}
+        run: |
+          runs='["fast"]'
+          if [ "$SOAK" = true ]; then
+            runs=$(grep -o '^[a-z][a-z-]*' tests/areas.txt | jq -Rnc '["fast-under-load"] + ([inputs] | unique)')
+          fi
+          echo "runs=$runs" >>"$GITHUB_OUTPUT"
+
+  test:
+    name: ${{ matrix.run }}
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        run: ${{ fromJSON(needs.plan.outputs.runs) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
     # Debian, because Ubuntu lacks some of the packages. The tests trace processes, and make network namespaces, loop devices,
     # control groups and containers.
     container:
@@ -55,8 +80,25 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - name: Fast tests
-        if: github.event_name != 'schedule' && !inputs.soak
+        if: matrix.run == 'fast'
         run: .ci/run
+      - name: Fast tests beside a busy loop on each processor
+        if: matrix.run == 'fast-under-load'
+        run: |
+          for _ in $(seq "$(nproc)"); do
+            timeout 1h sh -c 'while :; do :; done' >/dev/null 2>&1 &
+          done
+          .ci/run
       - name: Soak tests
-        if: github.event_name == 'schedule' || inputs.soak
-        run: ./test.sh --soak
+        if: ${{ !startsWith(matrix.run, 'fast') }}
+        env:
+          AREA: ${{ matrix.run }}
+        run: ./test.sh --soak "$AREA"
+      - name: Store the results, and the logs of nodes after a failure
+        if: always()
+        uses: actions/upload-artifact@v7.0.1
+        with:
+          name: test-results-${{ matrix.run }}
+          path: artifacts/test-results
+          overwrite: true
+          retention-days: 14

@@ -16,6 +16,7 @@ public sealed class TempDirectory : IDisposable
             return;
         }
 
+        SaveLogs();
         var start = TimeProvider.System.GetTimestamp();
         var wait = default(SpinWait);
         while (Directory.Exists(Path))
@@ -29,6 +30,28 @@ public sealed class TempDirectory : IDisposable
                 // A node that was given up, because it could not stop in time, writes its last files now.
                 wait.SpinOnce();
             }
+        }
+    }
+
+    /// <summary>Copies the logs of nodes to <c>QS_LOGS</c>, which <c>test.sh</c> sets, and keeps if a test has failed.</summary>
+    private void SaveLogs()
+    {
+        if (Environment.GetEnvironmentVariable("QS_LOGS") is not { } saved || !Directory.Exists(Path))
+        {
+            return;
+        }
+
+        // The write-ahead logs of RocksDB have the same extension, and numbers as names.
+        var near = new EnumerationOptions
+        {
+            RecurseSubdirectories = true, MaxRecursionDepth = 2, AttributesToSkip = FileAttributes.ReparsePoint,
+        };
+        var directory = new DirectoryInfo(Path);
+        foreach (var log in directory.EnumerateFiles("*.log", near).Where(file => !char.IsAsciiDigit(file.Name[0])))
+        {
+            var copy = new FileInfo(System.IO.Path.Combine(saved, directory.Name, System.IO.Path.GetRelativePath(Path, log.FullName)));
+            copy.Directory!.Create();
+            log.CopyTo(copy.FullName, overwrite: true);
         }
     }
 }

@@ -140,7 +140,6 @@ public sealed class CommandTests
     private static readonly Dictionary<string, string> Others = new()
     {
         ["./test.sh"] = "Runs the tests, this one among them.",
-        ["./test.sh --soak N"] = "Runs the tests that take hours.",
         ["dotnet run --project src/Silo"] = "The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again",
         ["dotnet publish src/Silo -c Release -p:PublishReadyToRun=true -o /opt/quicksilver"] = "Compiles for a minute. Published_node_serves_with_one_native_library has the same node without that.",
         ["install -D -m 640 -g quicksilver infra/systemd/node.env /etc/quicksilver/hub-0.env"] = "Changes the machine, as root.",
@@ -184,7 +183,6 @@ public sealed class CommandTests
         ["infra/local/cluster.sh down"] = "The_documented_commands_start_a_cluster_restart_a_node_and_stop_it",
         ["QS_SCALE_REPORT=artifacts/scale.md dotnet run -c Release --project tests/Simulation -- -explicit only -method '*.Ten_thousand_nodes_are_told'"] = "Ten_thousand_nodes_are_told",
         ["tests/Upgrade.Tests/Released/add.sh COMMIT"] = "Adds files to this repository, when a build is released.",
-        ["dotnet build tests/Storage.Tests -c Release"] = "A part of what test.sh builds.",
         ["dotnet pack Quicksilver.Orleans.sln -c Release -o artifacts/packages"] = "Packages_have_documentation_symbols_and_true_metadata",
         ["infra/image/build.sh localhost/quicksilver:dev"] = "Needs buildah, and takes a minute.",
         ["docker compose -f infra/compose/compose.yaml up -d"] = "Needs a container engine, and fixed ports.",
