@@ -33,8 +33,8 @@ public sealed class TestIssuer : IAsyncDisposable
     /// <summary>Of its keys.</summary>
     public int Fetches => _fetches;
 
-    /// <summary>Answers in its place.</summary>
-    public RequestDelegate? Fault { get; set; }
+    /// <summary>Answers in its place, unless it returns null.</summary>
+    public Func<HttpContext, Task?>? Fault { get; set; }
 
     /// <summary>Its row in the policies.</summary>
     public string Row => $"url {Url}\naudience {Audience}\nname name\nca {Convert.ToBase64String(_certificate.RawData)}\n";
