@@ -67,6 +67,13 @@ public sealed partial class PullStateMachine
         }
     }
 
+    private void Stop(StopReason reason, string why)
+    {
+        Leave(PullState.Stopped);
+        StopReason = reason;
+        Trouble = why;
+    }
+
     private void StopDiverged(List<PullAction> effects)
     {
         if (_link.Standing.IsNeighbour)

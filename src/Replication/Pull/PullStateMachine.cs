@@ -486,13 +486,6 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
         return TimeSpan.FromMilliseconds((limit / 2) + (random.NextDouble() * limit / 2));
     }
 
-    private void Stop(StopReason reason, string why)
-    {
-        Leave(PullState.Stopped);
-        StopReason = reason;
-        Trouble = why;
-    }
-
     /// <summary>Ends the current attempt: whatever is still on its way for it is ignored from here on.</summary>
     private void Leave(PullState next)
     {
