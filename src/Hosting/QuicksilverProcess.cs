@@ -98,6 +98,7 @@ public static class QuicksilverProcess
 
             if (settings.IsDevelopment)
             {
+                SharedPortWatch.Start(started[0], TimeProvider.System);
                 var starting = DevelopmentDashboard.StartAsync(settings.Nodes, settings.DashboardPort, stop.Token);
                 try
                 {

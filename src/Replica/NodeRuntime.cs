@@ -48,6 +48,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
         {
             _revocations = new(Store, transport, loggers.CreateLogger<RevocationWatch>());
             _revocations.Start();
+            CertificateWatch.Start(Store, transport);
         }
     }
 

@@ -31,7 +31,7 @@ internal sealed class PeerTransport : IDisposable
     private long? _toldAt;
     private volatile PeerCertificate _current;
     private string _fingerprint;
-    private string? _problem;
+    private volatile string? _problem;
 
     /// <param name="onProblem">Told once of each thing that is wrong with files that were to replace those in use.</param>
     /// <param name="onExpires">Told when the certificate in use ends soon.</param>
@@ -53,6 +53,9 @@ internal sealed class PeerTransport : IDisposable
 
     /// <summary>The clock that certificates and handshakes are judged by.</summary>
     public TimeProvider Time => _time;
+
+    /// <summary>Why the files cannot replace what is in use, or null.</summary>
+    internal string? Problem => _problem;
 
     /// <summary>What is in use now.</summary>
     public PeerCertificate Current => _current;
@@ -181,6 +184,7 @@ internal sealed class PeerTransport : IDisposable
             var fingerprint = Fingerprint();
             if (fingerprint == _fingerprint)
             {
+                _problem = null;
                 return;
             }
 

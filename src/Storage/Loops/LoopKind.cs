@@ -19,6 +19,7 @@ internal sealed record LoopKind(string Name, string Effect)
     public static readonly LoopKind RowCache = new("row-cache", "rows do not enter the row cache, so reads are slower");
     public static readonly LoopKind Access = new("access", "the node may accept removed credentials while it lags");
     public static readonly LoopKind Revocations = new("revocations", "the node accepts certificates that were revoked since");
+    public static readonly LoopKind Certificate = new("certificate", "the node keeps its certificate, and does not use the new files");
     public static readonly LoopKind IssuerKeys = new("issuer-keys", "the signing keys of issuers are not refreshed in advance");
     public static readonly LoopKind Peers = new("peers", "the node does not learn of new nodes and relays");
     public static readonly LoopKind Membership = new("membership", "the node neither reads nor updates the membership table");

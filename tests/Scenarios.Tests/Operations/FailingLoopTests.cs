@@ -92,13 +92,29 @@ public sealed class FailingLoopTests : IAsyncLifetime
         Assert.Equal(0, (await QsAsync("put", "shop", "still", "serving")).ExitCode);
 
         await SetAsync(All(), fails: false);
+        await CheckBrokenCertificateAsync(region.Running.Single(loop => loop.Kind == LoopKind.Certificate));
         Assert.DoesNotMatch("background task", (await StatusAsync()).Errors);
         Assert.Equal((HealthStatus.Healthy, 0), ((await HealthAsync()).Status, SumOfMetric()));
+    }
+
+    private async Task CheckBrokenCertificateAsync(BackgroundLoop loop)
+    {
+        var file = _directory.Sub("ca/eu.pem");
+        var good = await File.ReadAllTextAsync(file, Stop);
+        await File.WriteAllTextAsync(file, good[..100], Stop);
+        await ReachAsync([loop], fails: true);
+        await File.WriteAllTextAsync(file, good, Stop);
+        await ReachAsync([loop], fails: false);
     }
 
     private static Task SetAsync(List<BackgroundLoop> loops, bool fails)
     {
         loops.ForEach(loop => loop.BeforeStep = fails ? () => throw new FormatException(Secret) : null);
+        return ReachAsync(loops, fails);
+    }
+
+    private static Task ReachAsync(List<BackgroundLoop> loops, bool fails)
+    {
         List<BackgroundLoop> Others() => loops.FindAll(loop => loop.Failure.HasValue != fails);
         return Eventually.TrueAsync(
             () =>

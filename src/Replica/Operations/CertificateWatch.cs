@@ -1,0 +1,24 @@
+using Quicksilver.Model;
+using Quicksilver.Storage;
+
+namespace Quicksilver.Replica;
+
+/// <summary>
+/// Shows in a node's status that its certificate cannot be reloaded. The transport has a timer of its own for that work, because clients
+/// use it too.
+/// </summary>
+internal static class CertificateWatch
+{
+    /// <summary>Long enough for an operator to copy a certificate and then its key.</summary>
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(10);
+
+    /// <summary>The loop stops with the store.</summary>
+    public static void Start(NodeStore store, PeerTransport transport) =>
+        new BackgroundLoop(LoopKind.Certificate, s_period, transport.Time).Start(store.Loops, () =>
+        {
+            if (transport.Problem is { } problem)
+            {
+                throw new IOException(problem);
+            }
+        });
+}
