@@ -12,12 +12,21 @@ public sealed class AspireTests(Installation installation)
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Fact(Explicit = true)]
-    public async Task App_host_starts_a_seeded_hub_before_its_application_and_leaves_nothing()
+    [Theory(Explicit = true)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task App_host_starts_a_seeded_hub_before_its_application_and_leaves_nothing(bool isNewest)
     {
         Needs.Program("curl", "curl");
-        await Task.WhenAll(installation.PackNodeToolAsync(), RestoreAspireAsync());
+        var version = isNewest ? Pin.All["Aspire.Hosting"].Newest : Pin.All["Aspire.Hosting"].Oldest;
+        var sdks = $$"""{ "msbuild-sdks": { "Aspire.AppHost.Sdk": "{{version}}" } }""";
+        await Task.WhenAll(installation.PackNodeToolAsync(), RestoreAspireAsync(sdks));
+        var folder = Directory.CreateDirectory(installation.Sub("AppHost"));
+        folder.Delete(recursive: true);
+        folder.Create();
+        await File.WriteAllTextAsync(installation.Sub("AppHost", "global.json"), sdks, Stop);
         var host = await installation.BuildAsync("AppHost", Stop);
+        Assert.Equal(version, DependencyFile.PackagesOf($"{host}.deps.json")["Aspire.Hosting"]);
         var temporary = Directory.CreateDirectory(installation.Sub("t")).FullName;
         var output = await installation.RunAsync(
             "env", installation.Sub("AppHost"), Stop, $"TMPDIR={temporary}", "ASPIRE_CLI_TELEMETRY_OPTOUT=true", "ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true",
@@ -33,9 +42,10 @@ public sealed class AspireTests(Installation installation)
     }
 
     /// <summary>From the sources of this machine into its package folder: the installation itself downloads nothing.</summary>
-    private async Task RestoreAspireAsync()
+    private async Task RestoreAspireAsync(string sdks)
     {
         using var folder = new TempDirectory();
+        await File.WriteAllTextAsync(folder.Sub("global.json"), sdks, Stop);
         File.Copy(Repository.PathOf("tests", "Install.Tests", "Programs", "AppHost", "AppHost.csproj"), folder.Sub("AppHost.csproj"));
         await using var restore = ChildProcess.StartFile(
             "dotnet", ["restore", "-p:OnlyAspire=true", "--disable-build-servers"], new Dictionary<string, string> { ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1" }, folder.Path);
