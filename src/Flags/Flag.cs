@@ -58,7 +58,7 @@ internal sealed class Flag
         try
         {
             document = FlagDocument.Parse(text);
-            if (ForeignObject.FindFault(document) is { } foreign)
+            if (ForeignObject.FindFault(name, document) is { } foreign)
             {
                 return new(name) { Document = document, Fault = foreign };
             }

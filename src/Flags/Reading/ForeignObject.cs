@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+
 namespace Quicksilver.Flags;
 
 /// <summary>Recognizes a JSON object that is not a flag. The library would read any object as a flag that is off.</summary>
@@ -11,7 +13,7 @@ internal static class ForeignObject
         ["$schema", "id", "description", "display_name", "conditions", "variants", "allocation", "telemetry", FlagDocument.SeedField];
 
     /// <summary>Null for a flag. An object with <c>enabled</c> is always one, so that switching it off takes effect.</summary>
-    public static InvalidFlagException? FindFault(FlagDocument document)
+    public static InvalidFlagException? FindFault(string name, FlagDocument document)
     {
         var json = document.Json;
         if (json.ContainsKey("enabled") || (json.Count > 0 && json.All(field => IsOfFlag(field.Key))))
@@ -22,6 +24,13 @@ internal static class ForeignObject
         if (json.ContainsKey(OldFilters))
         {
             return new($"it has '{OldFilters}' of Microsoft's older schema, and no field 'enabled'. {Conversion}");
+        }
+
+        // Teams add fields of their own to flags, such as an owner.
+        var isNamed = json.Text("id") is { Length: > 0 } id && name.EndsWith(id, StringComparison.OrdinalIgnoreCase);
+        if (isNamed || json.Field("conditions") is JsonObject || json.Field("variants") is JsonArray)
+        {
+            return null;
         }
 
         return json.ContainsKey("FeatureManagement") || json.ContainsKey("feature_management")

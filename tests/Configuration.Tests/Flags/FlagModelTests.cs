@@ -251,6 +251,8 @@ public sealed class FlagModelTests
 
     [Theory]
     [InlineData("""{"id":"f"}""")]
+    [InlineData("""{"id":"f","owner":"payments"}""")]
+    [InlineData("""{"variants":[{"name":"a"}],"owner":"payments"}""")]
     [InlineData("""{"Description":"soon","conditions":{"client_filters":[]}}""")]
     public void A_flag_of_the_schema_without_enabled_is_off(string text) =>
         Assert.True(Flag.Read("f", text) is { Problem: null, IsEnabled: false });
