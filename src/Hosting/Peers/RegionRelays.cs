@@ -25,6 +25,10 @@ internal sealed class RegionRelays(
     /// <summary>How long an answer may take, and how long the path in it counts.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
+    /// <summary>A new node has tried its upstreams within this time, even if it went to a neighbour first.</summary>
+    private static readonly TimeSpan UpstreamPatience = TimeSpan.FromSeconds(20);
+
+    private readonly long _startedAt = time.GetTimestamp();
     private readonly ConcurrentDictionary<NodeId, Heard> _heard = new();
     private readonly ConcurrentDictionary<NodeId, Task> _asking = new();
     private volatile string? _awaited;
@@ -141,7 +145,8 @@ internal sealed class RegionRelays(
         try
         {
             var status = await peer.Service.Describe().WaitOrAbandonAsync(Patience, time, stop);
-            var isUninformed = store.Progress.Cluster.IsNone && exchange.UpstreamCluster.IsNone;
+            var isUninformed = store.Progress.Cluster.IsNone && exchange.UpstreamCluster.IsNone
+                && time.GetElapsedTime(_startedAt) > UpstreamPatience;
             if (SpeaksFor(settings.Upstreams, status, isUninformed))
             {
                 store.Fence.Vouch(status.Position.History);

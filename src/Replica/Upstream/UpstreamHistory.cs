@@ -66,6 +66,10 @@ internal sealed class UpstreamHistory(HistoryFence fence, Func<string, bool> isN
         return true;
     }
 
+    /// <summary>As <see cref="Learn"/>, but learns only of the restore that the node waits for.</summary>
+    public bool Confirm(LinkSession session, HistoryId history) =>
+        fence.Unconfirmed?.History == history ? Learn(session, fence.Cluster, history) : Believes(session, fence.Cluster, history);
+
     /// <summary>False for a neighbour and a restore that no upstream has confirmed.</summary>
     public bool Believes(LinkSession session, ClusterUuid cluster, HistoryId history) =>
         !IsNeighbour(session) || fence.IsBelievable(cluster, history);

@@ -212,8 +212,17 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
 
     SourceStanding? IUpstream.StandingOf(UpstreamConnection connection) => _policy.StandingOf(connection.Gateway);
 
-    void IUpstream.Heard(UpstreamConnection connection, TimeSpan? age, LogPosition position, bool isPaused) =>
+    void IUpstream.Heard(UpstreamConnection connection, TimeSpan? age, LogPosition position, bool isPaused)
+    {
         _policy.OnHeard(connection.Gateway, age, position, isPaused);
+
+        // A paused node opens no pull session, so this is all that it learns of its source's history.
+        if (position.History.IsRestored && Session is { } session && session.Lost == connection.Lost
+            && !History.Confirm(session, position.History))
+        {
+            Leave(connection, SourceFault.Unavailable, "it follows a restore that no upstream has confirmed");
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {

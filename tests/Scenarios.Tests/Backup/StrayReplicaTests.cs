@@ -119,17 +119,39 @@ public sealed class StrayReplicaTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_that_can_use_only_its_relay_follows_a_real_restore()
+    public async Task A_paused_node_that_can_use_only_its_relay_writes_to_a_real_restore_and_then_follows_it()
     {
         await using var cluster = await StartBehindRelayAsync();
         var steering = cluster["eu-1"].Services.GetRequiredService<NodeContext>().Steering!;
         Assert.Null(steering.Pin(cluster.Gateway("eu"), TimeSpan.FromHours(1), "test"));
+        steering.Pause(TimeSpan.FromHours(1), "test");
 
         Assert.Equal(0, (await QsRun.StartAsync("restore", Backup, _directory.Sub("new"))).ExitCode);
         await RestartAsync("hub", settings => settings with { DataDirectory = _directory.Sub("new") });
 
+        await cluster.LevelAsync("eu", Stop);
+        await Eventually.TrueAsync(async () => (await SendAsync("eu-1", HttpMethod.Put)).Status == HttpStatusCode.OK, "a write", Stop);
+
+        steering.Resume("test");
         await cluster.LevelAsync("eu-1", Stop);
-        Assert.Equal((HttpStatusCode.OK, "old"), await SendAsync("eu-1", HttpMethod.Get));
+        Assert.Equal((HttpStatusCode.OK, "astray"), await SendAsync("eu-1", HttpMethod.Get));
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_paused_node_leaves_a_relay_that_follows_a_mistaken_restore()
+    {
+        await using var cluster = await StartBehindRelayAsync();
+        cluster["eu-1"].Services.GetRequiredService<NodeContext>().Steering!.Pause(TimeSpan.FromHours(1), "test");
+        await StartRestoredAsync("test");
+        await cluster.StopAsync("hub");
+        await RestartAsync("eu", settings => settings with { Upstreams = [cluster.Gateway("test")] });
+        await Eventually.TrueAsync(() => cluster["eu"].Status.Position == cluster["test"].Status.Position, "eu at the test", Stop);
+        Assert.NotEqual(HttpStatusCode.OK, (await SendAsync("eu-1", HttpMethod.Put, "?timeout=3")).Status);
+
+        await cluster.StartAsync("hub", Stop);
+
+        await Eventually.TrueAsync(() => cluster["eu-1"].Status.Steering!.Source == cluster.Gateway("hub"), "eu-1 at the hub", Stop);
+        Assert.Equal((HttpStatusCode.OK, "old"), await SendAsync("test", HttpMethod.Get));
     }
 
     /// <summary>A hub, the relay eu and eu-1 behind it. The price is "old" in the backup, and "real" on the nodes.</summary>
