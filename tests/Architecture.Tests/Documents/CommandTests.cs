@@ -149,7 +149,7 @@ public sealed class CommandTests
         ["dotnet run --project samples/PublicSuffix -- import"] = "The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again",
         ["dotnet run --project samples/PublicSuffix -- lookup www.example.co.uk --gateway 127.0.0.1:30001"] = "The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again",
         ["dotnet run --project samples/OrleansSilo"] = "Grains_of_the_sample_read_and_follow_keys",
-        ["dotnet run --project samples/OrleansSilo -- --Quicksilver:Gateways:0=10.1.0.2:8080 "
+        ["dotnet run --project samples/OrleansSilo -- --urls http://127.0.0.1:5010 --Quicksilver:Gateways:0=10.1.0.2:8080 "
             + "--Quicksilver:Credentials=$PWD/shelves.key"] = "TourTests",
         ["dotnet run --project samples/Shop -- --urls http://127.0.0.1:5000 "
             + "--ConnectionStrings:quicksilver=\"Endpoint=https://10.1.0.2:8080;Credentials=$PWD/shop.key\""] = "TourTests",
