@@ -82,6 +82,7 @@ public sealed class SerializerTests : IDisposable
         Disk, Status with { Disk = Disk },
         new AccessVersion(Cluster, Position, Chain), new AccessPage(new(Cluster, Position, Chain), Bytes, Bytes),
         Requirement with { Credential = "id", Region = "eu" }, new CommitManyRequest(Bytes) { Credentials = ["id", null] },
+        Failing, Status with { FailingLoops = [Failing] },
         Restore, Status with { Restore = Restore, DismissedRestores = [Position.History], AccessPosition = Position },
         Status with { Holds = ["routes why"] },
         Context with { Dismissed = Position.History },
@@ -106,6 +107,8 @@ public sealed class SerializerTests : IDisposable
     private static ReaderRecord Reader => new(
         "checkout", "id", "name", Keyspace.Name, new(1), "problem", true, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3), new(4),
         [TimeSpan.MaxValue]);
+
+    private static FailingLoop Failing => new("expiry", "keys stay", TimeSpan.FromSeconds(9), "IOException");
 
     private static HeardRestore Restore => new(Position.History, "node eu-0", "eu:5022");
 
