@@ -29,7 +29,7 @@ internal sealed class PersonChapter(Company company, Uri provider)
         await page.WaitAsync("control('shop') !== undefined", "the list of keyspaces");
         Assert.DoesNotContain("routes", await page.TextAsync(), StringComparison.Ordinal);
 
-        await page.GoAsync("/keyspaces/shop/key/Shop%2FBanner");
+        await page.GoAsync("/keyspaces/shop/key/Shop/Banner");
         await page.TypeAsync("Value as Text", "Open on Sundays");
         await page.ClickAsync("Save");
         await company.SeeAsync(ShopChapter.Eu, "Open on Sundays");

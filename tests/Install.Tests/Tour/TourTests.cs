@@ -40,7 +40,7 @@ public sealed class TourTests(Installation installation, Release release) : ICla
             // Machines. The README has the gateways of the development cluster, and the samples listen on this machine.
             ("10.0.0.", $"{network}.0."), ("10.1.0.", $"{network}.1."), ("10.2.0.", $"{network}.2."),
             ("127.0.0.1:30001", $"{network}.1.2:30000"), ("127.0.0.1:30002", $"{network}.2.1:30000"),
-            ("127.0.0.1:50", $"{network}.3.1:50"), ("dashboard.example.com", $"{network}.3.2"), ("0.0.0.0", $"{network}.3.2"),
+            ("127.0.0.1:50", $"{network}.3.1:50"), ("dashboard.example.com", $"{network}.3.2"), ("8443", $"{Ports.Free()}"),
 
             // Issuers, and the name of the dashboard at the second one.
             (GitHubJob.IssuerUrl, github), ("https://login.microsoftonline.com/TENANT-ID/v2.0", entra.GetLeftPart(UriPartial.Authority)),
