@@ -1,3 +1,4 @@
+using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
@@ -39,8 +40,9 @@ internal sealed class IssuerClient(Issuer issuer, DiscoveryAccess? access = null
             policy.CustomTrustStore.AddRange(trusted);
         }
 
-        outer?.InnerHandler = handler;
-        return new((HttpMessageHandler?)outer ?? handler) { Timeout = s_limit, MaxResponseContentBufferSize = MaxBytes };
+        var inner = new ProxyErrors(handler);
+        outer?.InnerHandler = inner;
+        return new(outer ?? inner) { Timeout = s_limit, MaxResponseContentBufferSize = MaxBytes };
     }
 
     /// <summary>Throws <see cref="IssuerException"/>.</summary>
@@ -103,7 +105,10 @@ internal sealed class IssuerClient(Issuer issuer, DiscoveryAccess? access = null
             var cause = e is FormatException
                 ? "a certificate, the token file or the answer has the wrong form."
                 : e.GetBaseException().Message;
-            throw new IssuerException($"{Shown(url)}: {cause}");
+            var advice = e.GetBaseException() is AuthenticationException
+                ? ". Add its authority to those of the system, or name it with --ca of 'qs access issuer add'."
+                : "";
+            throw new IssuerException($"{Shown(url)}: {cause}{advice}");
         }
     }
 

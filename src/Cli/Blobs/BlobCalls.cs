@@ -42,6 +42,15 @@ internal sealed class BlobCalls(TimeSpan timeout, TimeProvider time)
         _ => FindUntrusted(e.InnerException),
     };
 
+    /// <summary>For a forward proxy that has refused, whose own error quotes its password; null for any other error.</summary>
+    public static string? FindProxyRefusal(Exception? e) => e switch
+    {
+        null => null,
+        HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } refused =>
+            $"the proxy answers with status {(int?)refused.StatusCode}. Correct HTTPS_PROXY, or add the storage to NO_PROXY.",
+        _ => FindProxyRefusal(e.InnerException),
+    };
+
     /// <summary>Throws the error of the last attempt, which is a <see cref="TimeoutException"/> if it timed out.</summary>
     /// <param name="call">One attempt. It may still run after its token was cancelled, so it must change nothing that a later one uses.</param>
     public async Task<T> RunAsync<T>(Func<CancellationToken, Task<T>> call, TimeSpan extra, Func<Exception, bool> isTransient, CancellationToken cancellation)

@@ -202,7 +202,8 @@ internal sealed class S3Backup(IAmazonS3 client, string bucket, string prefix, B
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
         {
-            throw new IOException($"Cannot {verb} {NameOf(file)}: {BlobCalls.FindUntrusted(e) ?? Explain(e, verb)}", e);
+            var cause = BlobCalls.FindUntrusted(e) ?? BlobCalls.FindProxyRefusal(e) ?? Explain(e, verb);
+            throw new IOException($"Cannot {verb} {NameOf(file)}: {cause}", e);
         }
     }
 

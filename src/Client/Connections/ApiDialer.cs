@@ -125,6 +125,10 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         {
             return new(ProbeResult.Refused, null, $"is not trusted: {untrusted.Problem}");
         }
+        catch (RpcException e) when (e.Status is { StatusCode: StatusCode.Unavailable, DebugException: null })
+        {
+            return new(ProbeResult.Refused, null, $"answers that it is unavailable: {e.Status.Detail}");
+        }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
             var why = e.StatusCode == StatusCode.DeadlineExceeded ? "no answer in time" : e.Status.Detail;

@@ -195,7 +195,7 @@ public static class GatewayProbe
 
             if (read == 0)
             {
-                return new(ProbeResult.SomethingElse, null, "it closed the connection without a response");
+                return new(ProbeResult.SomethingElse, null, "it closed the connection without a response, as another Orleans silo would");
             }
         }
     }

@@ -39,12 +39,12 @@ internal sealed record NodeHttp
             },
         });
         tune?.Invoke(handler);
-        return new(new TokenHandler(tokens, handler)) { Timeout = Timeout.InfiniteTimeSpan };
+        return new(new TokenHandler(tokens, new ProxyErrors(handler))) { Timeout = Timeout.InfiniteTimeSpan };
     }
 
     /// <summary>A client that has a certificate of the cluster, and checks the node as on every other port.</summary>
     public HttpClient Open(Uri node, SslClientAuthenticationOptions mutualTls) =>
-        new(HandlerOf(node, mutualTls)) { Timeout = Timeout.InfiniteTimeSpan };
+        new(new ProxyErrors(HandlerOf(node, mutualTls))) { Timeout = Timeout.InfiniteTimeSpan };
 
     private SocketsHttpHandler HandlerOf(Uri node, SslClientAuthenticationOptions tls) => new()
     {

@@ -83,6 +83,26 @@ public sealed class CallerTests(Machine machine) : IDisposable
         Assert.Equal(proxied, string.Join(' ', found));
     }
 
+    [Fact]
+    public async Task Errors_of_a_proxy_name_it_without_its_password()
+    {
+        using var proxy = Listen(IPAddress.Loopback);
+        var (node, address) = (new Uri($"https://127.0.0.1:{Ports.Free()}"), $"{proxy.LocalEndpoint}");
+        machine.Proxies[node.Port] = new($"http://user:planted@{address}");
+        using var http = ClientTokens.Http.Open(node, FixedToken.None);
+        var asking = Assert.ThrowsAsync<HttpRequestException>(() => http.GetAsync(node, Stop));
+        using var connection = await proxy.AcceptSocketAsync(Stop);
+        await connection.SendAsync("HTTP/1.1 407 No\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"u8.ToArray(), Stop);
+        var refused = await asking;
+        machine.Proxies[node.Port] = new($"http://user:planted@127.0.0.1:{Ports.Free()}");
+        var absent = await Assert.ThrowsAsync<HttpRequestException>(() => http.GetAsync(node, Stop));
+        machine.Proxies.TryRemove(node.Port, out _);
+
+        Assert.Contains($"The proxy {address} answers with status 407", refused.Message, StringComparison.Ordinal);
+        Assert.Matches("The proxy .* is not reachable", absent.Message);
+        Assert.DoesNotContain("planted", $"{refused} {absent}", StringComparison.Ordinal);
+    }
+
     private async Task CallAsync(string caller, string identity, string server, Task until)
     {
         string? Save(string name, string text)
