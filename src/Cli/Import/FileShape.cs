@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 
 namespace Quicksilver.Cli.Import;
@@ -71,6 +72,7 @@ internal static class FileShape
 
         if (text.IsEmpty || text[0] is not ((byte)'{' or (byte)'['))
         {
+            document = IsEnv(text) ? (ImportFormat.Env, "a list of NAME=VALUE") : null;
             return !text.IsEmpty;
         }
 
@@ -105,6 +107,14 @@ internal static class FileShape
         var behind = text[read..].TrimStart(" \t\r\n"u8);
         document = behind.IsEmpty ? Name(names, "object", isNested) : null;
         return !behind.IsEmpty || isLast;
+    }
+
+    /// <summary>One such line may be a bad line before good records.</summary>
+    private static bool IsEnv(ReadOnlySpan<byte> text)
+    {
+        var lines = Encoding.UTF8.GetString(text).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        return !lines.Any(line => line[0] == '{')
+            && lines.Count(line => line.Split('=', 2) is [[_, ..] name, _] && name.All(c => char.IsLetterOrDigit(c) || c is '_' or ' ')) > 1;
     }
 
     /// <summary>

@@ -30,7 +30,8 @@ internal static class EnvFile
             }
 
             var value = line[(equals + 1)..];
-            if (value.TrimStart() is ['"' or '\'', ..] quoted)
+            var quoted = value.TrimStart();
+            if (quoted is ['"' or '\'', ..] || (quoted is ['`', ..] && SpansLines(text, at + line.Length - quoted.Length)))
             {
                 var start = at += line.Length - quoted.Length;
                 var unquoted = Quoted(text, ref at);
@@ -48,6 +49,11 @@ internal static class EnvFile
     }
 
     private static int EndOfLine(string text, int at) => text.IndexOf('\n', at) is >= 0 and var end ? end : text.Length;
+
+    /// <summary>Backticks are text, unless the next line is within them and cannot be a setting, as in files for npm's dotenv.</summary>
+    private static bool SpansLines(string text, int backtick) => text.IndexOf('`', backtick + 1) is > 0 and var end
+        && text[backtick..EndOfLine(text, end)].Split('\n').Skip(1).Select(line => line.Trim())
+            .FirstOrDefault(line => line is [not '#', ..]) is { } next && !next.Contains('=');
 
     /// <summary>Only after a blank: colors, URLs and passwords have # too.</summary>
     private static ReadOnlySpan<char> WithoutComment(ReadOnlySpan<char> value)

@@ -109,6 +109,15 @@ public sealed class SettingsImportTests(LiveNode node) : IDisposable
     }
 
     [Fact]
+    public async Task Env_file_is_recognized_and_may_have_lines_between_backticks()
+    {
+        const string Text = "A=`one\ntwo`\nB=`\nC=3`\n";
+        var keyspace = await node.KeyspaceAsync();
+        Assert.Contains("add --format env", (await ImportAsync(keyspace, Text)).Errors, StringComparison.Ordinal);
+        Assert.Equal(["one\ntwo", "`", "3`"], Model.EnvFile.Parse(Text).Select(key => key.Value));
+    }
+
+    [Fact]
     public async Task Key_vault_references_and_flags_are_reported()
     {
         var keyspace = await node.KeyspaceAsync();
