@@ -146,9 +146,15 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
     {
         await using var connection = Connect();
         var visit = await connection.WalkAsync(Timeout, null, cancellation).ConfigureAwait(false);
+
+        // An upstream that is set by mistake leads the walk into another cluster, such as a copy with the same names.
+        var own = visit.Sessions.Select(asked => asked.Cluster).FirstOrDefault(cluster => !cluster.IsNone);
+        Task<PinAnswer> PinAsync(NodeStatus node) => own.IsNone || node.Cluster.IsNone || node.Cluster == own
+            ? visit.GrainOf(node).Pin().AsTask()
+            : Task.FromResult(new PinAnswer(0, default, default, $"{node.Gateway} belongs to another cluster; see 'qs status'"));
         var pins = await Task.WhenAll(visit.Nodes.Select(async node => (
             Node: node,
-            Answer: await AskAsync(() => visit.GrainOf(node).Pin().AsTask(), problem => new PinAnswer(0, default, default, problem)).ConfigureAwait(false))))
+            Answer: await AskAsync(() => PinAsync(node), problem => new PinAnswer(0, default, default, problem)).ConfigureAwait(false))))
             .ConfigureAwait(false);
         var at = new Revision(pins.Where(pin => pin.Answer.Problem is null).Select(pin => pin.Answer.Position.Revision.Value).DefaultIfEmpty().Max());
         var leader = visit.Nodes.FirstOrDefault(node => node.RaftRole == RaftRole.Leader)?.Node;

@@ -256,7 +256,7 @@ internal static class Diagnosis
                 0,
                 node.Node != foreigner.Node
                     ? $"{node.Node} and {foreigner.Node} belong to different clusters."
-                    : $"{node.Node} at {node.Gateway} and {foreigner.Node} at {foreigner.Gateway} belong to different clusters. Check the gateways, and give each cluster of version 0.1 its own membership store.",
+                    : $"{node.Node} at {node.Gateway} and {foreigner.Node} at {foreigner.Gateway} belong to different clusters. Check the gateways and the Upstreams of replicas, and give each cluster of version 0.1 its own membership store.",
                 "quicksilverdisconnected");
         }
     }

@@ -130,7 +130,8 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
     private string? ProblemOf(JsonWebToken claims, ClusterUuid cluster)
     {
         var now = time.GetUtcNow().UtcDateTime;
-        return !claims.Audiences.Any(audience => audience.TrimEnd('/') == cluster.ToString()) ? $"its claim 'aud' is not the UUID of this cluster, {cluster}"
+        return !claims.Audiences.Any(audience => audience.TrimEnd('/') == cluster.ToString())
+                ? $"its claim 'aud' is not the UUID of this cluster, {cluster}. A copy needs credentials of its own, from qs access key"
             : claims.ValidTo == DateTime.MinValue ? "it has no claim 'exp'"
             : claims.ValidTo <= now ? Expired
             : claims.ValidFrom > now + s_skew ? "it is not valid yet ('nbf'). Check the clocks"

@@ -223,6 +223,10 @@ public sealed class StrayReplicaTests : IDisposable
             Assert.Contains("another cluster", (await _cluster.QsAsync("copy", "backup", Backup, option)).Errors, StringComparison.Ordinal);
         }
 
+        var compared = await _cluster.QsAsync("copy", "verify", "--gateway", _cluster.Gateway("eu"));
+        Assert.Matches("copy +notCompared .* belongs to another cluster", compared.Output);
+        Assert.DoesNotContain("different", compared.Output, StringComparison.Ordinal);
+
         await _cluster.StopAsync("copy");
         await RestartAsync("us", settings => settings with { Upstreams = [upstreams[0]] });
         await Eventually.TrueAsync(() => _cluster["us"].Status.Condition == NodeCondition.Stopped, "a replica that stops", Stop);
