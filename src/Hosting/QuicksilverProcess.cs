@@ -32,8 +32,9 @@ public static class QuicksilverProcess
         docs/configuration.md lists all settings. The command line tool for a running cluster is qs.
         """;
 
-    /// <summary>Whether the node was installed as a .NET tool, whose user may have no clone.</summary>
-    private static bool IsTool => File.Exists(Path.Combine(AppContext.BaseDirectory, "DotnetToolSettings.xml"));
+    /// <summary>Whether the node was installed as a .NET tool or from an archive, whose user may have no clone.</summary>
+    private static bool IsTool => Array.Exists(
+        ["DotnetToolSettings.xml", "quicksilver", "quicksilver.exe"], file => File.Exists(Path.Combine(AppContext.BaseDirectory, file)));
 
     /// <summary>
     /// Runs until a signal or a failure. Settings come from <c>--config FILE</c> (JSON), the environment (<c>Quicksilver__Role</c>)
