@@ -51,9 +51,12 @@ internal sealed class IssuerKeyRing(
             return;
         }
 
+        List<string> problems = [];
         foreach (var (name, issuer) in issuers.Where(named => named.Value.IsFor(region)))
         {
-            _ = Of(name, issuer).Refresh(issuer, isMissed: false);
+            var keys = Of(name, issuer);
+            _ = keys.Refresh(issuer, isMissed: false);
+            problems.AddRange(keys.Problem is { } problem ? [$"issuer '{name}': {problem}"] : []);
         }
 
         lock (_issuers)
@@ -63,6 +66,12 @@ internal sealed class IssuerKeyRing(
                 _issuers.Remove(name);
                 File.Delete(FileOf(name));
             }
+        }
+
+        // Last, so that an issuer that cannot be reached shows in the status and delays no other.
+        if (problems.Count > 0)
+        {
+            throw new IOException(string.Join(' ', problems));
         }
     }
 

@@ -27,12 +27,15 @@ internal sealed partial class IssuerKeys(
     private Task _fetching = Task.CompletedTask;
     private long? _fetchedAt;
     private long? _missedAt;
-    private string? _problem;
+    private volatile string? _problem;
 
     /// <summary>The same instance until the keys change; null if there have never been any.</summary>
     public SigningKeys? Keys => _keys;
 
     public string Source => source;
+
+    /// <summary>Why the last fetch has failed, or null.</summary>
+    public string? Problem => _problem;
 
     /// <summary>Does not fail.</summary>
     public Task Fetching => Volatile.Read(ref _fetching);
@@ -101,6 +104,6 @@ internal sealed partial class IssuerKeys(
         }
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Cannot refresh the keys of issuer '{Issuer}'; the last ones stay in use. {Cause}")]
+    [LoggerMessage(1, LogLevel.Warning, "Cannot refresh the keys of issuer '{Issuer}'; any earlier ones stay in use. {Cause}")]
     private static partial void LogFailure(ILogger logger, string issuer, string cause);
 }

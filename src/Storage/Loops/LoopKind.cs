@@ -20,7 +20,7 @@ internal sealed record LoopKind(string Name, string Effect)
     public static readonly LoopKind Access = new("access", "the node may accept removed credentials while it lags");
     public static readonly LoopKind Revocations = new("revocations", "the node accepts certificates that were revoked since");
     public static readonly LoopKind Certificate = new("certificate", "the node keeps its certificate, and does not use the new files");
-    public static readonly LoopKind IssuerKeys = new("issuer-keys", "the signing keys of issuers are not refreshed in advance");
+    public static readonly LoopKind IssuerKeys = new("issuer-keys", "tokens are rejected if the node lacks their issuer's signing key");
     public static readonly LoopKind Peers = new("peers", "the node does not learn of new nodes and relays");
     public static readonly LoopKind Membership = new("membership", "the node neither reads nor updates the membership table");
     public static readonly LoopKind Overview = new("overview", "the hub and the dashboard may lack the state of this region");

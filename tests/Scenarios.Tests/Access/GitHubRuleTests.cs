@@ -26,6 +26,7 @@ public sealed class GitHubRuleTests(IssuerCluster cluster) : IClassFixture<Issue
         [
             (merge, "deploy"), (review, "review"), (review with { Environment = "production" }, "review"),
             (merge with { Ref = "refs/heads/feature" }, null), (merge with { Ref = "refs/tags/main" }, null),
+            (merge with { Event = "pull_request_target" }, null),
             (merge with { Environment = null }, null), (merge with { RepositoryId = 9 }, null), (review with { RepositoryId = 9 }, null),
         ];
         foreach (var (job, principal) in cases)
