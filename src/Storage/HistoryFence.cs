@@ -112,7 +112,8 @@ internal sealed class HistoryFence(string directory, Func<StoreProgress> own)
     public bool IsBelievable(ClusterUuid cluster, HistoryId history)
     {
         // Other checks reject another cluster, and name it.
-        if (!history.IsRestored || (own() is { Cluster.IsNone: false } data && (data.Cluster != cluster || data.Position.History == history)))
+        if (!history.IsRestored
+            || (own() is { Cluster.IsNone: false } data && (data.Cluster != cluster || data.Position.History == history)))
         {
             return true;
         }

@@ -13,6 +13,7 @@ public sealed record GitHubJob(string Event, string Ref, string? Environment, bo
         var repository = HasIdsInSubject ? $"example@77/config@{RepositoryId}" : Repository;
         var context = Environment is not null ? $"environment:{Environment}" : Event == "pull_request" ? Event : $"ref:{Ref}";
         var claims = $"'actor':'ada','repository':'{Repository}','repository_id':'{RepositoryId}','ref':'{Ref}','event_name':'{Event}'";
-        return issuer.Sign($"repo:{repository}:{context}", Environment is null ? claims : $"{claims},'environment':'{Environment}'", "RS256");
+        return issuer.Sign(
+            $"repo:{repository}:{context}", Environment is null ? claims : $"{claims},'environment':'{Environment}'", "RS256");
     }
 }

@@ -70,7 +70,8 @@ public sealed class ReleasedRolloutTests
         using var build = new ReleasedBuild(name);
         await using var cluster = await ReleasedFeatureTests.StartAsync(async nodes =>
         {
-            await using var qs = ChildProcess.Start("Quicksilver.Cli", "qs", ["restore", build.Feature("staged-backup"), nodes.DataOf(Hub)]);
+            await using var qs = ChildProcess.Start(
+                "Quicksilver.Cli", "qs", ["restore", build.Feature("staged-backup"), nodes.DataOf(Hub)]);
             Assert.True(await qs.WaitAsync(Stop) == 0, qs.Errors);
         });
         await using var admin = cluster.Connect(Eventually.Deadline);

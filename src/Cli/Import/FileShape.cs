@@ -114,7 +114,8 @@ internal static class FileShape
     {
         var lines = Encoding.UTF8.GetString(text).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         return !lines.Any(line => line[0] == '{')
-            && lines.Count(line => line.Split('=', 2) is [[_, ..] name, _] && name.All(c => char.IsLetterOrDigit(c) || c is '_' or ' ')) > 1;
+            && lines.Count(line => line.Split('=', 2) is [[_, ..] name, _]
+                && name.All(c => char.IsLetterOrDigit(c) || c is '_' or ' ')) > 1;
     }
 
     /// <summary>

@@ -11,7 +11,8 @@ internal static class GitHubRules
     public static IEnumerable<string> WarningsOf(string issuerUrl, TrustRule rule)
     {
         bool Has(params string[] names) => rule.Claims.Any(claim => names.Contains(claim.Name));
-        bool SubjectHas(string part) => rule.Claims.Any(claim => claim.Name == "sub" && claim.Value.Contains(part, StringComparison.Ordinal));
+        bool SubjectHas(string part) =>
+            rule.Claims.Any(claim => claim.Name == "sub" && claim.Value.Contains(part, StringComparison.Ordinal));
 
         // The issuer of an enterprise has its name after this URL, and serves only its repositories.
         if (issuerUrl == Url && !Has("sub", "repository", "repository_id", "repository_owner", "repository_owner_id", "workflow_ref"))

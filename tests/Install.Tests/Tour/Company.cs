@@ -32,7 +32,8 @@ internal sealed partial class Company : IAsyncDisposable
         foreach (var (archive, folder) in new[] { ("quicksilver-node", "opt/quicksilver"), ("qs", "opt/qs") })
         {
             var file = await release.PathOfAsync($"{archive}-{Release.Version}-{Release.Platform}.tar.gz");
-            await installation.RunAsync("tar", Directory.CreateDirectory(PathOf(folder)).FullName, Stop, "xzf", file, "--strip-components=1");
+            await installation.RunAsync(
+                "tar", Directory.CreateDirectory(PathOf(folder)).FullName, Stop, "xzf", file, "--strip-components=1");
         }
 
         var known = Environment.GetEnvironmentVariable("SSL_CERT_FILE") ?? "/etc/ssl/certs/ca-certificates.crt";
@@ -111,7 +112,8 @@ internal sealed partial class Company : IAsyncDisposable
     {
         var page = "";
         return Eventually.TrueAsync(
-            async () => (page = await GetAsync(url)).Contains(text, StringComparison.Ordinal), $"'{text}' at {url}", Stop, found: () => page);
+            async () => (page = await GetAsync(url)).Contains(text, StringComparison.Ordinal), $"'{text}' at {url}", Stop,
+            found: () => page);
     }
 
     public async ValueTask DisposeAsync()

@@ -18,7 +18,8 @@ internal sealed class Manual
         _differences.Aggregate(text, (result, one) => result.Replace(one.Written, one.Used, StringComparison.Ordinal));
 
     /// <summary>The first command of a page that contains a text.</summary>
-    public string Command(string page, string part) => Localize(Find(page, part).First(line => line.Contains(part, StringComparison.Ordinal)));
+    public string Command(string page, string part) =>
+        Localize(Find(page, part).First(line => line.Contains(part, StringComparison.Ordinal)));
 
     /// <summary>All lines of the first block of a page that contains a text.</summary>
     public string[] Block(string page, string part) => [.. Find(page, part).Select(Localize)];

@@ -14,7 +14,8 @@ public sealed class GitHubRuleTests(IssuerCluster cluster) : IClassFixture<Issue
     public async Task Only_a_job_of_the_main_branch_deploys_with_either_form_of_the_subject(bool hasIds)
     {
         var rules = Document.Read("docs/identity.md").Blocks().SelectMany(block => block.Commands())
-            .Where(line => line.StartsWith("qs access trust", StringComparison.Ordinal) && line.Contains("github", StringComparison.Ordinal));
+            .Where(line => line.StartsWith("qs access trust", StringComparison.Ordinal)
+                && line.Contains("github", StringComparison.Ordinal));
         foreach (var rule in rules)
         {
             await cluster.QsAsync(rule["qs ".Length..].Replace("github", "idp", StringComparison.Ordinal));

@@ -200,7 +200,8 @@ public sealed class OutsideTokenTests(IssuerCluster cluster) : IClassFixture<Iss
         Assert.Equal(((200, "old"), 401), (await cluster.GetAsync(kept, "/v1/kept/Title"), (await cluster.GetAsync(gone)).Status));
         await ApplicationOutlivesItsTokenAsync();
         await Eventually.TrueAsync(
-            () => cluster.Live["eu"].Status.FailingLoops?.Any(loop => loop.Name == "issuer-keys") == true, "the issuer in the status", Stop);
+            () => cluster.Live["eu"].Status.FailingLoops?.Any(loop => loop.Name == "issuer-keys") == true, "the issuer in the status",
+            Stop);
 
         var restore = await QsRun.StartAsync("restore", cluster.PathOf("backup"), cluster.PathOf("restored"), "--at", $"{before}");
         Assert.Contains("trust/gone is removed", restore.Output);

@@ -91,7 +91,8 @@ public sealed class StrayReplicaTests : IDisposable
         await using var cluster = await StartBehindRelayAsync();
         await StartRestoredAsync("test");
         await RestartAsync("eu", settings => settings with { Upstreams = [cluster.Gateway("test")] });
-        await Eventually.TrueAsync(() => cluster["eu"].Status.Position == cluster["test"].Status.Position, "eu in sync with the test", Stop);
+        await Eventually.TrueAsync(
+            () => cluster["eu"].Status.Position == cluster["test"].Status.Position, "eu in sync with the test", Stop);
         var history = cluster["test"].Status.Position.History;
 
         // The hub can learn of the restore only from the neighbour, after that has turned its relay down.
@@ -106,7 +107,8 @@ public sealed class StrayReplicaTests : IDisposable
         cluster.Add("eu-2", like: "eu-1");
         await cluster.StartAsync("eu-2", Stop);
         await Eventually.TrueAsync(
-            () => cluster["eu-2"].Status is var status && (status.State.Contains("eu reports", StringComparison.Ordinal) || !status.Cluster.IsNone),
+            () => cluster["eu-2"].Status is var status
+                && (status.State.Contains("eu reports", StringComparison.Ordinal) || !status.Cluster.IsNone),
             "a new node that has met the relay", Stop, found: () => cluster["eu-2"].Status.State);
         Assert.NotEqual(history, cluster["eu-2"].Status.Position.History);
 

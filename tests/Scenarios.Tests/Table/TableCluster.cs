@@ -158,7 +158,8 @@ internal sealed class TableCluster : IAsyncDisposable
         }
 
         await Eventually.TrueAsync(
-            () => this[Node.BehindRelay].Status.Path is [var first, ..] && first.Value == NameOf(Node.Full), "a node behind its relay", Stop);
+            () => this[Node.BehindRelay].Status.Path is [var first, ..] && first.Value == NameOf(Node.Full),
+            "a node behind its relay", Stop);
         var links = this[Node.Edge].Services.GetRequiredService<IPeerLinks>();
         await Eventually.TrueAsync(() => links.Current(NodeId.Parse(NameOf(Node.Owner))) is not null, "the link of the edge to its owner", Stop);
     }
