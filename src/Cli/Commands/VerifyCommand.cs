@@ -39,7 +39,7 @@ internal static class VerifyCommand
                 var verdict = result.Different.Count > 0 ? "NOT EQUAL" : "NOT VERIFIED";
                 run.WriteLine(result.IsEqual
                     ? $"equal: {result.Nodes.Count} nodes at revision {result.At}{leftOut}"
-                    : $"{verdict} at revision {result.At}: {string.Join(", ", result.Different)}{Problems(result)}");
+                    : $"{verdict} at revision {result.At}: {string.Join(", ", result.Different)}".TrimEnd() + Problems(result));
             }
 
             return !result.IsEqual ? ExitCodes.Error : result.Unreachable.Count > 0 ? ExitCodes.Unavailable : ExitCodes.Ok;

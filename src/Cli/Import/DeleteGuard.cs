@@ -52,7 +52,8 @@ internal static class DeleteGuard
         var (isVisible, row) = await FindRowAsync(run, GuardPolicy.Keyspace, keyspace.Value);
         if (!isVisible && run.IsOfPrincipal)
         {
-            await run.Errors.WriteLineAsync($"qs: These credentials see no guards. Without --read {GuardPolicy.Keyspace}, {ifHidden}.");
+            await run.Errors.WriteLineAsync(
+                $"qs: The cluster has no guards, or these credentials lack --read {GuardPolicy.Keyspace}. Without that right, {ifHidden}.");
         }
 
         // The guards of a staged keyspace apply to the one that is written in its place, unless that has its own.

@@ -73,7 +73,14 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
         {
             if (await IsSignedWithAsync(token, key).ConfigureAwait(false))
             {
-                if (ProblemOf(claims, cluster) is { } problem)
+                if (!claims.Audiences.Any(audience => audience.TrimEnd('/') == cluster.ToString()))
+                {
+                    throw Refuse(
+                        $"its claim 'aud' is not the UUID of this cluster, {cluster}",
+                        "Use credentials of this cluster; a copy needs its own, from qs access key");
+                }
+
+                if (ProblemOf(claims) is { } problem)
                 {
                     throw Refuse(problem);
                 }
@@ -127,12 +134,10 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
     }
 
     /// <summary>For a token whose signature is valid. The texts have no times in them, so that repeated refusals are logged as one.</summary>
-    private string? ProblemOf(JsonWebToken claims, ClusterUuid cluster)
+    private string? ProblemOf(JsonWebToken claims)
     {
         var now = time.GetUtcNow().UtcDateTime;
-        return !claims.Audiences.Any(audience => audience.TrimEnd('/') == cluster.ToString())
-                ? $"its claim 'aud' is not the UUID of this cluster, {cluster}. A copy needs credentials of its own, from qs access key"
-            : claims.ValidTo == DateTime.MinValue ? "it has no claim 'exp'"
+        return claims.ValidTo == DateTime.MinValue ? "it has no claim 'exp'"
             : claims.ValidTo <= now ? Expired
             : claims.ValidFrom > now + s_skew ? "it is not valid yet ('nbf'). Check the clocks"
             : claims.ValidTo > now + Credentials.TokenLife + s_skew
