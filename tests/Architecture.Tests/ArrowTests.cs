@@ -71,7 +71,9 @@ public sealed class ArrowTests
         ["IssuerClient.cs", "NodeHttp.cs"],
         Directory.EnumerateFiles(Repository.PathOf("src"), "*.cs", SearchOption.AllDirectories)
             .Where(file => Regex.IsMatch(File.ReadAllText(file), @"SocketsHttpHandler|HttpClientHandler|new HttpClient(\(\)|\s)"))
-            .Select(file => Path.GetFileName(file)).Order());
+            .Select(file => Path.GetFileName(file))
+            .Where(name => name != "ProxyErrors.cs") // It wraps the handlers of both, and makes none.
+            .Order());
 
     [Theory]
     [MemberData(nameof(Projects))]
