@@ -151,6 +151,10 @@ public sealed class SteeringTests : IAsyncLifetime
     {
         await PullsFromAsync("eu-1", "eu");
         var hub = _cluster.Network("eu").Address;
+
+        // The relay opens its own link to a new node only after it has learned of it.
+        await Eventually.TrueAsync(
+            async () => (await _cluster.QsAsync("eu", "replication", "status", "--node", "eu-1")).ExitCode == 0, "eu-1 behind eu", Stop);
         await QsAsync(0, "pause --region eu");
         Assert.Matches(@"\neu .* paused by .*\neu-1 .* paused by .*\nus .* pulling", (await QsAsync(0, "status")).Output);
         Assert.Contains("qs: attention: eu-1 is paused by", (await _cluster.QsAsync("eu", "status")).Errors, StringComparison.Ordinal);
