@@ -34,7 +34,12 @@ internal sealed record ReaderRecord(
 /// <param name="IsComplete">False if it has lately had no room for the reader of a ring.</param>
 [GenerateSerializer, Immutable, Alias("qs.ReaderTableStatus")]
 internal sealed record ReaderTableStatus(
-    [property: Id(0)] int RingReaders, [property: Id(1)] TimeSpan CollectedFor, [property: Id(2)] bool IsComplete);
+    [property: Id(0)] int RingReaders, [property: Id(1)] TimeSpan CollectedFor, [property: Id(2)] bool IsComplete)
+{
+    /// <summary>The staged keyspaces of which a client that cannot follow its ring has lately read another copy.</summary>
+    [Id(3)]
+    public string[]? Stranded { get; init; }
+}
 
 [GenerateSerializer, Immutable, Alias("qs.LatestChange")]
 internal sealed record LatestChange([property: Id(0)] KeyspaceName Keyspace, [property: Id(1)] Revision Revision);

@@ -18,4 +18,27 @@ internal sealed record ReaderReport(
     public const int MaxNameLength = 100;
 
     public const int MaxProblemLength = 300;
+
+    /// <summary>A reader with more prefixes counts as one that reads all keys.</summary>
+    public const int MaxPrefixes = 16;
+
+    public const int MaxCauses = 32;
+
+    /// <summary>The same for all instances that are compared with each other. If it is empty, it is derived from the name.</summary>
+    public string Application { get; init; } = "";
+
+    /// <summary>Of the keys that it reads; empty for all keys.</summary>
+    public string[] Prefixes { get; init; } = [];
+
+    /// <summary>
+    /// A name for each thing that is wrong, such as a key or a health check. It is the same in all instances and at all revisions, so that
+    /// a new problem can be told from an old one. Empty if the reader is healthy, or could not notice a second problem.
+    /// </summary>
+    public string[] Causes { get; init; } = [];
+
+    /// <summary>True from its first load until its application has started. Such a report does not say that the state is good.</summary>
+    public bool IsStarting { get; init; }
+
+    /// <summary>True for the last report of a reader that ends because of a failure.</summary>
+    public bool IsCrashed { get; init; }
 }

@@ -28,6 +28,7 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
     // The ages of a stored record are relative to its last report.
     private readonly Dictionary<(string Principal, string Id), Stored> _ofRings = [];
     private readonly Dictionary<(string Principal, string Id), Stored> _others = [];
+    private readonly Dictionary<string, long> _stranded = [];
     private long _startedAt = time.GetTimestamp();
     private long? _sweptAt;
     private long? _evictedAt;
@@ -59,6 +60,15 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
                 ? Aged(known)
                 : new(principal, report.Id, "", keyspace, default, "", false, default, null, default, []);
             (isRing ? _ofRings : _others)[key] = new(After(before, report), time.GetTimestamp());
+        }
+    }
+
+    /// <summary>A client that cannot follow its ring has read another copy of a staged keyspace. It is remembered for a minute.</summary>
+    public void NoteStranded(string staged)
+    {
+        lock (_gate)
+        {
+            _stranded[staged] = time.GetTimestamp();
         }
     }
 
@@ -124,7 +134,13 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
         lock (_gate)
         {
             Sweep();
-            return new(_ofRings.Count, time.GetElapsedTime(Volatile.Read(ref _startedAt)), IsOlder(_rejectedAt, ReaderRecord.SilenceLimit));
+            var collectedFor = time.GetElapsedTime(Volatile.Read(ref _startedAt));
+            return new(_ofRings.Count, collectedFor, IsOlder(_rejectedAt, ReaderRecord.SilenceLimit))
+            {
+                Stranded = _stranded.Count == 0
+                    ? null
+                    : [.. _stranded.Where(pair => !IsOlder(pair.Value, TimeSpan.FromMinutes(1))).Select(pair => pair.Key)],
+            };
         }
     }
 
