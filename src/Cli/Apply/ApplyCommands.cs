@@ -54,11 +54,12 @@ internal static class ApplyCommands
         verb.Arguments.Add(path);
         Array.ForEach<Option>([format, into, owner, note, overrideGuard], verb.Options.Add);
         var raw = Switch(verb, "--raw", "Keep the bytes of the files of a directory");
-        var flags = Switch(verb, "--flags", "Reject values that are not valid feature flags");
+        var flags = Switch(verb, "--flags", "The values must be valid feature flags. The file NAME.json is the flag NAME");
         var keysOnly = Switch(verb, "--keys-only", "Print no values");
         var keepDrift = Switch(verb, "--keep-drift", "Leave keys that were changed by hand, and apply the rest");
         var overwriteDrift = Switch(verb, "--overwrite-drift", "Overwrite keys that were changed by hand");
         var allowEmpty = Switch(verb, "--allow-empty", "Accept input without keys, which deletes all keys of the owner");
+        var prune = Switch(verb, "--prune", "Also delete the keys that other files of this owner have applied below the prefix");
         var inParts = Switch(verb, "--in-parts", "Use several transactions if one is not enough: 1,000 keys or 4 MiB");
         return parsed =>
         {
@@ -71,6 +72,7 @@ internal static class ApplyCommands
                 KeepsDrift = parsed.GetValue(keepDrift),
                 OverwritesDrift = parsed.GetValue(overwriteDrift),
                 AllowsEmpty = parsed.GetValue(allowEmpty),
+                Prunes = parsed.GetValue(prune),
                 AllowsParts = parsed.GetValue(inParts),
                 OverridesGuard = parsed.GetValue(overrideGuard),
                 IsKeysOnly = parsed.GetValue(keysOnly),

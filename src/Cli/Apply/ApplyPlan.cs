@@ -23,9 +23,16 @@ internal enum ApplyAction
 /// <summary>A key that is not as its file asks.</summary>
 /// <param name="Value">Null if the files lack the key.</param>
 /// <param name="Stored">Null if the store lacks it.</param>
-/// <param name="Reason">For drift, also if it is overwritten, and for a conflict. Completes "the key ...".</param>
+/// <param name="Reason">For drift, also if it is overwritten, for a conflict, and for a key of another input.
+/// Completes "the key ...".</param>
 internal sealed record ApplyStep(ApplyAction Action, Key Key, byte[]? Value, Entry? Stored, string? Reason = null)
 {
+    /// <summary>See <see cref="ApplyMark.IsRenamed"/>.</summary>
+    public bool IsRenamed { get; init; }
+
+    /// <summary>False if only the name of the input changes.</summary>
+    public bool IsDifference => Action != ApplyAction.Mark || Reason is null;
+
     public bool IsWrite => Action is not (ApplyAction.Drift or ApplyAction.Conflict);
 
     /// <summary>The revision that a write replaces.</summary>
@@ -35,7 +42,7 @@ internal sealed record ApplyStep(ApplyAction Action, Key Key, byte[]? Value, Ent
 /// <param name="Id">Equal for plans that write the same over the same revisions.</param>
 /// <param name="Steps">In key order.</param>
 /// <param name="Unchanged">The number of the files' keys that need nothing.</param>
-internal sealed record ApplyPlan(string Id, WatchCursor At, string Owner, IReadOnlyList<ApplyStep> Steps, int Unchanged)
+internal sealed record ApplyPlan(string Id, WatchCursor At, InputClaim Claim, IReadOnlyList<ApplyStep> Steps, int Unchanged)
 {
     public IEnumerable<ApplyStep> Writes => Steps.Where(step => step.IsWrite);
 

@@ -11,15 +11,15 @@ internal static class ApplyPlanner
 {
     private const int IdBytes = 8;
 
-    public static ApplyPlan Plan(Dictionary<Key, byte[]> desired, StoredKeys stored, string owner, bool overwritesDrift)
+    public static ApplyPlan Plan(DesiredKeys desired, StoredKeys stored, InputClaim claim, bool overwritesDrift)
     {
         var steps = new List<ApplyStep>();
         var unchanged = 0;
-        foreach (var (key, value) in desired)
+        foreach (var (key, value) in desired.Values)
         {
-            if (Decide(key, value, stored, owner) is { } step)
+            if (Decide(key, value, desired, stored, claim) is { } step)
             {
-                steps.Add(step);
+                steps.Add(step with { IsRenamed = desired.Renamed.Contains(key) });
             }
             else
             {
@@ -27,19 +27,19 @@ internal static class ApplyPlanner
             }
         }
 
-        var lacking = stored.Entries.Keys.Where(key => !desired.ContainsKey(key));
-        steps.AddRange(lacking.Select(key => Decide(key, null, stored, owner)).OfType<ApplyStep>());
+        var lacking = stored.Entries.Keys.Where(key => !desired.Values.ContainsKey(key) && !claim.Kept.Contains(key));
+        steps.AddRange(lacking.Select(key => Decide(key, null, desired, stored, claim)).OfType<ApplyStep>());
         steps.Sort((one, other) => one.Key.CompareTo(other.Key));
         if (overwritesDrift)
         {
             steps = steps.ConvertAll(step => step.Action == ApplyAction.Drift ? step with { Action = WriteOf(step.Value) } : step);
         }
 
-        return new(IdOf(stored.At, owner, steps), stored.At, owner, steps, unchanged);
+        return new(IdOf(stored.At, claim.Owner, steps), stored.At, claim, steps, unchanged);
     }
 
     /// <summary>Null if there is nothing to do.</summary>
-    private static ApplyStep? Decide(Key key, byte[]? value, StoredKeys stored, string owner)
+    private static ApplyStep? Decide(Key key, byte[]? value, DesiredKeys desired, StoredKeys stored, InputClaim claim)
     {
         if (!stored.Entries.TryGetValue(key, out var entry))
         {
@@ -48,13 +48,13 @@ internal static class ApplyPlanner
 
         ApplyStep Step(ApplyAction action, string? reason = null) => new(action, key, value, entry, reason);
         var mark = ApplyMark.Read(entry.Metadata.Span);
-        if (value is null && mark?.Owner != owner)
+        if (value is null && mark?.Owner != claim.Owner)
         {
             return null;
         }
 
         // Also if the values are equal: otherwise two owners would take the key from each other with every run.
-        if (mark is { Owner: var other } && other != owner)
+        if (mark is { Owner: var other } && other != claim.Owner)
         {
             return Step(ApplyAction.Conflict, $"belongs to owner '{other}'");
         }
@@ -70,9 +70,14 @@ internal static class ApplyPlanner
             return Step(ApplyAction.Drift, "has metadata of another writer");
         }
 
-        if (value is not null && entry.HasValue(value))
+        // A key that has moved to this input needs its mark, or the other input would delete it.
+        var origin = !claim.TakesAll && mark?.Input is { } input && input != claim.Input
+            ? $"was applied from '{InputName.PathOf(input)}'"
+            : null;
+        if (value is not null && FindEqual(desired.Kind, key, entry, value) is { } equal)
         {
-            return mark?.Hash == ApplyMark.HashOf(value) ? null : Step(ApplyAction.Mark);
+            var isMarked = mark is { } known && known.Hash == ApplyMark.HashOf(equal) && known.IsRenamed == desired.Renamed.Contains(key);
+            return isMarked && origin is null ? null : Step(ApplyAction.Mark, origin) with { Value = equal };
         }
 
         if (mark is not { Hash: var applied })
@@ -80,8 +85,13 @@ internal static class ApplyPlanner
             return Step(ApplyAction.Drift, "was written by other means");
         }
 
-        return applied == stored.HashOf(key) ? Step(WriteOf(value)) : Step(ApplyAction.Drift, "was changed after it was applied");
+        return applied == stored.HashOf(key) ? Step(WriteOf(value), origin) : Step(ApplyAction.Drift, "was changed after it was applied");
     }
+
+    /// <summary>The stored bytes if they mean what the file does. They stay, so that readers and rollouts see no change.</summary>
+    private static byte[]? FindEqual(InputKind kind, Key key, Entry entry, byte[] value) => entry.HasValue(value) ? value
+        : !entry.IsLeftOut && kind.MeansTheSame(key, entry.Value.Span, value) ? entry.Value.ToArray()
+        : null;
 
     private static ApplyAction WriteOf(byte[]? value) => value is null ? ApplyAction.Delete : ApplyAction.Update;
 

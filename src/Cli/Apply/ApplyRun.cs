@@ -15,6 +15,8 @@ internal sealed record ApplyRequest(string Keyspace, string Path, InputOptions I
 
     public bool AllowsEmpty { get; init; }
 
+    public bool Prunes { get; init; }
+
     public bool AllowsParts { get; init; }
 
     public bool OverridesGuard { get; init; }
@@ -45,10 +47,10 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
         }
 
         var keyspace = run.Client.Keyspace(request.Keyspace);
-        var plan = ApplyPlanner.Plan(desired, stored, request.Owner, request.OverwritesDrift);
+        var plan = Plan(desired, stored);
         var printer = new PlanPrinter(run, plan, request.IsKeysOnly);
         var writer = new PlanWriter(plan, request.Note);
-        printer.PrintSteps();
+        await printer.PrintStepsAsync();
         if (await FindRejectionAsync(keyspace, plan, writer.Parts.Count) is { } rejection)
         {
             printer.PrintOutcome(rejection.Outcome, "rejected", writer.Revision);
@@ -63,11 +65,31 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
 
         var (outcome, text) = writer.Parts.Count > 0 ? ("planned", "compared with") : ("unchanged", "nothing to change at");
         printer.PrintOutcome(outcome, $"{text} revision {writer.Revision}", writer.Revision);
-        return request.IsCheck && plan.Steps.Count > 0 ? ExitCodes.Differs : ExitCodes.Ok;
+        return request.IsCheck && plan.Steps.Any(step => step.IsDifference) ? ExitCodes.Differs : ExitCodes.Ok;
+    }
+
+    private ApplyPlan Plan(DesiredKeys desired, StoredKeys stored)
+    {
+        static string Some(IReadOnlyCollection<Key> keys) =>
+            NamedFlag.Shown($"'{keys.Min()}'") + (keys.Count > 1 ? $" and {keys.Count - 1} more" : "");
+        if (desired.KeepStoredNames(stored) is [_, ..] flags)
+        {
+            run.Warn($"flags that are stored with '.json' keep that name, and applications find them by no other: {Some(flags)}. "
+                + "To drop the suffix, delete these keys and apply again.");
+        }
+
+        var claim = InputClaim.Of(request, desired, stored);
+        if (claim.Kept.Count > 0)
+        {
+            run.Errors.WriteLine($"qs: Keys that another file or prefix of owner '{request.Owner}' may need are kept: {Some(claim.Kept)}. "
+                + "If this input replaces all others below its prefix, add --prune.");
+        }
+
+        return ApplyPlanner.Plan(desired, stored, claim, request.OverwritesDrift);
     }
 
     /// <summary>Null after it has reported bad input, which comes before any error of the cluster.</summary>
-    private async Task<(Dictionary<Key, byte[]>, StoredKeys)?> ReadAndLoadAsync()
+    private async Task<(DesiredKeys, StoredKeys)?> ReadAndLoadAsync()
     {
         var isLong = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var reading = Task.Run(() => ReadAsync(isLong));
@@ -90,7 +112,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
     }
 
     /// <param name="isLong">Completed if there are many files.</param>
-    private async Task<Dictionary<Key, byte[]>?> ReadAsync(TaskCompletionSource isLong)
+    private async Task<DesiredKeys?> ReadAsync(TaskCompletionSource isLong)
     {
         var desired = new DesiredKeys(request.Input);
         try
@@ -125,7 +147,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             return null;
         }
 
-        return desired.Values;
+        return desired;
     }
 
     private async Task<Rejection?> FindRejectionAsync(IKeyspace keyspace, ApplyPlan plan, int transactions)

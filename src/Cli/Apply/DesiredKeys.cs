@@ -23,6 +23,14 @@ internal sealed class DesiredKeys(InputOptions options)
 
     private readonly byte[] _into = Encoding.UTF8.GetBytes(options.Into);
 
+    /// <summary>The keys of the files that are not named by their path, by that path with the prefix.</summary>
+    private readonly Dictionary<Key, Key> _byPath = [];
+
+    public InputKind Kind { get; private set; } = InputKind.Bytes;
+
+    /// <summary>The keys that are not the path of their file.</summary>
+    public HashSet<Key> Renamed { get; } = [];
+
     public Dictionary<Key, byte[]> Values { get; } = [];
 
     /// <summary>Each starts with its file.</summary>
@@ -32,6 +40,7 @@ internal sealed class DesiredKeys(InputOptions options)
 
     public async Task ReadAsync(InputFiles input, CancellationToken cancellation)
     {
+        Kind = InputKind.Of(options, input.IsDirectory);
         foreach (var file in input.Files.TakeWhile(_ => Problems.Count < MaxMessages))
         {
             cancellation.ThrowIfCancellationRequested();
@@ -59,6 +68,26 @@ internal sealed class DesiredKeys(InputOptions options)
         input.ThrowIfChanged();
     }
 
+    /// <summary>Whether a file is this key, or was it in version 0.3.</summary>
+    public bool Names(Key key) => Values.ContainsKey(key) || _byPath.ContainsKey(key);
+
+    /// <summary>Version 0.3 named every key by its path. Such a key keeps its name, for which applications may ask. Returns them.</summary>
+    public List<Key> KeepStoredNames(StoredKeys stored)
+    {
+        var kept = new List<Key>();
+        foreach (var (path, key) in _byPath.Where(pair => stored.Entries.ContainsKey(pair.Key) && !Values.ContainsKey(pair.Key)))
+        {
+            if (!stored.Entries.TryGetValue(key, out var entry) || ApplyMark.Read(entry.Metadata.Span) is not { IsRenamed: true })
+            {
+                Values.Remove(key, out var value);
+                Values.Add(path, value!);
+                kept.Add(path);
+            }
+        }
+
+        return kept;
+    }
+
     private void AddFile(InputFile file)
     {
         if (file.LengthBytes > Limits.MaxLargeValueBytes)
@@ -66,8 +95,14 @@ internal sealed class DesiredKeys(InputOptions options)
             throw new FormatException($"it has {file.LengthBytes} bytes; the limit of a value is {Limits.MaxLargeValueBytes}.");
         }
 
-        var value = CheckedOutText.ValueOf(InputFiles.Read(file), options.IsRaw);
-        if (!options.IsRaw && file.Name.EndsWith(".json", StringComparison.OrdinalIgnoreCase))
+        var content = InputFiles.Read(file);
+        if (Kind.NameOf(file.Name, content) is not { } keyName)
+        {
+            return;
+        }
+
+        var value = CheckedOutText.ValueOf(content, options.IsRaw);
+        if (!options.IsRaw && InputKind.IsJson(file.Name))
         {
             JsonDocument.Parse(value, TextFile.JsonOptions).Dispose();
         }
@@ -78,7 +113,24 @@ internal sealed class DesiredKeys(InputOptions options)
             Warn($"{file.Path}: it looks like a file that a tool left behind, and becomes a key.");
         }
 
-        Add(ImportRecord.Of([.. _into, .. Encoding.UTF8.GetBytes(file.Name)], value), () => file.Path);
+        var record = ImportRecord.Of([.. _into, .. Encoding.UTF8.GetBytes(file.Name)], value);
+        if (keyName != file.Name)
+        {
+            // The file with the shorter name was read before this one.
+            var key = Key.From(options.Into + keyName);
+            if (Names(key))
+            {
+                Warn($"{file.Path}: another file is '{key}', so this one is '{record.Key}'. Remove one of them.");
+            }
+            else
+            {
+                _byPath.Add(record.Key, key);
+                Renamed.Add(key);
+                record = record with { Key = key };
+            }
+        }
+
+        Add(record, () => file.Path);
     }
 
     private async Task AddRecordsAsync(InputFile file, CancellationToken cancellation)
@@ -171,6 +223,11 @@ internal sealed class DesiredKeys(InputOptions options)
         // The readers of these formats have warned already.
         if (options.Format is not (ImportFormat.Flags or ImportFormat.KvSetFlags))
         {
+            if (flag.Document?.Json["id"]?.ToString() is { } id && !name.EndsWith(id, StringComparison.OrdinalIgnoreCase))
+            {
+                Warn($"{place()}: the flag is named '{name}', and applications do not find it by its id '{id}'. Make both the same.");
+            }
+
             foreach (var warning in flag.Warnings)
             {
                 Warn($"{place()}: flag '{name}': {warning}");

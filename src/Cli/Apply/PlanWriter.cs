@@ -54,7 +54,7 @@ internal sealed class PlanWriter(ApplyPlan plan, string note)
     private List<List<ApplyStep>> Split()
     {
         var parts = new List<List<ApplyStep>>();
-        var markBytes = new ApplyMark(plan.Owner, ApplyMark.HashOf([])).ToMetadata(note).Length;
+        var markBytes = MarkOf([], isRenamed: true).Length;
         long bytes = 0, largeBytes = 0;
         foreach (var step in plan.Writes.OrderBy(step => step.Value is null))
         {
@@ -77,8 +77,11 @@ internal sealed class PlanWriter(ApplyPlan plan, string note)
     }
 
     private Mutation ToMutation(ApplyStep step) => step.Value is { } value
-        ? Mutation.Put(step.Key, value, new ApplyMark(plan.Owner, ApplyMark.HashOf(value)).ToMetadata(note))
+        ? Mutation.Put(step.Key, value, MarkOf(value, step.IsRenamed))
         : Mutation.Delete(step.Key);
+
+    private byte[] MarkOf(byte[] value, bool isRenamed) =>
+        new ApplyMark(plan.Claim.Owner, ApplyMark.HashOf(value)) { Input = plan.Claim.Input, IsRenamed = isRenamed }.ToMetadata(note);
 
     private QuicksilverException StoppedBy(QuicksilverException e) => new(
         e.Code,

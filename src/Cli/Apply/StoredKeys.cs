@@ -17,7 +17,7 @@ internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries
 
     /// <param name="reading">The keys of the files; null for bad input. Until it ends, only keys of the owner are loaded.</param>
     public static async Task<StoredKeys> LoadAsync(
-        Invocation run, ApplyRequest request, Task<Dictionary<Key, byte[]>?> reading, CancellationToken cancellation)
+        Invocation run, ApplyRequest request, Task<DesiredKeys?> reading, CancellationToken cancellation)
     {
         var (keyspace, prefix) = (run.Client.Keyspace(request.Keyspace), Encoding.UTF8.GetBytes(request.Input.Into));
 
@@ -26,12 +26,12 @@ internal sealed record StoredKeys(WatchCursor At, Dictionary<Key, Entry> Entries
             .AnyAsync(cancellation);
 
         bool IsOwned(Entry entry) => ApplyMark.Read(entry.Metadata.Span)?.Owner == request.Owner;
-        async ValueTask<bool> IsWantedAsync(Change.Put put) => IsOwned(put.Entry) || (await reading)?.ContainsKey(put.Key) == true;
+        async ValueTask<bool> IsWantedAsync(Change.Put put) => IsOwned(put.Entry) || (await reading)?.Names(put.Key) == true;
         var stored = await WatchAsync(run, keyspace, prefix, IsWantedAsync, cancellation);
         var desired = await reading ?? throw new OperationCanceledException();
         foreach (var (key, entry) in stored.Entries)
         {
-            if (entry.IsLeftOut && IsOwned(entry) && !(desired.TryGetValue(key, out var value) && entry.HasValue(value)))
+            if (entry.IsLeftOut && IsOwned(entry) && !(desired.Values.TryGetValue(key, out var value) && entry.HasValue(value)))
             {
                 await using var stream = entry.OpenRead();
                 stored._largeHashes[key] = Convert.ToHexStringLower(await SHA256.HashDataAsync(stream, cancellation));

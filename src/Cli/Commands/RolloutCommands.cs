@@ -16,7 +16,7 @@ internal static class RolloutCommands
         var rollout = new Command("rollout", "Releases the changes of a keyspace to one ring of regions after another");
         rollout.Subcommands.Add(Set(add));
         rollout.Subcommands.Add(RolloutReports.Status(add));
-        rollout.Subcommands.Add(RolloutReports.Diff(add));
+        rollout.Subcommands.Add(DiffCommand.Build(add));
         rollout.Subcommands.Add(RolloutReports.Wait(add));
         rollout.Subcommands.Add(Plain(add, OrderKind.Abort, "abort", "Takes the change back from all rings, and holds the keyspace"));
         rollout.Subcommands.Add(Next(add));

@@ -1,19 +1,15 @@
 using System.CommandLine;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Commands;
-using Quicksilver.Cli.Ndjson;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Rollouts;
 
-/// <summary><c>qs rollout status|diff|wait</c>, which only read.</summary>
+/// <summary><c>qs rollout status|wait</c>, which only read.</summary>
 internal static class RolloutReports
 {
-    private const int MaxShownBytes = 2_000;
-
     public static Command Status(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var keyspace = new Argument<string?>("keyspace") { Description = "By default all that are staged", Arity = ArgumentArity.ZeroOrOne };
@@ -37,25 +33,6 @@ internal static class RolloutReports
             var all = await rollouts.ListAsync(run.Cancellation).ToListAsync(run.Cancellation);
             all.ForEach(staged => Write(run, staged.Name, staged.State));
             await (all.Count == 0 ? run.Errors.WriteLineAsync("qs: No keyspace is staged.") : Task.CompletedTask);
-            return ExitCodes.Ok;
-        });
-    }
-
-    public static Command Diff(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
-    {
-        var keyspace = ValueCommands.KeyspaceArgument();
-        var keysOnly = new Option<bool>("--keys-only") { Description = "Leave the values out" };
-        var verb = new Verb("diff", "Shows what is written and has not reached all rings", "qs rollout diff routes") { keyspace, keysOnly };
-        return add(verb, async (parsed, run) =>
-        {
-            run.EndWithReader();
-            var (name, rollouts) = (KeyspaceName.Parse(parsed.GetRequiredValue(keyspace)).Value, new RolloutClient(run.Client));
-            await rollouts.ReadAsync(name, ReadOptions.Session, run.Cancellation);
-            await foreach (var difference in rollouts.CompareAsync(RolloutNames.Stable(name), RolloutNames.Next(name), run.Cancellation))
-            {
-                Write(run, difference, withValues: !parsed.GetValue(keysOnly));
-            }
-
             return ExitCodes.Ok;
         });
     }
@@ -176,32 +153,4 @@ internal static class RolloutReports
             run.WriteLine(RolloutWords.AdviceFor(name));
         }
     }
-
-    private static void Write(Invocation run, KeyDifference difference, bool withValues)
-    {
-        var change = difference.Before is null ? "create" : difference.After is null ? "delete" : "update";
-        (string Sign, string Name, Entry? Entry)[] sides = [("-", "before", difference.Before), ("+", "after", difference.After)];
-        var values = Array.FindAll(sides, side => withValues && side.Entry is not null);
-        if (!run.Json)
-        {
-            run.WriteLine($"{change} {difference.Key}");
-            Array.ForEach(values, side => run.WriteLine($"  {side.Sign} {Shown(side.Entry!)}"));
-            return;
-        }
-
-        run.WriteJson(json =>
-        {
-            json.WriteString("change", change);
-            RowJson.WriteBytes(json, "key", difference.Key.Span);
-            foreach (var side in values.Where(side => !side.Entry!.IsLeftOut))
-            {
-                RowJson.WriteBytes(json, side.Name, side.Entry!.Value.Span);
-            }
-        });
-    }
-
-    /// <summary>In one line, with control characters escaped.</summary>
-    private static string Shown(Entry entry) => entry.Length <= MaxShownBytes && TextFile.TextOf(entry.Value.Span) is { } text
-        ? JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Value.Replace("\\\"", "\"", StringComparison.Ordinal)
-        : $"({entry.Length} bytes)";
 }

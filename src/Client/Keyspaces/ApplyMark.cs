@@ -1,32 +1,53 @@
 using System.Security.Cryptography;
 using System.Text;
+using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
 /// <summary>
-/// The metadata of a key that <c>qs apply</c> wrote: <c>qs-apply OWNER sha256:HASH NOTE</c>. It is stored data, so the form never changes.
+/// The metadata of a key that <c>qs apply</c> wrote: <c>qs-apply OWNER sha256:HASH NOTE qs-input:INPUT</c>. It is stored data, which
+/// version 0.3 reads too: it takes the input for a part of the note.
 /// </summary>
 /// <param name="Owner">Has no spaces.</param>
 /// <param name="Hash">Of the value that was applied, as <see cref="HashOf"/> returns it.</param>
 internal readonly record struct ApplyMark(string Owner, string Hash)
 {
-    private const string Tag = "qs-apply";
     private const string HashPrefix = "sha256:";
+    private const string InputPrefix = " qs-input:";
+    private const char RenamedSuffix = '+';
+
+    /// <summary>Names the file or directory, without spaces. Null in a mark of version 0.3.</summary>
+    public string? Input { get; init; }
+
+    /// <summary>
+    /// True if version 0.3 makes another key of the same file. It would delete this one, so the stored owner gets a suffix.
+    /// </summary>
+    public bool IsRenamed { get; init; }
 
     public static string HashOf(ReadOnlySpan<byte> value) => Convert.ToHexStringLower(SHA256.HashData(value));
 
     /// <summary>Null for any other metadata.</summary>
     public static ApplyMark? Read(ReadOnlySpan<byte> metadata)
     {
-        if (metadata.IsEmpty || Encoding.UTF8.GetString(metadata).Split(' ', 4) is not [Tag, var owner, var hash, ..])
+        var text = metadata.StartsWith(ApplyMarks.Start) ? Encoding.UTF8.GetString(metadata[ApplyMarks.Start.Length..]) : "";
+        if (text.Split(' ', 3) is not [var owner, var hash, ..])
         {
             return null;
         }
 
         var isHash = hash.Length == HashPrefix.Length + (2 * SHA256.HashSizeInBytes)
             && hash.StartsWith(HashPrefix, StringComparison.Ordinal);
-        return isHash ? new(owner, hash[HashPrefix.Length..]) : null;
+        var last = text.AsSpan(text.LastIndexOf(' '));
+        return !isHash ? null : new(owner.TrimEnd(RenamedSuffix), hash[HashPrefix.Length..])
+        {
+            Input = last.StartsWith(InputPrefix) ? last[InputPrefix.Length..].ToString() : null,
+            IsRenamed = owner.EndsWith(RenamedSuffix),
+        };
     }
 
-    public byte[] ToMetadata(string note) => Encoding.UTF8.GetBytes($"{Tag} {Owner} {HashPrefix}{Hash} {note}".TrimEnd());
+    public byte[] ToMetadata(string note)
+    {
+        var text = $"{(IsRenamed ? Owner + RenamedSuffix : Owner)} {HashPrefix}{Hash} {note}".TrimEnd();
+        return [.. ApplyMarks.Start, .. Encoding.UTF8.GetBytes(Input is null ? text : text + InputPrefix + Input)];
+    }
 }

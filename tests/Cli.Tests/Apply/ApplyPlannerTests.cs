@@ -18,7 +18,15 @@ public sealed class ApplyPlannerTests
 
     private static ApplyPlan Plan(
         string? file, Entry? entry, bool overwrites = false, WatchCursor at = default, string owner = "us") => ApplyPlanner.Plan(
-        file is null ? [] : new() { ["k"] = Bytes(file) }, new(at, entry is null ? [] : new() { ["k"] = entry }), owner, overwrites);
+        Desired(file is null ? [] : new() { ["k"] = Bytes(file) }), new(at, entry is null ? [] : new() { ["k"] = entry }),
+        new(owner, "0:files"), overwrites);
+
+    private static DesiredKeys Desired(Dictionary<Key, byte[]> values)
+    {
+        var desired = new DesiredKeys(new());
+        values.ToList().ForEach(pair => desired.Values.Add(pair.Key, pair.Value));
+        return desired;
+    }
 
     [Theory]
     [InlineData("a", null, null, null, "Create", "Create")]
@@ -58,7 +66,8 @@ public sealed class ApplyPlannerTests
     {
         var value = new byte[valueBytes];
         var desired = Enumerable.Range(0, puts).ToDictionary(i => Key.From($"k{i}"), _ => value);
-        var parts = new PlanWriter(ApplyPlanner.Plan(desired, new(default, new() { ["a"] = Stored("1") }), "us", false), "").Parts;
+        var plan = ApplyPlanner.Plan(Desired(desired), new(default, new() { ["a"] = Stored("1") }), new("us", "0:files"), false);
+        var parts = new PlanWriter(plan, "").Parts;
         Assert.Equal((transactions, puts + 1, ApplyAction.Delete), (parts.Count, parts.Sum(part => part.Count), parts[^1][^1].Action));
     }
 

@@ -29,11 +29,11 @@ public sealed class ApplyTests(LiveNode node) : IAsyncLifetime
         return default;
     }
 
-    /// <summary>A directory with exactly these files, each as NAME=CONTENT.</summary>
+    /// <summary>Another checkout with exactly these files, each as NAME=CONTENT.</summary>
     private string Files(params string[] files)
     {
         var directory = _directory.Sub($"d{Directory.GetDirectories(_directory.Path).Length}");
-        Directory.CreateDirectory(directory);
+        Directory.CreateDirectory(Path.Combine(directory, ".git"));
         foreach (var file in files.Select(file => file.Split('=', 2)))
         {
             File.WriteAllText(Path.Combine(directory, file[0]), file[1] + "\n");
@@ -78,7 +78,7 @@ public sealed class ApplyTests(LiveNode node) : IAsyncLifetime
         await PutAsync("same", "1");
         await QsAsync(0, "apply", Files("gone=1", "same=1", "text=1\n2\n3\n4\n5"), "--note", "first commit");
         Assert.Equal(
-            $"qs-apply default sha256:{ApplyMark.HashOf("1"u8)} first commit",
+            $"qs-apply default sha256:{ApplyMark.HashOf("1"u8)} first commit qs-input:0:.",
             Encoding.UTF8.GetString((await GetAsync("same")).Metadata.Span));
 
         var files = Files("new=\u001b[2J\tx", "same=1", "text=1\n2\n3\n4\nfive");
