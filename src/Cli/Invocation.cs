@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Cli.Rollouts;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -77,6 +78,8 @@ internal sealed class Invocation : IAsyncDisposable
     public bool IsReaderGone { get; private set; }
 
     public IQuicksilverClient Client => _client.Value;
+
+    public StagedWrites StagedWrites => field ??= new(this);
 
     public Stream Output => Around.Output;
 

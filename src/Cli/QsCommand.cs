@@ -182,6 +182,7 @@ public static class QsCommand
             Certificate = identity.Certificate, Credentials = identity.Credentials, Token = identity.Token,
         };
         var code = await RunAsync(parsed, run, invocation);
+        await invocation.StagedWrites.ReportAsync();
         around.Exit?.Invoke(code);
         return code;
     }

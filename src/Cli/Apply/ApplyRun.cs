@@ -63,6 +63,11 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             return await CommitAsync(keyspace, writer, printer);
         }
 
+        if (request.IsApply)
+        {
+            run.StagedWrites.Add(request.Keyspace, []);
+        }
+
         var (outcome, text) = writer.Parts.Count > 0 ? ("planned", "compared with") : ("unchanged", "nothing to change at");
         printer.PrintOutcome(outcome, $"{text} revision {writer.Revision}", writer.Revision);
         return request.IsCheck && plan.Steps.Any(step => step.IsDifference) ? ExitCodes.Differs : ExitCodes.Ok;
@@ -156,17 +161,12 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
             [.. plan.Steps.Where(step => step.Action == action)
                 .Select(step => $"'{step.Key}' {step.Reason}, at revision {step.Revision}.")];
 
-        if (await new RolloutClient(run.Client).FindAsync(request.Keyspace, ReadOptions.Session, run.Cancellation) is var (staged, state))
+        if (await new RolloutClient(run.Client).FindAsync(request.Keyspace, ReadOptions.Session, run.Cancellation) is var (staged, _))
         {
             var next = RolloutNames.Next(staged);
             if (request.Keyspace != next && transactions > 0)
             {
                 return new(ExitCodes.Guarded, "refused", [$"keyspace '{staged}' is staged."], $"Use '{next}' instead.");
-            }
-
-            if (state.Phase == RolloutPhase.Held)
-            {
-                run.Warn($"'{staged}' is held, so no change is rolled out until 'qs rollout resume {staged}'.");
             }
         }
 
@@ -209,7 +209,7 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
 
     private async Task<int> CommitAsync(IKeyspace keyspace, PlanWriter writer, PlanPrinter printer)
     {
-        if (await writer.CommitAsync(keyspace, request.OverridesGuard, run.Cancellation) is not { } changed)
+        if (await writer.CommitAsync(run, keyspace, request.OverridesGuard) is not { } changed)
         {
             var parts = writer.Parts.Count > 1 ? $", in {writer.Parts.Count} transactions" : "";
             printer.PrintOutcome("committed", $"applied at revision {writer.Revision}{parts}", writer.Revision);

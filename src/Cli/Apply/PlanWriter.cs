@@ -18,7 +18,7 @@ internal sealed class PlanWriter(ApplyPlan plan, string note)
     public List<List<ApplyStep>> Parts => field ??= Split();
 
     /// <summary>Returns the key that was written after the plan was made, or null if all is committed.</summary>
-    public async Task<Key?> CommitAsync(IKeyspace keyspace, bool overridesGuard, CancellationToken cancellation)
+    public async Task<Key?> CommitAsync(Invocation run, IKeyspace keyspace, bool overridesGuard)
     {
         // After a restore, the same revision can be another write.
         var options = new WriteOptions { OverrideGuard = overridesGuard, IfHistory = plan.At.Position.History };
@@ -28,7 +28,7 @@ internal sealed class PlanWriter(ApplyPlan plan, string note)
             try
             {
                 var conditions = part.ConvertAll(step => Condition.RevisionIs(step.Key, step.Revision));
-                result = await keyspace.CommitAsync(conditions, part.ConvertAll(ToMutation), options, cancellation);
+                result = await keyspace.CommitAsync(conditions, part.ConvertAll(ToMutation), options, run.Cancellation);
             }
             catch (QuicksilverException e) when (CommittedKeys > 0)
             {
@@ -44,6 +44,7 @@ internal sealed class PlanWriter(ApplyPlan plan, string note)
                 return part[result.FailedCondition].Key;
             }
 
+            run.StagedWrites.Add(keyspace.Name.Value, part.Where(step => step.Action != ApplyAction.Mark).Select(step => step.Key));
             CommittedKeys += part.Count;
             Revision = result.Revision;
         }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Rollouts;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -22,18 +23,23 @@ internal static class DeleteCommand
         var ifRevision = ValueCommands.IfRevision();
         var overrideGuard = ValueCommands.OverrideGuard();
         var operationId = ValueCommands.OperationIdOption();
+        var now = WriteTarget.NowOption();
         return add(
-            new Verb("delete", "Deletes a key, or all keys with a prefix", "qs delete flags checkout", "qs delete flags --prefix shop/ --yes") { keyspace, key, prefix, yes, keyBase64, ifRevision, overrideGuard, operationId },
-            (parsed, run) =>
+            new Verb(
+                "delete", "Deletes a key, or all keys with a prefix", "qs delete flags checkout", "qs delete flags --prefix shop/ --yes")
             {
-                var asked = run.Client.Keyspace(parsed.GetRequiredValue(keyspace));
+                keyspace, key, prefix, yes, keyBase64, ifRevision, overrideGuard, operationId, now,
+            },
+            async (parsed, run) =>
+            {
+                var asked = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(keyspace), parsed.GetValue(now));
                 var options = new WriteOptions
                 {
                     IfRevision = parsed.GetValue(ifRevision) is { } revision ? new Revision(revision) : null,
                     OverrideGuard = parsed.GetValue(overrideGuard),
                     OperationId = ValueCommands.ParseOperationId(parsed.GetValue(operationId)),
                 };
-                return (parsed.GetValue(key), parsed.GetValue(prefix)) switch
+                var deleting = (parsed.GetValue(key), parsed.GetValue(prefix)) switch
                 {
                     ({ } one, null) => DeleteAsync(run, asked, ValueCommands.Decode(one, parsed.GetValue(keyBase64), "the key"), options),
                     (null, { } all) when options.IfRevision is not null || parsed.GetValue(keyBase64) =>
@@ -42,17 +48,25 @@ internal static class DeleteCommand
                     (null, { } all) => DeletePrefixAsync(run, asked, Key.From(all), parsed.GetValue(yes), options),
                     _ => throw new ArgumentException("Name either a key or a --prefix."),
                 };
+                return await deleting;
             });
     }
 
-    private static async Task<int> DeleteAsync(Invocation run, IKeyspace keyspace, byte[] key, WriteOptions options) =>
-        run.Report(await keyspace.DeleteAsync(Key.From(key), options, run.Cancellation), "deleted");
+    private static async Task<int> DeleteAsync(Invocation run, WriteTarget target, byte[] key, WriteOptions options) =>
+        await target.ReportAsync(
+            await target.Keyspace.DeleteAsync(Key.From(key), options, run.Cancellation), "deleted",
+            new WrittenKey(Key.From(key), Exists: false));
 
-    private static async Task<int> DeletePrefixAsync(Invocation run, IKeyspace keyspace, Key prefix, bool isSure, WriteOptions options)
+    private static async Task<int> DeletePrefixAsync(Invocation run, WriteTarget target, Key prefix, bool isSure, WriteOptions options)
     {
+        var keyspace = target.Keyspace;
+        List<WrittenKey> pushed = target.PushedTo is null ? [] : await target.ListServedAsync(prefix.Memory)
+            .Union(target.ListAsync(keyspace.Name.Value, prefix.Memory)).Take(RolloutOrder.MaxPushedKeys + 1)
+            .Select(key => new WrittenKey(key, Exists: false)).ToListAsync(run.Cancellation);
+        target.ThrowIfTooMany(pushed.Count);
         if (isSure)
         {
-            return run.Report(await keyspace.DeletePrefixAsync(prefix, options, run.Cancellation), "deleted");
+            return await target.ReportAsync(await keyspace.DeletePrefixAsync(prefix, options, run.Cancellation), "deleted", pushed);
         }
 
         // One more than may go at once is enough to know.
@@ -68,7 +82,7 @@ internal static class DeleteCommand
 
         await run.Errors.WriteLineAsync(count > Limits.MaxPrefixRows
             ? $"qs: more than {Limits.MaxPrefixRows} keys start with '{prefix}': too many to delete at once. Nothing was deleted. Delete longer prefixes, one after the other."
-            : $"qs: {count} keys start with '{prefix}'. Nothing was deleted: say --yes to delete them.");
+            : $"qs: {Math.Max(count, pushed.Count)} keys start with '{prefix}'. Nothing was deleted: say --yes to delete them.");
         return ExitCodes.Usage;
     }
 }

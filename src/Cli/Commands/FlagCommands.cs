@@ -5,6 +5,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Quicksilver.Api;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Rollouts;
 using Quicksilver.Client;
 using Quicksilver.Flags;
 using Quicksilver.Model;
@@ -34,8 +35,17 @@ internal static class FlagCommands
         /// <summary>For the commands that change the flag.</summary>
         public Option<bool> OverrideGuard { get; } = ValueCommands.OverrideGuard();
 
+        public Option<bool> Now { get; } = WriteTarget.NowOption();
+
         public NamedFlag Of(ParseResult parsed, Invocation run) =>
-            new(run, parsed.GetRequiredValue(Keyspace), parsed.GetRequiredValue(Flag), parsed.GetValue(OverrideGuard));
+            new(run, parsed.GetRequiredValue(Keyspace), parsed.GetRequiredValue(Flag));
+
+        public async Task<int> EditAsync(ParseResult parsed, Invocation run, FlagEdit edit, bool mustExist = false)
+        {
+            var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(Keyspace), parsed.GetValue(Now));
+            return await new FlagWrite(run, target, parsed.GetRequiredValue(Flag), edit, parsed.GetValue(OverrideGuard))
+                .RunAsync(mustExist);
+        }
     }
 
     private static Option<string[]> Repeated(string name, string what) => new(name) { Description = $"{what}; repeat it for more", HelpName = "NAME" };
@@ -110,8 +120,8 @@ internal static class FlagCommands
         var (place, word) = (new Place(), isOn ? "on" : "off");
         var what = isOn ? "Turns a flag on, for those whom its filters select" : "Turns a flag off for all, and keeps its filters and variants";
         return add(
-            new Verb(word, what, $"qs flag {word} flags checkout") { place.Keyspace, place.Flag, place.OverrideGuard },
-            (parsed, run) => place.Of(parsed, run).EditAsync(new FlagEdit.Switch(isOn)));
+            new Verb(word, what, $"qs flag {word} flags checkout") { place.Keyspace, place.Flag, place.OverrideGuard, place.Now },
+            (parsed, run) => place.EditAsync(parsed, run, new FlagEdit.Switch(isOn)));
     }
 
     private static Command Percent(Register add)
@@ -121,12 +131,12 @@ internal static class FlagCommands
         var verb =
             new Verb("percent", "Rolls a flag out to a share of the users, always the same ones", "qs flag percent flags checkout 25")
         {
-            place.Keyspace, place.Flag, percent, place.OverrideGuard,
+            place.Keyspace, place.Flag, percent, place.OverrideGuard, place.Now,
         };
         return add(verb, (parsed, run) =>
         {
             var share = PercentOf(parsed.GetRequiredValue(percent));
-            return place.Of(parsed, run).EditAsync(new FlagEdit.Percent(share));
+            return place.EditAsync(parsed, run, new FlagEdit.Percent(share));
         });
     }
 
@@ -138,7 +148,7 @@ internal static class FlagCommands
         var remove = new Option<bool>("--remove") { Description = "They are neither targeted nor excluded any more" };
         var verb = new Verb("target", "Turns a flag on or off for users and groups", "qs flag target flags checkout --user ada --group staff")
         {
-            place.Keyspace, place.Flag, users, groups, percent, exclude, remove, place.OverrideGuard,
+            place.Keyspace, place.Flag, users, groups, percent, exclude, remove, place.OverrideGuard, place.Now,
         };
         return add(verb, (parsed, run) =>
         {
@@ -150,7 +160,7 @@ internal static class FlagCommands
                 : null;
             var ofGroup = problem is null ? PercentOf(share ?? "100") : throw new ArgumentException(problem);
             var how = removes ? FlagEdit.Targeting.Remove : excludes ? FlagEdit.Targeting.Exclude : FlagEdit.Targeting.Include;
-            return place.Of(parsed, run).EditAsync(new FlagEdit.Target(how, named, grouped, ofGroup), mustExist: removes || excludes);
+            return place.EditAsync(parsed, run, new FlagEdit.Target(how, named, grouped, ofGroup), mustExist: removes || excludes);
         });
     }
 
@@ -162,13 +172,13 @@ internal static class FlagCommands
         var remove = new Option<bool>("--remove") { Description = "The flag has no time limit any more" };
         var verb = new Verb("schedule", "Limits a flag to a time window", "qs flag schedule flags sale --from 2027-01-04T09:00+01:00")
         {
-            place.Keyspace, place.Flag, from, until, remove, place.OverrideGuard,
+            place.Keyspace, place.Flag, from, until, remove, place.OverrideGuard, place.Now,
         };
         return add(verb, (parsed, run) =>
         {
             var edit = new FlagEdit.Schedule(TimeOf(parsed, from), TimeOf(parsed, until));
             return parsed.GetValue(remove) == (edit.Start is null && edit.End is null)
-                ? place.Of(parsed, run).EditAsync(edit, mustExist: edit.Start is null)
+                ? place.EditAsync(parsed, run, edit, mustExist: edit.Start is null)
                 : throw new ArgumentException("Give --from, --until or both, or else --remove.");
         });
     }
@@ -184,7 +194,7 @@ internal static class FlagCommands
         var remove = new Option<bool>("--remove") { Description = "Removes the variant and its allocations" };
         var verb = new Verb("variant", "Adds, changes or removes a variant of a flag", "qs flag variant flags button green --value green --range 0-50")
         {
-            place.Keyspace, place.Flag, name, value, range, users, groups, isDefault, whenOff, remove, place.OverrideGuard,
+            place.Keyspace, place.Flag, name, value, range, users, groups, isDefault, whenOff, remove, place.OverrideGuard, place.Now,
         };
         return add(verb, (parsed, run) =>
         {
@@ -194,10 +204,10 @@ internal static class FlagCommands
                 return new Option[] { value, range, users, groups, isDefault, whenOff }.Any(
                     option => parsed.GetResult(option) is { Implicit: false })
                     ? throw new ArgumentException("--remove removes the whole variant, and takes no other option.")
-                    : place.Of(parsed, run).EditAsync(new FlagEdit.RemoveVariant(variant), mustExist: true);
+                    : place.EditAsync(parsed, run, new FlagEdit.RemoveVariant(variant), mustExist: true);
             }
 
-            return place.Of(parsed, run).EditAsync(new FlagEdit.Variant(
+            return place.EditAsync(parsed, run, new FlagEdit.Variant(
                 variant, parsed.GetValue(value), RangeOf(parsed.GetValue(range)), parsed.GetValue(users), parsed.GetValue(groups),
                 parsed.GetValue(isDefault), parsed.GetValue(whenOff)));
         });

@@ -46,6 +46,7 @@ internal static class KeyspaceCommands
     private static async Task<int> UndeleteAsync(Invocation run, string name, string? into)
     {
         var result = await run.Client.Catalog.UndeleteAsync(name, into, new KeyProgress(run.Errors), run.Cancellation);
+        run.StagedWrites.Add(into ?? name, []);
         if (run.Json)
         {
             run.WriteJson(json =>

@@ -6,12 +6,10 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
-/// <summary>The flag that a command of <c>qs flag</c> names: finds it, changes it, and says what it means.</summary>
-internal sealed class NamedFlag(Invocation run, string keyspace, string name, bool overridesGuard)
+/// <summary>The flag that a command of <c>qs flag</c> names: finds it, and says what it and its changes mean.</summary>
+/// <param name="isPushed">The change that is explained has reached all rings.</param>
+internal sealed class NamedFlag(Invocation run, string keyspace, string name, bool isPushed = false)
 {
-    /// <summary>Each attempt that fails is the success of another writer.</summary>
-    private const int MaxAttempts = 100;
-
     /// <summary>How many keys are searched for near names.</summary>
     private const int MaxComparedNames = 50_000;
 
@@ -48,7 +46,8 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
     {
         if (flag.Problem is null)
         {
-            Note(run, Describe(flag).Text);
+            var place = isPushed || RolloutNames.AsNext(keyspace) is null ? "" : $"As written in '{keyspace}': ";
+            Note(run, place + Describe(flag).Text);
         }
     }
 
@@ -58,69 +57,13 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
     public async Task<int> NotFoundAsync() =>
         Removal.NotFound(run, Shown($"The flag '{name}' does not exist. {await SuggestAsync() ?? "See qs flag list."}"));
 
-    /// <summary>
-    /// Changes the flag under the condition that it is as it was read, again if another writer was first. A new flag is on.
-    /// </summary>
-    public async Task<int> EditAsync(FlagEdit edit, bool mustExist = false)
-    {
-        var finder = new FlagFinder(_keyspace, [], ReadOptions.Linearizable);
-        for (var attempt = 1; ; attempt++)
-        {
-            var stored = await finder.FindAsync(name, run.Cancellation);
-            if (stored is null && mustExist)
-            {
-                return await NotFoundAsync();
-            }
-
-            var (text, flag) = Apply(stored, edit);
-            var result = await _keyspace.PutAsync(flag.Name, text, OptionsFor(stored?.Entry), run.Cancellation);
-            if (result.Status != CommitStatus.ConditionFailed)
-            {
-                await ExplainAsync(stored, flag, edit);
-            }
-            else if (attempt < MaxAttempts)
-            {
-                continue;
-            }
-
-            return run.Report(result, $"{(stored is null ? "created" : "changed")} {flag.Name}");
-        }
-    }
-
     /// <summary>Names and definitions are the text of other users, and must not control the terminal.</summary>
     public static string Shown(string text) => text.AsSpan().ContainsAnyExceptInRange(' ', '~')
         ? string.Concat(text.Select(c => char.IsControl(c) ? $"\\u{(int)c:x4}" : $"{c}"))
         : text;
 
-    private WriteOptions OptionsFor(Entry? entry) => new()
-    {
-        IfRevision = entry?.Revision ?? Revision.None,
-        IfHistory = entry?.History ?? default,
-        Metadata = entry?.Metadata ?? default,
-        SkipUnchanged = true,
-        OverrideGuard = overridesGuard,
-        TimeToLive = entry?.ExpiresAt is { } end
-            ? TimeSpan.FromMilliseconds(Math.Max(1, (long)(end - TimeProvider.System.GetUtcNow()).TotalMilliseconds))
-            : null,
-    };
-
-    private EditedFlag Apply(StoredFlag? stored, FlagEdit edit)
-    {
-        try
-        {
-            return stored?.Edit(edit) ?? FlagEditor.Apply(name, FlagEditor.New(isOn: true), edit);
-        }
-        catch (InvalidFlagException e)
-        {
-            var key = stored?.Name ?? name;
-            var advice =
-                edit is FlagEdit.Switch { IsOn: false } ? $"to replace it, run qs put {keyspace} {key} off" : "correct it with qs put";
-            throw new InvalidDataException(Shown($"The flag '{key}' is invalid: {e.Message}. Nothing was changed; {advice}."));
-        }
-    }
-
     /// <param name="before">Null for a new flag.</param>
-    private async Task ExplainAsync(StoredFlag? before, Flag flag, FlagEdit edit)
+    public async Task ExplainAsync(StoredFlag? before, Flag flag, FlagEdit edit)
     {
         Warn(run, flag);
         var isSwitchedOff = edit is FlagEdit.Switch { IsOn: false };
@@ -187,7 +130,8 @@ internal sealed class NamedFlag(Invocation run, string keyspace, string name, bo
             var entry = await _keyspace.GetAsync(other, new() { WithLargeValues = false }, run.Cancellation);
             if (entry is not null && new StoredFlag(other, other, entry).Read().IsEnabled)
             {
-                warnings.Add($"'{other}' is still on, also for applications that read it as '{key}'. Use qs flag off {keyspace} {other}");
+                warnings.Add($"'{other}' is still on, also for applications that read it as '{key}'. Use qs flag off {keyspace} {other}"
+                    + (isPushed ? " --now" : ""));
             }
         }
 

@@ -22,7 +22,7 @@ internal static class RolloutCommands
         rollout.Subcommands.Add(Next(add));
         rollout.Subcommands.Add(Plain(add, OrderKind.Resume, "resume", "Ends a hold, so that the next rollout starts"));
         rollout.Subcommands.Add(Plain(add, OrderKind.Discard, "discard", "Sets all rings and KEYSPACE.next back to the stable copy"));
-        rollout.Subcommands.Add(Push(add));
+        rollout.Subcommands.Add(PushCommand.Build(add));
         rollout.Subcommands.Add(ProbeCommand.Build(add));
         rollout.Subcommands.Add(Plain(add, OrderKind.Off, "off", "Ends staging, and deletes the rings and KEYSPACE.next"));
         return rollout;
@@ -122,32 +122,11 @@ internal static class RolloutCommands
         });
     }
 
-    private static Command Push(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
-    {
-        var keyspace = ValueCommands.KeyspaceArgument();
-        var keys = new Argument<string[]>("key") { Description = "Keys of KEYSPACE.next", Arity = new(1, RolloutOrder.MaxPushedKeys) };
-        var verb = new Verb("push", "Copies keys to all rings at once, as for a kill switch", "qs rollout push flags checkout") { keyspace, keys };
-        return add(verb, async (parsed, run) =>
-        {
-            var name = parsed.GetRequiredValue(keyspace);
-            await ReadAsync(run, name);
-            List<Key> wanted = [.. parsed.GetRequiredValue(keys).Distinct().Select(key => Key.From(key))];
-            var seen = await new RolloutClient(run.Client).ReadForPushAsync(name, wanted, run.Cancellation);
-            if (await StagingCheck.FindUnknownAsync(run, name, seen) is { } unknown)
-            {
-                await run.Errors.WriteLineAsync($"qs: No copy of '{name}' has the key '{unknown}'. Nothing was pushed. See 'qs rollout diff {name}'.");
-                return ExitCodes.NotFound;
-            }
-
-            return await OrderAsync(run, name, new(OrderKind.Push) { Keys = seen }, $"pushed {string.Join(", ", wanted)} to all rings of {name}");
-        });
-    }
-
     private static Task<RolloutState> ReadAsync(Invocation run, string name) =>
         new RolloutClient(run.Client).ReadAsync(KeyspaceName.Parse(name).Value, ReadOptions.Linearizable, run.Cancellation);
 
     /// <param name="done">What to say to people; by default the new state.</param>
-    private static async Task<int> OrderAsync(Invocation run, string name, RolloutOrder order, string? done = null)
+    internal static async Task<int> OrderAsync(Invocation run, string name, RolloutOrder order, string? done = null)
     {
         var ordering = new RolloutClient(run.Client).OrderAsync(name, order, run.Cancellation);
         await ((Task)ordering).WaitAsync(SlowOrder, run.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

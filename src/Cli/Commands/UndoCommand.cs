@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Ndjson;
+using Quicksilver.Cli.Rollouts;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -23,14 +24,22 @@ internal static class UndoCommand
         };
         var inParts = new Option<bool>("--in-parts") { Description = "Use several transactions if one is not enough: 1,000 keys or 4 MiB" };
         var overrideGuard = ValueCommands.OverrideGuard();
+        var now = WriteTarget.NowOption();
         return add(
-            new Verb("undo", "Sets all keys with a prefix back to an earlier state", "qs undo flags shop/ --to 15m", "qs undo flags shop/ --to 15m --yes") { keyspace, prefix, to, yes, unchangedSince, inParts, overrideGuard },
+            new Verb(
+                "undo", "Sets all keys with a prefix back to an earlier state",
+                "qs undo flags shop/ --to 15m", "qs undo flags shop/ --to 15m --yes")
+            {
+                keyspace, prefix, to, yes, unchangedSince, inParts, overrideGuard, now,
+            },
             async (parsed, run) =>
             {
-                var history = run.Client.Keyspace(parsed.GetRequiredValue(keyspace)).History;
+                var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(keyspace), parsed.GetValue(now));
+                var (history, start) = (target.Keyspace.History, Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)));
                 var revision = await Moment.FindAsync(parsed.GetRequiredValue(to)!, history, run.Cancellation);
-                var plan = await history.PlanUndoAsync(Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)), revision, run.Cancellation);
+                var plan = await history.PlanUndoAsync(start, revision, run.Cancellation);
                 Moment.ThrowIfFuture(plan);
+                plan = target.PushedTo is null ? plan : await WithServedKeysAsync(run, target, start, plan);
                 if (!parsed.GetValue(yes))
                 {
                     return await ShowAsync(run, plan);
@@ -42,8 +51,27 @@ internal static class UndoCommand
                     return ExitCodes.ConditionFailed;
                 }
 
-                return await UndoAsync(run, history, plan with { OverrideGuard = parsed.GetValue(overrideGuard) }, parsed.GetValue(inParts));
+                return await UndoAsync(run, target, plan with { OverrideGuard = parsed.GetValue(overrideGuard) }, parsed.GetValue(inParts));
             });
+    }
+
+    /// <summary>A key that was created and deleted again needs no undo, but readers may still have it.</summary>
+    private static async Task<UndoPlan> WithServedKeysAsync(Invocation run, WriteTarget target, byte[] prefix, UndoPlan plan)
+    {
+        var steps = plan.Steps.ToList();
+        target.ThrowIfTooMany(steps.Count);
+        await foreach (var key in target.ListServedAsync(prefix).Except(target.ListAsync(target.Keyspace.Name.Value, prefix)))
+        {
+            if (!steps.Exists(step => step.Key == key) && !plan.Lost.Contains(key)
+                && await target.Keyspace.History.ListAsync(key, run.Cancellation).FirstOrDefaultAsync(run.Cancellation) is { } deletion
+                && deletion.Revision > plan.To && deletion.Revision <= plan.Seen && plan.LostPrefixes.Count == 0)
+            {
+                steps.Add(new(key, deletion.Revision, IsThere: false, Version: null));
+                target.ThrowIfTooMany(steps.Count);
+            }
+        }
+
+        return plan with { Steps = [.. steps.OrderBy(step => step.Key)] };
     }
 
     private static async Task<int> ShowAsync(Invocation run, UndoPlan plan)
@@ -77,9 +105,9 @@ internal static class UndoCommand
         return plan.Steps.Count == 0 ? ExitCodes.Ok : ExitCodes.Usage;
     }
 
-    private static async Task<int> UndoAsync(Invocation run, IKeyspaceHistory history, UndoPlan plan, bool inParts)
+    private static async Task<int> UndoAsync(Invocation run, WriteTarget target, UndoPlan plan, bool inParts)
     {
-        var result = await history.UndoAsync(plan, inParts, run.Cancellation);
+        var result = await target.Keyspace.History.UndoAsync(plan, inParts, run.Cancellation);
         if (run.Json)
         {
             run.WriteJson(json =>
@@ -107,10 +135,17 @@ internal static class UndoCommand
         if (result.Changed is { } changed)
         {
             await run.Errors.WriteLineAsync($"qs: '{changed}' was changed meanwhile. {(result.Keys > 0 ? "The rest was not undone" : "Nothing was undone")}: run the command again.");
+            if (result.Keys > 0)
+            {
+                run.StagedWrites.Add(target.Keyspace.Name.Value, []);
+            }
+
             return ExitCodes.ConditionFailed;
         }
 
-        return await WarnAsync(run, plan) ? ExitCodes.Error : ExitCodes.Ok;
+        var code = await target.FinishAsync(
+            result.Revision, [.. plan.Steps.Select(step => new WrittenKey(step.Key, Exists: step.Version is not null))]);
+        return await WarnAsync(run, plan) && code == ExitCodes.Ok ? ExitCodes.Error : code;
     }
 
     /// <summary>Says what does not come back; false where all does.</summary>

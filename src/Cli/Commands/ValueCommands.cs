@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Rollouts;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
@@ -48,9 +49,11 @@ internal static class ValueCommands
         var skipUnchanged = new Option<bool>("--skip-unchanged") { Description = "Take no revision if the key has this value already" };
         var overrideGuard = OverrideGuard();
         var operationId = OperationIdOption();
+        var now = WriteTarget.NowOption();
         var put = new Verb("put", "Sets a key", "qs put flags checkout on", "qs put certs shop.p12 --file shop.p12")
         {
             keyspace, key, value, file, keyBase64, valueBase64, metadata, timeToLive, ifRevision, ifAbsent, skipUnchanged, overrideGuard, operationId,
+            now,
         };
         put.Validators.Add(result =>
         {
@@ -78,26 +81,27 @@ internal static class ValueCommands
                     TimeToLive = parsed.GetValue(timeToLive) is { } duration ? Durations.Parse(duration) : null,
                     OperationId = ParseOperationId(parsed.GetValue(operationId)),
                 };
-                var target = run.Client.Keyspace(parsed.GetRequiredValue(keyspace));
+                var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(keyspace), parsed.GetValue(now));
                 var id = Key.From(Decode(parsed.GetRequiredValue(key), parsed.GetValue(keyBase64), "the key"));
                 var isBase64 = parsed.GetValue(valueBase64);
+                Task<int> ReportAsync(CommitResult result) => target.ReportAsync(result, "committed", new WrittenKey(id, Exists: true));
                 switch (parsed.GetValue(value), parsed.GetValue(file))
                 {
                     case (null, { } path) when !isBase64:
                         await using (var input = await InputStream.OpenAsync(path, run.Cancellation))
                         {
-                            return run.Report(await target.PutAsync(id, input, options, run.Cancellation), "committed");
+                            return await ReportAsync(await target.Keyspace.PutAsync(id, input, options, run.Cancellation));
                         }
 
                     case ("-", null) when !isBase64:
                         await using (var input = await OpenStandardInputAsync(run))
                         {
-                            return run.Report(await target.PutAsync(id, input, options, run.Cancellation), "committed");
+                            return await ReportAsync(await target.Keyspace.PutAsync(id, input, options, run.Cancellation));
                         }
 
                     case ({ } text, null):
                         var bytes = text == "-" ? await ReadBase64Async(run) : Decode(text, isBase64, "the value");
-                        return run.Report(await target.PutAsync(id, bytes, options, run.Cancellation), "committed");
+                        return await ReportAsync(await target.Keyspace.PutAsync(id, bytes, options, run.Cancellation));
                     default:
                         throw new ArgumentException("--file and --value-base64 exclude each other.");
                 }

@@ -94,6 +94,7 @@ internal sealed class Importer(Invocation run, IKeyspace keyspace, int batchSize
         using var late = new CancellationTokenSource();
         using var interrupted = run.Cancellation.Register(() => late.CancelAfter(Grace));
         var result = await keyspace.CommitAsync([], [.. _batch.Values.Select(ToMutation)], new() { SkipUnchanged = true, OverrideGuard = overrideGuard }, late.Token);
+        run.StagedWrites.Add(keyspace.Name.Value, _batch.Keys.Where(key => _batch[key].Event != ImportEvent.PrefixDeleted));
         if (result.Status == CommitStatus.Unchanged)
         {
             Unchanged += _batch.Count;

@@ -252,12 +252,4 @@ public sealed class ApplyTests(LiveNode node) : IAsyncLifetime
             $"update\tk\n  - ({large.Length} bytes, not shown)\n  + 1\n",
             (await QsAsync(0, "apply", Files("k=1"))).Output, StringComparison.Ordinal);
     }
-
-    /// <summary>Holds the writer at its first line until something else is done.</summary>
-    private sealed class InterruptedOutput(Func<Task> meanwhile) : MemoryStream
-    {
-        private Task? _done;
-
-        public override void Write(ReadOnlySpan<byte> buffer) => (_done ??= Task.Run(meanwhile)).GetAwaiter().GetResult();
-    }
 }
