@@ -43,8 +43,10 @@ jobs:
   apply:
     if: github.event_name == 'push'
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 10
     environment: production
+    outputs:
+      revision: ${{ steps.apply.outputs.revision }}
     # One run at a time, and none is cancelled while it applies.
     concurrency:
       group: quicksilver-apply
@@ -60,12 +62,28 @@ jobs:
       - name: Install qs
         run: dotnet tool install --global Quicksilver.Orleans.Cli --version "$QS_VERSION"
       - name: Apply
+        id: apply
         run: |
           set -o pipefail
           commit=$(git rev-parse HEAD)
           qs apply shop shop/appsettings.json --format appsettings --owner "$OWNER" --note "$commit"
           qs apply routes.next routes/ --owner "$OWNER" --note "$commit" | tee "$RUNNER_TEMP/routes"
+          sed -n '$s/.* revision \([0-9]*\).*/revision=\1/p' "$RUNNER_TEMP/routes" >> "$GITHUB_OUTPUT"
+
+  # Outside of the concurrency group: a revert must not wait for the rollout that it is to stop.
+  wait:
+    needs: apply
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    environment: production
+    steps:
+      - uses: actions/checkout@v5.0.0
+      - uses: actions/setup-dotnet@v5.0.0
+        with:
+          dotnet-version: 10.0.x
+      - name: Install qs
+        run: dotnet tool install --global Quicksilver.Orleans.Cli --version "$QS_VERSION"
       - name: Wait for all rings
         run: |
-          revision=$(sed -n '$s/.* revision \([0-9]*\).*/\1/p' "$RUNNER_TEMP/routes")
+          revision="${{ needs.apply.outputs.revision }}"
           qs rollout wait routes --revision "$revision"

@@ -30,6 +30,8 @@ internal sealed class PipelineChapter(Company company, TestIssuer github)
         Assert.True(stray.Code != 0 && stray.Said.Contains("trust rule", StringComparison.Ordinal), stray.Said);
         var merge = await RunJobAsync("apply", s_merge);
         Assert.True(merge.Code == 0, merge.Said);
+        var wait = await RunJobAsync("wait", s_merge);
+        Assert.True(wait.Code == 0, wait.Said);
     }
 
     private async Task CommitAsync()
@@ -54,9 +56,12 @@ internal sealed class PipelineChapter(Company company, TestIssuer github)
     /// <summary>Runs the steps up to the first that fails, on a runner that has no <c>qs</c> yet. Returns the result of the last.</summary>
     private async Task<(int Code, string Said)> RunJobAsync(string name, GitHubJob trigger)
     {
+        var outputs = company.PathOf("job-outputs");
+        var revision = File.Exists(outputs) ? File.ReadLines(outputs).Last().Split("revision=")[1] : "";
         var yaml = new YamlStream();
         yaml.Load(new StringReader(File.ReadAllText(Repository.PathOf("samples", "ConfigRepository", "quicksilver.yml"))
             .Replace("${{ vars.QUICKSILVER_GATEWAY }}", company.Manual.Localize("10.1.0.2:8080"))
+            .Replace("${{ needs.apply.outputs.revision }}", revision)
             .Replace("${{ github.repository }}", GitHubJob.Repository)));
         var workflow = yaml.Documents[0].RootNode;
         var job = workflow["jobs"][name];
@@ -71,7 +76,7 @@ internal sealed class PipelineChapter(Company company, TestIssuer github)
                 .. ((YamlMappingNode)workflow["env"]).Select(variable => ($"{variable.Key}", $"{variable.Value}")),
                 ("ACTIONS_ID_TOKEN_REQUEST_URL", $"{github.Url}/token?api-version=2.0"), ("ACTIONS_ID_TOKEN_REQUEST_TOKEN", "job"),
                 ("RUNNER_TEMP", home), ("DOTNET_CLI_HOME", home), ("DOTNET_GENERATE_ASPNET_CERTIFICATE", "false"),
-                ("PATH", $"{home}/.dotnet/tools:{Environment.GetEnvironmentVariable("PATH")}"),
+                ("GITHUB_OUTPUT", outputs), ("PATH", $"{home}/.dotnet/tools:{Environment.GetEnvironmentVariable("PATH")}"),
             ]);
 
         var result = (Code: 0, Said: "");
