@@ -26,7 +26,7 @@ internal static class AuditCommand
 
                 // Large values are not printed, and of those that were replaced long ago the parts are gone.
                 var options = new WatchOptions { Prefix = Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)), WithAuthors = true, WithLargeValues = false };
-                await foreach (var changed in ReadAsync(asked, options, run.Cancellation))
+                await foreach (var changed in await OpenAsync(run, asked, options))
                 {
                     if (changed.CommittedAt is not { } at)
                     {
@@ -62,6 +62,29 @@ internal static class AuditCommand
             // The watch prints what this node has and the caller may read, or fails with its own reason.
             return (Revision.None, time);
         }
+    }
+
+    /// <summary>For a staged keyspace, the changes of its writers before staging and since, without the hub's copies.</summary>
+    private static async Task<IAsyncEnumerable<WatchEvent.Changed>> OpenAsync(Invocation run, IKeyspace asked, WatchOptions options)
+    {
+        if (await StagedPast.FindAsync(run.Client, asked.Name.Value, run.Cancellation) is not { } staged)
+        {
+            return ReadAsync(asked, options, run.Cancellation);
+        }
+
+        try
+        {
+            await staged.Next.WatchAsync(options, run.Cancellation).AnyAsync(run.Cancellation);
+            await staged.Stable.WatchAsync(options, run.Cancellation).AnyAsync(run.Cancellation);
+        }
+        catch (QuicksilverException e) when (StagedPast.IsOutOfReach(e))
+        {
+            run.Warn($"Keyspace '{staged.Name}' is staged, and these are the changes of only one of its copies. {e.Message}");
+            return ReadAsync(asked, options, run.Cancellation);
+        }
+
+        return ReadAsync(staged.Stable, options, run.Cancellation).TakeWhile(changed => changed.Revision < staged.Since).Concat(
+            ReadAsync(staged.Next, options, run.Cancellation).SkipWhile((changed, stop) => staged.WasFillingAsync(changed.Revision, stop)));
     }
 
     /// <summary>All changes that are retained, up to now.</summary>

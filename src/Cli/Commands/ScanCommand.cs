@@ -50,6 +50,8 @@ internal static class ScanCommand
 
                     var read = ReadOptions.Linearizable with { WithLargeValues = run.Json && !parsed.GetValue(keysOnly) };
                     var revision = await Moment.FindAsync(then, asked.History, run.Cancellation);
+                    var staged = await StagedPast.FindBeforeCopyAsync(run.Client, asked.Name.Value, revision, run.Cancellation);
+                    asked = staged?.Stable ?? asked;
                     var past = new PastScan(asked, options with { PageSize = parsed.GetValue(pageSize), Read = read }, revision);
                     await WriteAsync(past.ListAsync(run.Cancellation), left, parsed.GetValue(keysOnly)
                         ? row => Write(run, HeadOf(row, parsed.GetValue(metadata)))

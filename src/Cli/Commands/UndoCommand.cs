@@ -37,6 +37,7 @@ internal static class UndoCommand
                 var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(keyspace), parsed.GetValue(now));
                 var (history, start) = (target.Keyspace.History, Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)));
                 var revision = await Moment.FindAsync(parsed.GetRequiredValue(to)!, history, run.Cancellation);
+                await ThrowIfStagedAsync(run, target.Keyspace.Name.Value, revision);
                 var plan = await history.PlanUndoAsync(start, revision, run.Cancellation);
                 Moment.ThrowIfFuture(plan);
                 plan = target.PushedTo is null ? plan : await WithServedKeysAsync(run, target, start, plan);
@@ -72,6 +73,18 @@ internal static class UndoCommand
         }
 
         return plan with { Steps = [.. steps.OrderBy(step => step.Key)] };
+    }
+
+    /// <summary>The hub would refuse the write, but only after a plan that shows the changes of one ring.</summary>
+    private static async Task ThrowIfStagedAsync(Invocation run, string name, Revision to)
+    {
+        if ((await StagedPast.FindAsync(run.Client, name, run.Cancellation))?.Name == name)
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.GuardRefused,
+                $"Keyspace '{name}' is staged. Run 'qs undo {RolloutNames.Next(name)} PREFIX --to {to}', and the undo passes the rings. "
+                + "If it cannot wait, add --now.");
+        }
     }
 
     private static async Task<int> ShowAsync(Invocation run, UndoPlan plan)

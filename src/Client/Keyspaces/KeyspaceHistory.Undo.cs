@@ -26,6 +26,12 @@ internal sealed partial class KeyspaceHistory
             throw new ArgumentException($"The prefix has {prefix.Length} bytes; the limit is {Limits.MaxKeyBytes}.", nameof(prefix));
         }
 
+        if (RolloutNames.AsNext(Name.Value) is not null
+            && await StagedPast.FindBeforeCopyAsync(client, Name.Value, to, cancellation).ConfigureAwait(false) is { } staged)
+        {
+            return await staged.PlanUndoAsync(prefix, to, cancellation).ConfigureAwait(false);
+        }
+
         await ThrowIfBeforeKeyspaceAsync(to, cancellation).ConfigureAwait(false);
         return await new UndoPlanner(this, prefix, to).RunAsync(cancellation).ConfigureAwait(false);
     }
@@ -172,6 +178,12 @@ internal sealed partial class KeyspaceHistory
 
     private async ValueTask<Entry> ReadVersionAsync(Key key, Revision revision, CancellationToken cancellation)
     {
+        var own = await keyspace.ResolveAsync(ReadOptions.Session, client.Requests.Begin(), cancellation).ConfigureAwait(false);
+        if (revision < own.CreatedAt && await StagedPast.FindAsync(client, Name.Value, cancellation).ConfigureAwait(false) is { } staged)
+        {
+            return await ((KeyspaceHistory)staged.Stable.History).ReadVersionAsync(key, revision, cancellation).ConfigureAwait(false);
+        }
+
         var answer = await AskAsync(key.Memory, HistoryFlags.ValuesOnly, revision, Revision.None, 1, cancellation).ConfigureAwait(false);
         return Unpack(answer) is [{ Entry: { } entry } found, ..] && found.Revision == revision
             ? entry

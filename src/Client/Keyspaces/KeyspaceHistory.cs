@@ -40,6 +40,24 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
             throw new ArgumentOutOfRangeException(nameof(before), before, "The revision must be at least 1.");
         }
 
+        if (await StagedPast.FindAsync(client, Name.Value, cancellation).ConfigureAwait(false) is { } staged)
+        {
+            try
+            {
+                return await staged.ReadPageAsync(key, before, limit, cancellation).ConfigureAwait(false);
+            }
+            catch (QuicksilverException e) when (StagedPast.IsOutOfReach(e))
+            {
+                // An embedded replica has only the copies for readers, and a principal may have a right to one copy only.
+            }
+        }
+
+        return await ReadOwnPageAsync(key, before, limit, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>As <see cref="ReadPageAsync"/>, but of one copy if the keyspace is staged.</summary>
+    internal async ValueTask<HistoryPage> ReadOwnPageAsync(Key key, Revision? before, int limit, CancellationToken cancellation)
+    {
         var answer = await AskAsync(key.Memory, HistoryFlags.None, before is { } end ? new Revision(end.Value - 1) : null, Revision.None, limit, cancellation).ConfigureAwait(false);
         return new(Unpack(answer), answer.End == HistoryEnd.More ? answer.Next.Next : null, answer.End == HistoryEnd.Log ? answer.Oldest : null);
     }
@@ -53,7 +71,23 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
     {
         KeyspaceClient.ThrowIfEmpty(key);
         ArgumentOutOfRangeException.ThrowIfNegative(at.Value, nameof(at));
+        var own = await keyspace.ResolveAsync(ReadOptions.Session, client.Requests.Begin(), cancellation).ConfigureAwait(false);
+        if (at >= own.CreatedAt && await GetOwnAsync(key, at, withLargeValue, cancellation).ConfigureAwait(false) is { } entry)
+        {
+            return entry;
+        }
+
+        if (await StagedPast.FindBeforeCopyAsync(client, Name.Value, at, cancellation).ConfigureAwait(false) is { } staged)
+        {
+            return await staged.Stable.History.GetAsync(key, at, withLargeValue, cancellation).ConfigureAwait(false);
+        }
+
         await ThrowIfBeforeKeyspaceAsync(at, cancellation).ConfigureAwait(false);
+        return null;
+    }
+
+    private async ValueTask<Entry?> GetOwnAsync(Key key, Revision at, bool withLargeValue, CancellationToken cancellation)
+    {
         for (Revision? upTo = at; ;)
         {
             var answer = await AskAsync(key.Memory, HistoryFlags.ValuesOnly, upTo, Revision.None, 1, cancellation).ConfigureAwait(false);

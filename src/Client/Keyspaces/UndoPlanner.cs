@@ -80,6 +80,13 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
             isWhole ? [] : [.. _open.Order()], oldest);
     }
 
+    /// <summary>In place of <see cref="RunAsync"/>: the last change of each key that was put or deleted after the revision.</summary>
+    public async ValueTask<Dictionary<Key, UndoStep>> ListChangedAsync(CancellationToken cancellation)
+    {
+        await RunAsync(cancellation).ConfigureAwait(false);
+        return _touched.ToDictionary(key => key.Key, key => new UndoStep(key.Key, key.Value.At, key.Value.IsThere, null));
+    }
+
     /// <summary>Ends with <see cref="HistoryEnd.Log"/> only if kept rows do not complete the log.</summary>
     private async ValueTask<(HistoryEnd End, Revision Oldest)> ReadOlderAsync(CancellationToken cancellation)
     {

@@ -6,6 +6,9 @@ internal static class RolloutNames
     /// <summary>From this feature level on, keyspaces can be staged.</summary>
     public const int FeatureLevel = 5;
 
+    /// <summary>From this feature level on, copies have the rights, the shards and the times to live of their keyspace.</summary>
+    public const int CopiesFeatureLevel = 6;
+
     public const int MaxRings = 5;
 
     public const string StateSuffix = "/state";
@@ -42,6 +45,12 @@ internal static class RolloutNames
 
     /// <summary>The reverse of <see cref="Stable"/>; null if the name has another form.</summary>
     public static string? AsStable(string name) => Without(name, StableSuffix);
+
+    /// <summary>The keyspace that a name would be a copy of if that were staged; null if the name has another form.</summary>
+    public static string? AsCopy(string name) => AsNext(name) ?? AsStable(name) ?? AsRing(name)?.Staged;
+
+    /// <summary>A pattern for all rings of the keyspaces that a name or pattern stands for.</summary>
+    public static string AnyRing(string staged) => $"{staged}{RingSuffix}*";
 
     /// <summary>The text before a suffix; null if it does not end with it.</summary>
     public static string? Without(string text, string suffix) =>

@@ -63,12 +63,15 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
         bool? isWhole;
         if (request.Keyspace is { } name)
         {
-            if (view.FindKeyspace(name) is not { } keyspace)
+            if (node.Store.Rollouts.Resolve(view, name, RolloutPlan.NoRegions) is not { } keyspace)
             {
                 return Refuse(ReadStatus.KeyspaceNotFound, node.Answer(view.Progress), null);
             }
 
-            isWhole = search.LookAt(keyspace.Id);
+            isWhole = node.Store.Rollouts.Of(view).Find(name.Value) is { } staged && staged.Name == name.Value
+                && view.FindKeyspace(KeyspaceName.Parse(staged.Next)) is { } next
+                ? search.LookAtWrites(keyspace.Id, next)
+                : search.LookAt(keyspace.Id, from);
         }
         else
         {
@@ -99,10 +102,10 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
         public Revision Next { get; private set; } = from;
 
         /// <summary>Null where it has stopped on the way, else whether it has come to the first change that there ever was.</summary>
-        public bool? LookAt(KeyspaceId keyspace)
+        public bool? LookAt(KeyspaceId keyspace, Revision upTo)
         {
             using var past = view.OpenPast(keyspace);
-            for (var more = past.Seek(_from); more; more = past.Previous())
+            for (var more = past.Seek(upTo); more; more = past.Previous())
             {
                 if (!Take(past.Record))
                 {
@@ -112,6 +115,12 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
 
             return past.IsWhole;
         }
+
+        /// <summary>As <see cref="LookAt"/> for a staged keyspace: its writers' keyspace, and itself before that was created.</summary>
+        public bool? LookAtWrites(KeyspaceId stable, KeyspaceInfo next) =>
+            _from < next.CreatedAt ? LookAt(stable, _from)
+            : LookAt(next.Id, _from) is var isWhole && isWhole == true ? LookAt(stable, next.CreatedAt)
+            : isWhole;
 
         /// <inheritdoc cref="LookAt"/>
         public bool? LookAtAll()
