@@ -82,7 +82,7 @@ internal static class StoreChecks
     }
 
     /// <summary>Keyspaces of the catalog that are in a subscription and not held.</summary>
-    private static List<KeyspaceId> Missing(View view, Subscription wanted)
+    public static List<KeyspaceId> Missing(View view, Subscription wanted)
     {
         var missing = new List<KeyspaceId>();
         using var rows = view.OpenRows(KeyspaceId.Catalog);

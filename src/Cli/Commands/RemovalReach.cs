@@ -44,7 +44,7 @@ internal static class RemovalReach
     }
 
     private static bool HasRights(NodeStatus node) =>
-        !Subscription.TryCreate(node.Keyspaces, out var held, out _) || held.Includes(AccessPolicy.Keyspace);
+        !Subscription.TryCreate(node.AllKeyspaces ?? node.Keyspaces, out var held, out _) || held.Includes(AccessPolicy.Keyspace);
 
     private static bool MayCatchUp(NodeStatus node) =>
         node.Condition != NodeCondition.Disconnected && (node.AccessPosition is not null || HasRights(node));

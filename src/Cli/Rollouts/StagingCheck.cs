@@ -21,12 +21,6 @@ internal static class StagingCheck
             throw new QuicksilverException(QuicksilverErrorCode.KeyspaceNotFound, $"Keyspace '{name}' does not exist. Run 'qs keyspace create {name}' first.");
         }
 
-        var before = await new RolloutClient(run.Client).ListAsync(run.Cancellation).FirstOrDefaultAsync(one => one.Name == name, run.Cancellation);
-        if (before.State?.Plan?.Rings.SequenceEqual(plan.Rings) == false)
-        {
-            run.Warn("Applications with the .NET client or an embedded replica keep their present ring until they restart.");
-        }
-
         if (run.IsOfPrincipal)
         {
             run.Warn("With credentials, it is not checked that the regions exist and that all nodes know rollouts.");
@@ -54,11 +48,11 @@ internal static class StagingCheck
 
         foreach (var node in inspection.Nodes.Where(node => LacksRing(node, name, plan)))
         {
-            run.Warn($"{node.Node} will serve the stable copy. For its ring, add '{name}.*' and '{RolloutNames.Keyspace}' to its setting Keyspaces.");
+            run.Warn($"{node.Node} will serve the stable copy, because it does not replicate its ring. {ReplicaNeeds.AdviceFor(name)}");
         }
     }
 
-    /// <summary>Names the principals whose writes are refused from now on.</summary>
+    /// <summary>After <c>set</c>: names the principals whose rights to the writers' keyspace differ from those to the staged one.</summary>
     public static async Task WarnOfWritersAsync(Invocation run, string name)
     {
         if (await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation) is null)
@@ -66,16 +60,30 @@ internal static class StagingCheck
             return;
         }
 
-        var next = RolloutNames.Next(name);
+        var (next, policy) = (RolloutNames.Next(name), AccessPolicy.Empty);
         await foreach (var row in run.Client.Keyspace(AccessPolicy.Keyspace.Value).ScanAsync(cancellation: run.Cancellation))
         {
-            bool Writes(AccessRule rule, string keyspace) => rule.Grants.Any(grant => grant.Right == AccessRight.Write && grant.IsFor(keyspace));
-            if (AccessRule.TryParse(row.Entry.Value.Span, out var rule, out _) && Writes(rule, name) && !Writes(rule, next))
-            {
-                var principal = $"{row.Key}".Split('/', 2)[^1];
-                run.Warn($"{principal} may write '{name}', but not '{next}'. For all keys and for 'qs rollout wait', run "
-                    + $"'qs access grant {principal} --read {next} --write {next} --read {RolloutNames.Keyspace}'.");
-            }
+            policy = policy.WithPut(row.Key.Span, row.Entry.Value.Span);
+        }
+
+        if (StagingRights.ByName(policy, name) is { } named)
+        {
+            run.Warn($"These principals have a right to '{next}' that they lack for '{name}': {named}.");
+        }
+
+        var inherits = (await new RolloutClient(run.Client).FindAsync(name, ReadOptions.Session, run.Cancellation))?.State.CopiesInherit;
+        var upgrade = $"run 'qs hub upgrade', and then 'qs rollout set {name}' again";
+        if (StagingRights.ByPattern(policy, name) is { } matching)
+        {
+            run.Warn(inherits == true
+                ? $"'{next}' has the rights of '{name}', so these patterns do not include it, except at nodes of version 0.3: {matching}."
+                : $"'{next}' has the data of '{name}', and is now open to {matching}. To close it, {upgrade}.");
+        }
+
+        static bool Writes(AccessRule rule, string to) => rule.Grants.Any(grant => grant.Right == AccessRight.Write && grant.IsFor(to));
+        foreach (var row in policy.Rows.Where(row => inherits == false && Writes(row.Value, name) && !Writes(row.Value, next)))
+        {
+            run.Warn($"{row.Key.Split('/', 2)[^1]} may write '{name}', but not '{next}'. Grant that, or {upgrade}.");
         }
     }
 

@@ -159,7 +159,9 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         var at = new Revision(pins.Where(pin => pin.Answer.Problem is null).Select(pin => pin.Answer.Position.Revision.Value).DefaultIfEmpty().Max());
         var leader = visit.Nodes.FirstOrDefault(node => node.RaftRole == RaftRole.Leader)?.Node;
         var hasStubs = visit.Nodes.Any(node => node.Shards is { } shards && (shards.Table != Revision.None || !shards.IsSettled));
-        HashKind KindOf(NodeStatus node) => new(node.Keyspaces, hasStubs && (node.Shards is not null || node.SupportedFeatureLevel >= HashKind.StubsFeatureLevel));
+        HashKind KindOf(NodeStatus node) => new(
+            node.AllKeyspaces ?? node.Keyspaces,
+            hasStubs && (node.Shards is not null || node.SupportedFeatureLevel >= HashKind.StubsFeatureLevel));
 
         // The leader if possible. A node without stubs can hash in both ways, if its build knows them.
         var first = pins.Where(pin => pin.Answer.Problem is null && pin.Node.Keyspaces is null)

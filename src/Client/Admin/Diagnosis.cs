@@ -230,6 +230,15 @@ internal static class Diagnosis
             yield return Say(2, $"{node.Node}: {Describe(loop)}", "quicksilvertaskfailing");
         }
 
+        // All hub members find the same problems of rights.
+        foreach (var problem in node.CopyProblems ?? [])
+        {
+            if (ReferenceEquals(node, nodes.First(other => other.CopyProblems?.Contains(problem) == true)))
+            {
+                yield return Say(2, problem, "copies-of-a-staged-keyspace");
+            }
+        }
+
         if (node.Shards?.Problem is { } blocked)
         {
             yield return Say(1, $"{node.Node}: {blocked}.", "quicksilvershardmovestuck", $"qs region shard status {node.Region}");

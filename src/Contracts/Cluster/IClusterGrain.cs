@@ -207,6 +207,16 @@ public sealed record NodeStatus(
     /// <summary>Null if no background loop keeps failing, and from older nodes.</summary>
     [Id(110)]
     internal FailingLoop[]? FailingLoops { get; init; }
+
+    /// <summary>Of a partial replica: <see cref="Keyspaces"/>, with the copies and system keyspaces. Null from older nodes.</summary>
+    [Id(130)]
+    internal string[]? AllKeyspaces { get; init; }
+
+    /// <summary>
+    /// What is wrong with the copies of staged keyspaces, as sentences with the fix. Null if nothing is, and from older nodes.
+    /// </summary>
+    [Id(131)]
+    internal string[]? CopyProblems { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

@@ -59,7 +59,8 @@ internal sealed class PersonGate(AccessView view, ClusterClients clients, Person
             context.Features.Set(policy.FindRule(name));
         }
 
-        if (!isForNodes && (MissingRight(who, raw) ?? await MissingAtNodeAsync(context).ConfigureAwait(false)) is { } right)
+        if (!isForNodes && (await MissingRightAsync(context, who, raw).ConfigureAwait(false)
+            ?? await MissingAtNodeAsync(context).ConfigureAwait(false)) is { } right)
         {
             refusals.Refused(context.Connection.RemoteIpAddress, context.Request.Method, $"'{person.Writer()}' lacks the right {right}.");
             throw new QuicksilverException(
@@ -84,7 +85,7 @@ internal sealed class PersonGate(AccessView view, ClusterClients clients, Person
         return await rows.ConfigureAwait(false) is null ? "--access" : null;
     }
 
-    private static string? MissingRight(Principal who, string raw)
+    private async Task<string?> MissingRightAsync(HttpContext context, Principal who, string raw)
     {
         if (!Array.Exists(s_ofOperators, root => RequestTarget.IsBelow(raw, root)))
         {
@@ -98,8 +99,29 @@ internal sealed class PersonGate(AccessView view, ClusterClients clients, Person
 
         // It tells whether a key exists, and since when.
         return RequestTarget.IsBelow(raw, Everywhere.Root) && RequestTarget.Parse(raw, Everywhere.Root) is { Keyspace: { } keyspace } target
-            && !who.May(AccessRight.Read, keyspace, target.Key)
+            && !await MayReadAsync(context, who, keyspace, target.Key).ConfigureAwait(false)
             ? "--read"
             : null;
+    }
+
+    /// <summary>Only a node knows whether a name is a copy of a staged keyspace, and so has the rights of that one.</summary>
+    private async Task<bool> MayReadAsync(HttpContext context, Principal who, string keyspace, byte[]? key)
+    {
+        if (RolloutNames.AsCopy(keyspace) is null || key is null)
+        {
+            return who.May(AccessRight.Read, keyspace, key);
+        }
+
+        try
+        {
+            var client = await clients.OpenAsync(context, null, writes: 0).ConfigureAwait(false);
+            var options = ReadOptions.Eventual with { WithLargeValues = false };
+            await client.Keyspace(keyspace).GetAsync(Key.From(key), options, context.RequestAborted).ConfigureAwait(false);
+            return true;
+        }
+        catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.KeyspaceNotFound)
+        {
+            return false;
+        }
     }
 }

@@ -207,11 +207,11 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
             throw new QuicksilverException(QuicksilverErrorCode.NotYet, $"{refusal.Problem}.");
         }
 
-        keyspace = _access.RightsOf(view, keyspace);
-        return who.ForFlags(keyspace) is { IsEmpty: false } flags ? new(flags, who.For(AccessRight.Read, keyspace))
-            : who.Sees(keyspace) ? throw new QuicksilverException(
+        var target = _access.RightsOf(view, keyspace);
+        return who.ForFlags(target) is { IsEmpty: false } flags ? new(flags, who.For(AccessRight.Read, target))
+            : who.Sees(target) ? throw new QuicksilverException(
                 QuicksilverErrorCode.AccessDenied, $"'{principal}' may not evaluate flags of keyspace '{Names.Shown(keyspace)}'. "
-                + $"Give it the right with 'qs access grant {principal} --evaluate {Names.Shown(keyspace)}'.")
+                + $"Give it the right with 'qs access grant {principal} --evaluate {Names.Shown(target.Name)}'.")
             : throw FlagApi.NoKeyspace(keyspace);
     }
 

@@ -84,8 +84,9 @@ internal sealed class RegionRelays(
 
     private Heard? HeardOf(NodeId node) => _heard.TryGetValue(node, out var heard) && !heard.Lost.IsCancellationRequested ? heard : null;
 
-    private bool CanServe(NodeStatus status) =>
-        CanServe(status, settings.Keyspaces, store.Progress.Cluster is { IsNone: false } own ? own : exchange.UpstreamCluster);
+    /// <summary>A node with data does not give up its rings for a relay that lacks them.</summary>
+    private bool CanServe(NodeStatus status) => (store.Progress.Cluster.IsNone || Covers(status, store.Progress.Subscription))
+        && CanServe(status, settings.Keyspaces, store.Progress.Cluster is { IsNone: false } own ? own : exchange.UpstreamCluster);
 
     /// <param name="cluster">The one that this node belongs to, or is to join; none if that is not known.</param>
     internal static bool CanServe(NodeStatus status, Subscription wanted, ClusterUuid cluster) =>
@@ -112,7 +113,7 @@ internal sealed class RegionRelays(
         status is null || (status.Cluster.IsNone && Covers(status, wanted));
 
     private static bool Covers(NodeStatus status, Subscription wanted) =>
-        Subscription.TryCreate(status.Keyspaces, out var held, out _) && held.Covers(wanted);
+        Subscription.TryCreate(status.AllKeyspaces ?? status.Keyspaces, out var held, out _) && held.Covers(wanted);
 
     /// <summary>Asks the linked neighbours that are due for their status. Does not wait for them. One caller at a time.</summary>
     public void Refresh(bool hasUpstream, CancellationToken stop)

@@ -125,6 +125,13 @@ internal sealed record RolloutState
     /// <summary>Null in <see cref="RolloutPhase.Off"/>.</summary>
     public RolloutPlan? Plan { get; init; }
 
+    /// <summary>
+    /// True after a <c>set</c> at <see cref="RolloutNames.CopiesFeatureLevel"/>: the copies have the rights and shards of the keyspace.
+    /// It is in the row because replicas do not know the feature level, and so that an upgrade alone changes no right.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool CopiesInherit { get; init; }
+
     /// <summary>While preparing: how many rings there were before. 0 if the keyspace was not staged.</summary>
     public int FormerRings { get; init; }
 

@@ -247,6 +247,6 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     private Principal Combine(AccessRule rule) => new([.. GrantsOf(rule).Take(MaxGrants)]);
 
     /// <summary>Its own, and those of its roles.</summary>
-    private IEnumerable<AccessGrant> GrantsOf(AccessRule rule) =>
+    public IEnumerable<AccessGrant> GrantsOf(AccessRule rule) =>
         rule.Grants.Concat(rule.Roles.Distinct(StringComparer.Ordinal).SelectMany(role => _rows.TryGetValue(RolePrefix + role, out var found) ? found.Grants : []));
 }

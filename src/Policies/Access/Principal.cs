@@ -20,8 +20,19 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLe
         (_level >= GuardsByNameFeatureLevel && (keyspace == GuardPolicy.Keyspace.Value || keyspace == ShardTable.Keyspace.Value))
         || (_level >= RolloutNames.FeatureLevel && keyspace == RolloutNames.Keyspace.Value);
 
-    private bool Covers(AccessGrant grant, AccessRight right, string keyspace) =>
-        grant.Right == right && (right != AccessRight.Read && MustName(keyspace) ? grant.Pattern == keyspace : grant.IsFor(keyspace));
+    private bool Covers(AccessGrant grant, AccessRight right, RightsTarget keyspace) =>
+        grant.Right == right
+        && (right != AccessRight.Read && MustName(keyspace.Name) ? grant.Pattern == keyspace.Name : keyspace.IsIn(grant));
+
+    private IReadOnlyList<AccessGrant> GrantsIn(RightsTarget keyspace) => keyspace.States is { } states ? WithStates(states) : grants;
+
+    /// <summary>A state can name any key of its keyspace, so a right to a prefix is not enough to read it.</summary>
+    private List<AccessGrant> WithStates(RolloutPolicy states) =>
+    [
+        .. grants,
+        .. states.Staged.Where(staged => staged.State.CopiesInherit && May(AccessRight.Read, states.RightsOf(staged.Next), []))
+            .Select(staged => new AccessGrant(AccessRight.Read, RolloutNames.Keyspace.Value, staged.StateKey.Memory)),
+    ];
 
     /// <summary>Its rights as the policies write them.</summary>
     public IReadOnlyList<string> Lines => new AccessRule { Grants = grants }.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
@@ -31,35 +42,36 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLe
     public bool May(AccessRight right) => grants.Any(grant => grant.Right == right);
 
     /// <summary>For a keyspace as a whole.</summary>
-    public bool MayManage(string keyspace) => keyspace == AccessPolicy.Keyspace.Value
+    public bool MayManage(RightsTarget keyspace) => keyspace.Name == AccessPolicy.Keyspace.Value
         ? May(AccessRight.Access)
         : grants.Any(grant => Covers(grant, AccessRight.Manage, keyspace));
 
     /// <summary>For one key, or for all keys with a prefix.</summary>
-    public bool May(AccessRight right, string keyspace, ReadOnlySpan<byte> key) => For(right, keyspace).Include(key);
+    public bool May(AccessRight right, RightsTarget keyspace, ReadOnlySpan<byte> key) => For(right, keyspace).Include(key);
 
     /// <summary>What a right covers of one keyspace: to be found once for many keys.</summary>
-    public AccessScope For(AccessRight right, string keyspace) => keyspace == AccessPolicy.Keyspace.Value
+    public AccessScope For(AccessRight right, RightsTarget keyspace) => keyspace.Name == AccessPolicy.Keyspace.Value
         ? May(AccessRight.Access) ? AccessScope.All : default
-        : new([.. grants.Where(grant => Covers(grant, right, keyspace)).Select(grant => grant.Prefix)]);
+        : new([.. GrantsIn(keyspace).Where(grant => Covers(grant, right, keyspace)).Select(grant => grant.Prefix)]);
 
     /// <summary>The flags of a keyspace that it may evaluate: also those that it may read.</summary>
-    public AccessScope ForFlags(string keyspace) => keyspace == AccessPolicy.Keyspace.Value
+    public AccessScope ForFlags(RightsTarget keyspace) => keyspace.Name == AccessPolicy.Keyspace.Value
         ? For(AccessRight.Read, keyspace)
-        : new([.. grants.Where(grant => grant.Right is AccessRight.Read or AccessRight.Evaluate && grant.IsFor(keyspace)).Select(grant => grant.Prefix)]);
+        : new([.. grants.Where(grant => grant.Right is AccessRight.Read or AccessRight.Evaluate && keyspace.IsIn(grant))
+            .Select(grant => grant.Prefix)]);
 
     /// <summary>For all keys from one on, up to another.</summary>
     /// <param name="to">The first key that is not among them; empty for no end.</param>
-    public bool MayRead(string keyspace, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    public bool MayRead(RightsTarget keyspace, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
     {
-        if (keyspace == AccessPolicy.Keyspace.Value)
+        if (keyspace.Name == AccessPolicy.Keyspace.Value)
         {
             return May(AccessRight.Access);
         }
 
-        foreach (var grant in grants)
+        foreach (var grant in GrantsIn(keyspace))
         {
-            if (grant.Right == AccessRight.Read && grant.IsFor(keyspace) && from.StartsWith(grant.Prefix.Span)
+            if (grant.Right == AccessRight.Read && keyspace.IsIn(grant) && from.StartsWith(grant.Prefix.Span)
                 && KeyPrefix.Behind(grant.Prefix.ToArray()) is var end && (end.Length == 0 || (to.Length > 0 && to.SequenceCompareTo(end) <= 0)))
             {
                 return true;
@@ -70,9 +82,9 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLe
     }
 
     /// <summary>Whether it may know that there is such a keyspace.</summary>
-    public bool Sees(string keyspace) => keyspace == AccessPolicy.Keyspace.Value
+    public bool Sees(RightsTarget keyspace) => keyspace.Name == AccessPolicy.Keyspace.Value
         ? May(AccessRight.Access)
-        : grants.Any(grant => grant.Right == AccessRight.Operate || (grant.Pattern.Length > 0 && grant.IsFor(keyspace)));
+        : GrantsIn(keyspace).Any(grant => grant.Right == AccessRight.Operate || (grant.Pattern.Length > 0 && keyspace.IsIn(grant)));
 }
 
 /// <summary>Keys with one of some prefixes.</summary>

@@ -23,7 +23,7 @@ internal static class WriteRights
     /// <summary>Null where the principal may do this; else the outcome that refuses it.</summary>
     /// <param name="name">Of the principal.</param>
     /// <param name="keyspace">Name of the keyspace that the command changes.</param>
-    public static CommitOutcome? Judge(Principal who, string name, string keyspace, in CommandView command)
+    public static CommitOutcome? Judge(Principal who, string name, RightsTarget keyspace, in CommandView command)
     {
         if (command.Kind != CommandKind.Transaction)
         {
@@ -59,8 +59,9 @@ internal static class WriteRights
     }
 
     /// <summary>A keyspace that it has no right to answers like one that does not exist.</summary>
-    private static CommitOutcome Refuse(Principal who, string name, string keyspace, string what) =>
+    private static CommitOutcome Refuse(Principal who, string name, RightsTarget keyspace, string what) =>
         who.Sees(keyspace)
-            ? CommitOutcome.Denied($"'{name}' may not {what} keyspace '{keyspace}'{(who.MustName(keyspace) ? ": the right must name it, '*' does not include it" : "")}")
+            ? CommitOutcome.Denied($"'{name}' may not {what} keyspace '{keyspace}'"
+                + (who.MustName(keyspace.Name) ? ": the right must name it, '*' does not include it" : ""))
             : CommitOutcome.KeyspaceNotFound;
 }

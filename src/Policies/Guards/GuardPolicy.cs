@@ -47,14 +47,14 @@ internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>
 
     /// <summary>Why these mutations must not be made, or null: a row that cannot be read would guard nothing without a word.</summary>
     /// <param name="who">The writer; null for one who may everything. Guards are settings of a keyspace, for whoever manages it.</param>
-    public string? ProblemOf(ReadOnlySpan<byte> mutations, Principal? who, int featureLevel)
+    public string? ProblemOf(ReadOnlySpan<byte> mutations, Principal? who, int featureLevel, RolloutPolicy? rollouts = null)
     {
         var reader = new ByteReader(mutations);
         for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
         {
             var mutation = MutationFormat.Read(ref reader);
             var name = mutation.Kind == MutationKind.DeletePrefix ? Keyspace.Value : Encoding.Latin1.GetString(mutation.Key);
-            if (who?.MayManage(name) == false)
+            if (who?.MayManage(rollouts is not null && rollouts.OriginOf(name) != name ? rollouts.RightsOf(name) : name) == false)
             {
                 return $"Without the right to manage keyspace '{Names.Shown(name)}', its guards cannot be changed";
             }

@@ -28,8 +28,31 @@ internal sealed class RolloutPolicy : IRowPolicy<RolloutPolicy>
     /// <summary>The staged keyspace that a name belongs to: its own, that of its writers, or that of a ring. Null for any other.</summary>
     public StagedKeyspace? Find(string name) => _staged.IsEmpty ? null : _staged.GetValueOrDefault(name);
 
-    /// <summary>The name by which rights to a keyspace are judged: a ring counts as its staged keyspace.</summary>
-    public string RightsOf(string name) => Find(name) is { } staged && name != staged.Next ? staged.Name : name;
+    /// <summary>The keyspace whose rights and shards a keyspace has: for a copy the staged one, and otherwise itself.</summary>
+    public string OriginOf(string name)
+    {
+        var staged = Find(name);
+
+        // A ring that a new plan lacks still has the data until it is deleted.
+        if (staged is null && !_staged.IsEmpty && RolloutNames.AsRing(name) is var (of, ring)
+            && Find(of) is { } former && former.Name == of && ring <= former.State.FormerRings)
+        {
+            staged = former;
+        }
+
+        return staged is { State.CopiesInherit: true } ? staged.Name : name;
+    }
+
+    /// <summary>What the grants to a keyspace are compared with.</summary>
+    public RightsTarget RightsOf(string name) => Find(name) switch
+    {
+        null when name == Keyspace.Value => new(name) { States = this },
+        { } staged when name == staged.Next => new(OriginOf(name)) { Next = name },
+
+        // Rings have the rights of their keyspace at every feature level.
+        { } staged => new(staged.Name),
+        null => new(OriginOf(name)),
+    };
 
     public RolloutPolicy WithPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {

@@ -16,6 +16,9 @@ internal sealed class StagedKeyspace(string name, RolloutState state)
 
     public string Stable { get; } = RolloutNames.Stable(name);
 
+    /// <summary>In <see cref="RolloutNames.Keyspace"/>.</summary>
+    public Key StateKey { get; } = Key.From(name + RolloutNames.StateSuffix);
+
     public IEnumerable<string> AllNames =>
         [name, Next, Stable, .. Enumerable.Range(1, state.Plan!.Rings.Count).Select(ring => RolloutNames.Ring(name, ring))];
 

@@ -4,7 +4,7 @@ using Quicksilver.Client;
 namespace Quicksilver.Hosting;
 
 /// <summary>Unhealthy where <see cref="IQuicksilverReplica.NotReady"/> says why; never for a hub that cannot be reached.</summary>
-/// <remarks>Degraded while a background loop keeps failing, because <c>qs status</c> cannot ask an embedded replica.</remarks>
+/// <remarks>Degraded while a loop keeps failing or a ring is missing, because <c>qs status</c> cannot ask an embedded replica.</remarks>
 internal sealed class ReplicaHealthCheck(IQuicksilverReplica replica) : IHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
@@ -24,6 +24,7 @@ internal sealed class ReplicaHealthCheck(IQuicksilverReplica replica) : IHealthC
         return Task.FromResult(replica.NotReady is { } reason
             ? new HealthCheckResult(context.Registration.FailureStatus, reason, data: data)
             : status?.FailingLoops is { } loops ? HealthCheckResult.Degraded(string.Join(' ', loops.Select(Diagnosis.Describe)), data: data)
+            : status?.CopyProblems is { } problems ? HealthCheckResult.Degraded(string.Join(' ', problems), data: data)
             : HealthCheckResult.Healthy(data: data));
     }
 }

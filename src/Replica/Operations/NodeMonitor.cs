@@ -18,6 +18,7 @@ internal sealed class NodeMonitor(
     private readonly NodeContext _node = role.Node;
     private readonly long _started = time.GetTimestamp();
     private readonly RateMeter _reads = new(time);
+    private readonly CopyCheck _copies = new(role.Node);
 
     public NodeStatus Status
     {
@@ -38,6 +39,7 @@ internal sealed class NodeMonitor(
                 DismissedRestores = _node.Store.Fence.Dismissed is [_, ..] dismissed ? dismissed : null,
                 AccessPosition = _node.Store.Access.EnforcedAt(progress),
                 FailingLoops = FindFailingLoops().ToArray() is [_, ..] failing ? failing : null,
+                CopyProblems = _copies.Find(),
             });
         }
     }

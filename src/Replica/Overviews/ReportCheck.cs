@@ -1,6 +1,7 @@
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 
@@ -61,6 +62,8 @@ internal static class ReportCheck
         Gateway = Clean(node.Gateway, MaxGatewayLength), State = Clean(node.State, MaxTextLength), Version = Clean(node.Version, MaxStateLength),
         Path = [.. (node.Path ?? []).Where(source => NodeId.TryParse(source.Value, out _)).Take(MaxNames)],
         Keyspaces = node.Keyspaces is null ? null : CleanNames(node.Keyspaces, MaxNames),
+        AllKeyspaces = node.AllKeyspaces is null ? null : CleanNames(node.AllKeyspaces, MaxNames),
+        CopyProblems = node.CopyProblems?.Take(CopyCheck.MaxProblems).Select(problem => Clean(problem, MaxTextLength)).ToArray(),
         Notice = node.Notice is { } notice ? Clean(notice, MaxTextLength) : null,
         NotReady = node.NotReady is { } notReady ? Clean(notReady, MaxTextLength) : null,
         Steering = node.Steering is { } steering ? new(null, [], Clean(steering.Pause), Clean(steering.Pin)) : null,

@@ -39,7 +39,10 @@ internal sealed class ReplicaRole : INodeRole
             loggers);
         _replicator = new(
             new(settings.NodeId, settings.Region, settings.Gateway), store, _link, _clock, new(), NewRandom(), time,
-            loggers.CreateLogger<Replicator>(), settings.Keyspaces);
+            loggers.CreateLogger<Replicator>())
+        {
+            Needs = ReplicaNeeds.Of(settings.Keyspaces, isEmbedded: settings.Gateway.Length == 0),
+        };
         _steering.PauseChanged += _replicator.SetPaused;
         _steering.PinChanged += _link.Pin;
         var node = new NodeContext(settings.NodeId, settings.Role, settings.Region, settings.Gateway, settings.Upstreams, store, _clock)
@@ -157,6 +160,7 @@ internal sealed class ReplicaRole : INodeRole
 
     public NodeStatus Complete(NodeStatus status) => status with
     {
+        Keyspaces = _settings.Keyspaces.Common(Node.Store.Progress.Subscription).Patterns?.ToArray(), AllKeyspaces = status.Keyspaces,
         Path = _replicator.Path,
         Copy = _replicator.Copy is { } copy ? new(copy.Source, copy.ReceivedBytes, copy.EstimatedBytes) : null,
         Shards = _shards?.Mover.Status,

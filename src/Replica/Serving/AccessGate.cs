@@ -16,7 +16,8 @@ internal sealed class AccessGate(NodeContext node)
 {
     // What the node cannot judge it will not judge a moment later either: NotYet is told at once, where clients try again after Unavailable.
     private static readonly ReadRefusal NotHeld = new(
-        ReadStatus.NotYet, $"This node does not replicate '{AccessPolicy.Keyspace}', so it cannot judge access rights. Add it to Quicksilver:Keyspaces");
+        ReadStatus.NotYet, $"This node does not replicate '{AccessPolicy.Keyspace}', so it cannot judge access rights. "
+        + "Upgrade its upstreams, or add it to Quicksilver:Keyspaces there and here");
 
     private readonly AccessPolicies _policies = node.Store.Access;
     private readonly AccessHistory _history = new(node.Store.Access);
@@ -30,7 +31,7 @@ internal sealed class AccessGate(NodeContext node)
     public Principal? Find(View view, string principal) => _policies.Of(view)?.Of(principal, Now);
 
     /// <inheritdoc cref="RolloutPolicy.RightsOf"/>
-    public string RightsOf(View view, string keyspace) => _policies.RightsOf(view, keyspace);
+    public RightsTarget RightsOf(View view, string keyspace) => _policies.RightsOf(view, keyspace);
 
     /// <summary>The policies of the newest View; null where this node does not hold them.</summary>
     public AccessPolicy? Current()
@@ -60,7 +61,7 @@ internal sealed class AccessGate(NodeContext node)
     /// <summary>Null where the principal may read; a principal of null may everything.</summary>
     /// <param name="asked">What he wants to read.</param>
     /// <param name="may">Told who reads, the name of the keyspace, and what. Static: it costs those nothing who are not judged.</param>
-    public ReadRefusal? Judge<T>(View view, string? principal, KeyspaceId keyspace, T asked, Func<Principal, string, T, bool> may)
+    public ReadRefusal? Judge<T>(View view, string? principal, KeyspaceId keyspace, T asked, Func<Principal, RightsTarget, T, bool> may)
     {
         if (principal is null)
         {
@@ -79,8 +80,13 @@ internal sealed class AccessGate(NodeContext node)
         }
 
         // One that is not there is said to be missing by whoever looks for it.
-        var name = view.FindKeyspace(keyspace) is { } found ? RightsOf(view, found.Name.Value) : null;
-        return name is null || may(who, name, asked) ? null
+        if (view.FindKeyspace(keyspace) is not { } found)
+        {
+            return null;
+        }
+
+        var name = RightsOf(view, found.Name.Value);
+        return may(who, name, asked) ? null
             : who.Sees(name) ? new(ReadStatus.Denied, $"'{principal}' may not read all these keys of keyspace '{name}'")
             : new(ReadStatus.KeyspaceNotFound, null);
     }
@@ -128,7 +134,7 @@ internal sealed class AccessGate(NodeContext node)
     }
 
     /// <summary>Whether a principal may read each of some keys.</summary>
-    public static bool MayReadAll(Principal who, string keyspace, (View View, KeyspaceId Keyspace, Payload Keys) asked)
+    public static bool MayReadAll(Principal who, RightsTarget keyspace, (View View, KeyspaceId Keyspace, Payload Keys) asked)
     {
         var reads = who.For(AccessRight.Read, keyspace);
         var reader = new ByteReader(asked.Keys.Span);
@@ -147,7 +153,7 @@ internal sealed class AccessGate(NodeContext node)
     }
 
     /// <summary>Whether a principal may read what a key was, or all keys with a prefix. Parts of a large value only while it is there: it says which key it is for.</summary>
-    public static bool MayReadPast(Principal who, string keyspace, (View View, KeyspaceId Keyspace, HistoryRequest Request) asked)
+    public static bool MayReadPast(Principal who, RightsTarget keyspace, (View View, KeyspaceId Keyspace, HistoryRequest Request) asked)
     {
         var reads = who.For(AccessRight.Read, keyspace);
         var key = asked.Request.Key.Span;
@@ -162,10 +168,21 @@ internal sealed class AccessGate(NodeContext node)
         return head.Found ? reads.Include(head.Row.Value) : null;
     }
 
-    /// <summary>Whether a principal may read all that a scan is about.</summary>
-    public static bool MayScan(Principal who, string keyspace, ScanRequest request)
+    /// <summary>The keys that a permitted scan returns; null for all. A list of rollouts has those that the principal may read.</summary>
+    public AccessScope? ShownByScan(View view, string? principal, KeyspaceId keyspace) =>
+        principal is not null && view.FindKeyspace(keyspace)?.Name == RolloutNames.Keyspace
+            ? (Find(view, principal) ?? Principal.Nobody).For(AccessRight.Read, RightsOf(view, RolloutNames.Keyspace.Value))
+            : null;
+
+    /// <summary>Whether a principal may read all that a scan is about, or that <see cref="ShownByScan"/> leaves of it.</summary>
+    public static bool MayScan(Principal who, RightsTarget keyspace, ScanRequest request)
     {
         var prefix = request.Prefix.Span;
+        if (keyspace.States is not null)
+        {
+            return who.For(AccessRight.Read, keyspace).Overlaps(prefix);
+        }
+
         var start = request.Start.Span;
         var end = request.End.Span;
         var behind = KeyPrefix.Behind(prefix.ToArray());

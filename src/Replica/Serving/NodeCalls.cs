@@ -95,7 +95,7 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
             }
 
             var name = KeyspaceName.Parse(Encoding.ASCII.GetString(rows.Key));
-            if (who?.Sees(name.Value) == false)
+            if (who?.Sees(_access.RightsOf(view, name.Value) with { States = null }) == false)
             {
                 continue;
             }
@@ -153,12 +153,14 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
             (view, stubs) => _access.Judge(view, request.Requirement.OnBehalf, keyspace, request, AccessGate.MayScan) is { } refusal
                 ? Refuse(refusal.Status, node.Answer(view.Progress), refusal.Problem)
                 : request.Cursor.Length == 0
-                ? StateReader.Scan(node, view, keyspace, request, default, stubs)
+                ? StateReader.Scan(node, view, keyspace, request, default, stubs, Shown(view))
                 : ScanCursor.TryDecode(view.Progress.Cluster, keyspace, request, out var after)
-                    ? StateReader.Scan(node, view, keyspace, request, after, stubs)
+                    ? StateReader.Scan(node, view, keyspace, request, after, stubs, Shown(view))
                     : Refuse(ReadStatus.Invalid, node.Answer(view.Progress), "The cursor does not belong to this scan: it was changed, or comes from another keyspace, range, direction or cluster."),
             (hub, stop) => hub.GetGrain<IKeyspaceGrain>(keyspace.Value).Scan(request, stop),
             Refuse, cancellation).ConfigureAwait(false);
+
+        AccessScope? Shown(View view) => _access.ShownByScan(view, request.Requirement.OnBehalf, keyspace);
 
         static ScanAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) => new(status, context, default, default, problem);
     }

@@ -1,5 +1,6 @@
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Replica;
 using Quicksilver.Storage;
 
@@ -92,7 +93,9 @@ internal static class StateReader
     public static StubRead Required(StubRead? stubs) => stubs ?? throw new StorageException(StorageFault.Corrupt, "A row is a stub, but this node keeps every value.");
 
     /// <summary>One page of rows. The request's bounds and cursor were checked.</summary>
-    public static ScanAnswer Scan(NodeContext node, View view, KeyspaceId keyspace, ScanRequest request, ReadOnlySpan<byte> after, StubRead? stubs = null)
+    public static ScanAnswer Scan(
+        NodeContext node, View view, KeyspaceId keyspace, ScanRequest request, ReadOnlySpan<byte> after, StubRead? stubs = null,
+        AccessScope? shown = null)
     {
         if (view.FindKeyspace(keyspace) is null && keyspace != KeyspaceId.Catalog)
         {
@@ -121,6 +124,11 @@ internal static class StateReader
                 }
 
                 key = walk.Key;
+            }
+
+            if (shown?.Include(key) == false)
+            {
+                continue;
             }
 
             var whole = walk.Row;

@@ -103,7 +103,7 @@ internal sealed class ShardMover(ValueResolver resolver, EarlyShards early)
             return known.Incomplete;
         }
 
-        var before = known.Goal is { } last && (last with { Table = goal.Table }) == goal ? known.Map : null;
+        var before = known.Goal is { } last && (last with { Table = goal.Table, Inheriting = goal.Inheriting }) == goal ? known.Map : null;
         return !_store.Progress.HasStubs || ShardPass.IsSettled(_store, goal)
             ? []
             : [.. Enumerable.Range(0, Limits.SlotCount).Where(slot => map.Keeps(slot) && (before?.Keeps(slot) != true || known.Incomplete.Contains(slot)))];

@@ -54,6 +54,8 @@ public abstract record PullEvent
         public long Copies { get; init; } = long.MaxValue;
     }
 
+    internal sealed record Subscribed(StoreProgress Progress) : PullEvent;
+
     /// <summary>Keyspaces that could not be added may be tried again.</summary>
     public sealed record AddDue : PullEvent;
 
@@ -76,7 +78,15 @@ public abstract record PullAction
     {
         /// <summary>The source, if it is not a configured upstream.</summary>
         internal NodeId? Neighbour { get; init; }
+
+        /// <summary>The keyspaces to ask for; null for those of the store.</summary>
+        internal Subscription? Trial { get; init; }
     }
+
+    /// <summary>
+    /// Change what the store holds, as far as that takes no snapshot. Must be answered by Subscribed before the next event.
+    /// </summary>
+    internal sealed record Subscribe(Subscription Wanted) : PullAction;
 
     /// <summary>Ask the source for its description; say Described or CallFailed.</summary>
     internal sealed record Describe(long Attempt) : PullAction;

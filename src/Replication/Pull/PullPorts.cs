@@ -38,6 +38,9 @@ internal interface IPulledStore
     /// <summary>Deletes the keyspaces that are not wanted. True if there are keyspaces to add.</summary>
     bool Subscribe(Subscription wanted);
 
+    /// <inheritdoc cref="KeyspaceChanges.TryWiden"/>
+    bool TryWiden(Subscription wanted);
+
     /// <inheritdoc cref="PageApplier.Apply"/>
     StoreProgress Apply(LogPage page, (Revision Revision, ChainHash Chain)? upTo);
 

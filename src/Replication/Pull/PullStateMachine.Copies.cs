@@ -23,6 +23,42 @@ public sealed partial class PullStateMachine
         public string? Trouble { get; set; }
     }
 
+    // Null if the replica needs only the keyspaces that its settings name.
+    private SubscriptionChooser? _chooser;
+
+    /// <summary>What the store is to hold; null for what it has.</summary>
+    internal Subscription? Wanted { get; private set; } = wanted;
+
+    /// <summary>Before <see cref="Reset"/>: the replica also takes what its keyspaces need, if its source has that.</summary>
+    internal void Need(ReplicaNeeds needs, Subscription held) =>
+        (Wanted, _chooser) = (needs.Keeping(held), needs.Whole.Equals(needs.Named) ? null : new(needs));
+
+    private void Want(Subscription chosen, List<PullAction> effects)
+    {
+        if (_chooser!.TryBeginPause(chosen))
+        {
+            effects.Add(new PullAction.AddLater(Pause(options.AddPause, options.MaxAddPause, _chooser.Retries - 1)));
+        }
+
+        if (chosen.Equals(Wanted))
+        {
+            Probe(effects);
+            return;
+        }
+
+        Wanted = chosen;
+        effects.Add(new PullAction.Subscribe(chosen));
+    }
+
+    private void OnAddDue(List<PullAction> effects)
+    {
+        _addition?.IsPaused = false;
+        if ((_chooser?.OnRetryDue(Wanted!) == true || _addition is { At: null }) && State == PullState.Pulling)
+        {
+            Probe(effects);
+        }
+    }
+
     private void OnReceived(Revision at, List<PullAction> effects)
     {
         if (_replaces)

@@ -128,7 +128,8 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
         _own = progress.Position.Revision == Revision.None ? default : (progress.Cluster, progress.Position, progress.Chain);
         _pull = new() { Cluster = _own.Cluster, Position = _own.Position };
         _copies = progress.FullCopies;
-        _addition = wanted is not null && !_own.Cluster.IsNone && !progress.Subscription.Equals(wanted) ? new() : null;
+        _chooser?.OnHeld(progress.Subscription);
+        _addition = Wanted is not null && !_own.Cluster.IsNone && !progress.Subscription.Equals(Wanted) ? new() : null;
     }
 
     public void Step(PullEvent happened, List<PullAction> effects)
@@ -194,15 +195,11 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
                 OnDamaged(damaged, effects);
                 break;
             case PullEvent.AddDue:
-                if (_addition is not null)
-                {
-                    _addition.IsPaused = false;
-                    if (_addition.At is null && State == PullState.Pulling)
-                    {
-                        Probe(effects);
-                    }
-                }
-
+                OnAddDue(effects);
+                break;
+            case PullEvent.Subscribed subscribed:
+                Reset(subscribed.Progress);
+                Probe(effects);
                 break;
             case PullEvent.Refused refused:
                 RefusedPages++;
@@ -244,6 +241,7 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
 
         (_link.Node, _link.IsUp, _link.Others, _link.RoundTrip) = (up.Node, true, up.Others, up.RoundTrip);
         _link.Standing = up.Standing ?? new(IsNeighbour: false, up.Others + 1, Witnesses: 0);
+        _chooser?.OnLinked();
         Probe(effects);
     }
 
@@ -259,7 +257,7 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
         effects.Add(new PullAction.Open(
             _attempt, _own.Cluster, _own.Position, _own.Chain, _link.RoundTrip >= options.CompressFrom ? PageEncoding.Zstd : PageEncoding.None)
         {
-            Neighbour = _link.Standing.IsNeighbour ? _link.Node : null,
+            Neighbour = _link.Standing.IsNeighbour ? _link.Node : null, Trial = _chooser?.BeginOpen(),
         });
     }
 
@@ -272,6 +270,9 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
                 break;
             case OpenPullStatus.Open when answer.Cluster.IsNone:
                 LeaveOrWait(PullProblem.WrongSource, "the upstream has no cluster id yet", effects);
+                break;
+            case var status when _chooser?.OnOpened(status, Wanted!, _link.Others > 0 && !_own.Cluster.IsNone) is { } chosen:
+                Want(chosen, effects);
                 break;
             case OpenPullStatus.Open:
                 if (!TakePath(answer.Path, effects) || !TakeAgreement(answer, effects))

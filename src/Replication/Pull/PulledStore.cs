@@ -21,6 +21,13 @@ internal sealed class PulledStore(NodeStore store, SnapshotReceiver receiver) : 
         return adds;
     }
 
+    public bool TryWiden(Subscription wanted)
+    {
+        var isWider = store.TryWiden(wanted);
+        _applier = new(store);
+        return isWider;
+    }
+
     public StoreProgress Apply(LogPage page, (Revision Revision, ChainHash Chain)? upTo) => _applier.Apply(page, upTo);
 
     public void AddReceived()

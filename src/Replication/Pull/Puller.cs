@@ -116,6 +116,9 @@ internal sealed partial class Puller
                 return _writer.Level(level.Page, level.At);
             case PullAction.Install install:
                 return _writer.Install(install);
+            case PullAction.Subscribe subscribe:
+                _writer.Subscribe(subscribe.Wanted, mayWiden: true);
+                return new PullEvent.Subscribed(_store.Progress);
             case PullAction.LeaveSource leave:
                 LogLeaves(_followed?.Gateway ?? "", leave.Why);
                 _followed?.Leave(leave.Fault, leave.Why);
@@ -135,7 +138,7 @@ internal sealed partial class Puller
     /// <summary>Request and answer name the newest history of each side: so either learns that it needs a copy.</summary>
     public OpenPullRequest RequestOf(PullAction.Open open)
     {
-        var keyspaces = _store.Progress.Subscription.Patterns?.ToArray();
+        var keyspaces = (open.Trial ?? _store.Progress.Subscription).Patterns?.ToArray();
         return new(_self.Node, _self.Region, _self.Gateway, open.Cluster, open.Position, open.Chain, open.Accepts, keyspaces)
         {
             Newest = _fence.Newest,

@@ -25,13 +25,14 @@ internal sealed partial class ReplicaWriter(IPulledStore store, ReplicaLogClock 
     public void BeginSession() => _compression = new();
 
     /// <summary>What is not wanted any more goes at once; what is wanted newly comes with a copy.</summary>
-    public void Subscribe(Subscription wanted)
+    /// <param name="mayWiden">True if keyspaces that do not exist yet need no copy.</param>
+    public void Subscribe(Subscription wanted, bool mayWiden = false)
     {
         try
         {
             var before = store.Progress.Subscription;
-            var adds = store.Subscribe(wanted);
-            if (!before.Equals(store.Progress.Subscription))
+            var adds = store.Subscribe(wanted) && !(mayWiden && store.TryWiden(wanted));
+            if (!store.Progress.Subscription.Covers(before))
             {
                 LogLetGo(store.Progress.Subscription, before);
             }

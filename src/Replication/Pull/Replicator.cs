@@ -23,7 +23,7 @@ public sealed record ReplicationStatus(
 public sealed class Replicator : IPullDriver, IAsyncDisposable
 {
     private readonly NodeStore _store;
-    private readonly Subscription _wanted;
+    private readonly PullStateMachine _machine;
     private readonly Puller _puller;
     private readonly LinkFollower _links;
     private readonly SnapshotReceiver _snapshots;
@@ -37,12 +37,11 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
         TimeProvider time, ILogger<Replicator> logger, Subscription? wanted = null)
     {
         _store = store;
-        _wanted = wanted ?? Subscription.All;
+        _machine = new(options, random, self.Node, wanted ?? Subscription.All);
         _time = time;
         _links = new(upstream, Report, time, logger, _stop.Token);
-        _snapshots = new(self, store, _wanted, happened => Report(happened), logger, _stop.Token);
-        _puller = new(
-            self, new(options, random, self.Node, _wanted), new PulledStore(store, _snapshots), new StoreFence(store), this, clock, time, logger);
+        _snapshots = new(self, store, happened => Report(happened), logger, _stop.Token);
+        _puller = new(self, _machine, new PulledStore(store, _snapshots), new StoreFence(store), this, clock, time, logger);
     }
 
     private readonly record struct Happened(PullEvent Event, PullLink? Link);
@@ -52,6 +51,9 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
 
     /// <inheritdoc cref="PullStateMachine.Route"/>
     internal NodeId[] Route => _puller.Route;
+
+    /// <summary>In place of the wanted keyspaces of the constructor.</summary>
+    internal ReplicaNeeds? Needs { get; init; }
 
     public ReplicationStatus Status => _puller.Status;
 
@@ -63,7 +65,12 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
     /// <summary>When it returns, the store holds nothing that is not wanted.</summary>
     public void Start()
     {
-        _puller.Start(_wanted);
+        if (Needs is not null)
+        {
+            _machine.Need(Needs, _store.Progress.Subscription);
+        }
+
+        _puller.Start(_machine.Wanted!);
         _loop = RunAsync();
     }
 
@@ -139,7 +146,7 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
                 _ = WaitAsync(later.Duration, new PullEvent.AddDue());
                 break;
             case PullAction.Bootstrap bootstrap:
-                _snapshots.Begin(bootstrap, _links.Current?.Connection);
+                _snapshots.Begin(bootstrap, _machine.Wanted!, _links.Current?.Connection);
                 break;
             case PullAction.CancelBootstrap:
                 _snapshots.Cancel();

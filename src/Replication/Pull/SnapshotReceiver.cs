@@ -7,7 +7,7 @@ namespace Quicksilver.Replication;
 /// <summary>Runs the snapshot downloads of a <see cref="Replicator"/>, and owns the snapshot that was received last. For its loop only.</summary>
 /// <param name="report">Gets the result of each download, on any thread.</param>
 internal sealed partial class SnapshotReceiver(
-    ReplicaIdentity self, NodeStore store, Subscription wanted, Action<PullEvent> report, ILogger logger, CancellationToken stop)
+    ReplicaIdentity self, NodeStore store, Action<PullEvent> report, ILogger logger, CancellationToken stop)
 {
     private readonly SnapshotDownload _copy = new(self, store, logger);
     private readonly NodeStore _store = store;
@@ -22,12 +22,12 @@ internal sealed partial class SnapshotReceiver(
     public IncomingSnapshot Whole => _receiving.Result!;
 
     /// <param name="connection">The download uses this link, and not one that comes while it waits. Null if none is up.</param>
-    public void Begin(PullAction.Bootstrap bootstrap, UpstreamConnection? connection)
+    public void Begin(PullAction.Bootstrap bootstrap, Subscription wanted, UpstreamConnection? connection)
     {
         // Not disposed: it has no timer, and may be cancelled after its download has ended.
         var cancelled = new CancellationTokenSource();
         _cancel = cancelled.Cancel;
-        _receiving = ReceiveAsync(bootstrap, connection, _receiving, cancelled.Token);
+        _receiving = ReceiveAsync(bootstrap, wanted, connection, _receiving, cancelled.Token);
     }
 
     /// <summary>Ends the last download, if it still runs.</summary>
@@ -45,7 +45,8 @@ internal sealed partial class SnapshotReceiver(
 
     /// <summary>One at a time: they share a directory.</summary>
     private async Task<IncomingSnapshot?> ReceiveAsync(
-        PullAction.Bootstrap bootstrap, UpstreamConnection? connection, Task<IncomingSnapshot?> before, CancellationToken cancelled)
+        PullAction.Bootstrap bootstrap, Subscription wanted, UpstreamConnection? connection, Task<IncomingSnapshot?> before,
+        CancellationToken cancelled)
     {
         (await before.ConfigureAwait(false))?.Dispose();
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

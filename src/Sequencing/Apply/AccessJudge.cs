@@ -39,7 +39,7 @@ internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
             return true;
         }
 
-        var reads = who.For(AccessRight.Read, of);
+        var reads = who.For(AccessRight.Read, rollouts.Current.RightsOf(of));
         var mutations = new ByteReader(command.MutationBytes);
         for (var left = mutations.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
         {

@@ -33,7 +33,7 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
     /// <summary>Why the guards must not be changed so, or null.</summary>
     public string? ProblemOf(in CommandView command, KeyspaceState keyspace, ReadOnlySpan<byte> principal, LogTime now) =>
         batch.FeatureLevel >= EntryApplier.GuardsFeatureLevel && keyspace.Name == GuardPolicy.Keyspace
-            ? Policies.Current.ProblemOf(command.MutationBytes, access.Find(principal, now), batch.FeatureLevel)
+            ? Policies.Current.ProblemOf(command.MutationBytes, access.Find(principal, now), batch.FeatureLevel, rollouts.Current)
             : null;
 
     /// <summary>Null where a transaction may do what it asks for; else its outcome.</summary>
@@ -67,7 +67,8 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
         overridden |= found.Kind;
         var refusal = $"The guard '{GuardRule.WordOf(found.Kind)}' of keyspace '{keyspace.Name}' refuses this: {found.Text}";
         return !insists ? CommitOutcome.Guarded($"{refusal}. If it is meant, repeat it with --override-guard (HTTP: overrideGuard=true, .NET: OverrideGuard = true)")
-            : access.Find(principal, now)?.MayManage(keyspace.Name.Value) == false ? CommitOutcome.Guarded(RefusedOverride.Tell(refusal, Encoding.ASCII.GetString(principal), keyspace.Name))
+            : access.Find(principal, now)?.MayManage(rollouts.Current.RightsOf(keyspace.Name.Value)) == false
+            ? CommitOutcome.Guarded(RefusedOverride.Tell(refusal, Encoding.ASCII.GetString(principal), keyspace.Name))
             : null;
     }
 

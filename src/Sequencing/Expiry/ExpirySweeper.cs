@@ -39,6 +39,9 @@ public sealed partial class ExpirySweeper(
     // Up to where everything was deleted when the first key had to be left out, and when that was.
     private (Expiry From, long At)? _leftOut;
 
+    // Up to where everything was deleted when this sweep spared its first key. The next sweep begins there.
+    private Expiry? _spared;
+
     /// <summary>Keys that this process had looked at because their time was over.</summary>
     public long Swept { get; private set; }
 
@@ -65,6 +68,17 @@ public sealed partial class ExpirySweeper(
     /// <summary>One round; true where there is more to do at once. Throws <see cref="StorageException"/>.</summary>
     public async Task<bool> SweepOnceAsync(CancellationToken cancellation)
     {
+        var hasMore = await RunRoundAsync(cancellation).ConfigureAwait(false);
+        if (!hasMore && _spared is { } from)
+        {
+            (_from, _ahead, _spared) = (from, null, null);
+        }
+
+        return hasMore;
+    }
+
+    private async Task<bool> RunRoundAsync(CancellationToken cancellation)
+    {
         var ahead = _ahead;
         _ahead = null;
         if (!sequencer.Leadership.IsLeader)
@@ -74,7 +88,7 @@ public sealed partial class ExpirySweeper(
 
         if (_leftOut is { } left && time.GetElapsedTime(left.At) >= UnreadablePause)
         {
-            (_from, ahead, _leftOut) = (left.From, null, null);
+            (_from, ahead, _leftOut, _spared) = (left.From, null, null, null);
         }
 
         var found = ahead ?? Look(_from);
@@ -84,19 +98,21 @@ public sealed partial class ExpirySweeper(
             return false;
         }
 
-        var commands = found.Due.GroupBy(expiry => expiry.Keyspace).Select(ReadOnlyMemory<byte> (expiries) =>
+        var round = Decide(found.Due);
+        if (round.Spared > 0)
         {
-            var command = new ByteWriter();
-            CommandWriter.WriteExpire(command, new(clock.Now, random(), random()), expiries.Key, [.. expiries]);
-            return command.WrittenMemory;
-        }).ToList();
-        var commit = sequencer.CommitAsync(commands, cancellation).AsTask();
+            // Without a commit the log time stands still, and the next round would find the same keys.
+            (_spared, found) = (_spared ?? _from, found with { End = found.Due[^1] });
+        }
+
+        List<ReadOnlyMemory<byte>> commands = [.. round.Deletions, .. round.Renewals];
+        var commit = commands.Count > 0 ? sequencer.CommitAsync(commands, cancellation).AsTask() : Task.FromResult<CommitOutcome[]>([]);
         var late = found.Now.Value - found.Due[^1].At.Value;
         _roundKeys = (int)Math.Clamp(late / LatePerKey, MinRoundKeys, MaxRoundKeys);
 
         // The next round is looked for while this one is on its way. Only where it goes on behind this one: what is on its way is there still.
         ahead = found.IsFull && found.End == found.Due[^1] ? Look(found.End) : null;
-        var outcomes = await commit.ConfigureAwait(false);
+        var outcomes = (await commit.ConfigureAwait(false)).Take(round.Deletions.Count);
         if (outcomes.FirstOrDefault(outcome => !outcome.IsSuccess) is { Kind: not CommitKind.Unspecified } failed)
         {
             // Nothing is lost: they are found again.
@@ -104,9 +120,21 @@ public sealed partial class ExpirySweeper(
             return false;
         }
 
-        Swept += found.Due.Count;
+        Swept += found.Due.Count - round.Spared;
         (_from, _ahead) = (found.End, ahead);
         return found.IsFull;
+    }
+
+    private ExpiryRound Decide(List<Expiry> due)
+    {
+        using var view = store.AcquireView();
+        var round = new ExpiryRound(view, clock.Now, random, _unreadable);
+        foreach (var expiries in due.GroupBy(expiry => expiry.Keyspace))
+        {
+            round.Add(expiries.Key, [.. expiries]);
+        }
+
+        return round;
     }
 
     private Round Look(in Expiry after)
@@ -144,7 +172,7 @@ public sealed partial class ExpirySweeper(
                 _unreadable.Warn(e);
 
                 // Not from where this round begins: the one before it may be on its way, and fail.
-                _leftOut ??= (_from, time.GetTimestamp());
+                _leftOut ??= (_spared ?? _from, time.GetTimestamp());
                 due.RemoveAt(i--);
             }
         }

@@ -3,7 +3,10 @@ using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
-/// <summary>The mutations that make one keyspace of a View equal to another, in key order. Times to live are not copied.</summary>
+/// <summary>
+/// The mutations that make one keyspace of a View equal to another, in key order. A key gets the time that it has left to live.
+/// Neither its renewal nor its expiry is a difference: see <see cref="CopyLifetimes"/>.
+/// </summary>
 internal sealed class KeyspaceDifference(View view, KeyspaceId source, KeyspaceId target)
 {
     /// <summary>Of the mutations of one transaction. The rest is for its header and its condition.</summary>
@@ -12,10 +15,21 @@ internal sealed class KeyspaceDifference(View view, KeyspaceId source, KeyspaceI
     /// <summary>More than the format adds to a mutation.</summary>
     private const int OverheadBytes = 16;
 
+    /// <summary>Null if times to live are not copied.</summary>
+    private readonly CopyLifetimes? _lifetimes = CopyLifetimes.Of(view, source);
+
     /// <summary>The first key that has not been returned.</summary>
     private byte[] _from = [];
 
     public bool IsAtEnd { get; private set; }
+
+    /// <summary>From which the times to live of the mutations count; null for the time of the View.</summary>
+    public ILogClock? Clock { get; init; }
+
+    /// <summary>True if a renewal is a difference too, because the writers' keyspace will not be there to tell of it.</summary>
+    public bool WithRenewals { get; init; }
+
+    private LogTime Now => Clock?.Now ?? view.Progress.LogTime;
 
     /// <summary>The next mutations: at least one if there is any, and as many as fit a transaction and these limits.</summary>
     public List<Mutation> Read(int maxCount = Limits.MaxMutations, int maxBytes = MaxBytes)
@@ -27,7 +41,9 @@ internal sealed class KeyspaceDifference(View view, KeyspaceId source, KeyspaceI
         while (hasWanted || hasPresent)
         {
             var order = !hasPresent ? -1 : !hasWanted ? 1 : wanted.Key.SequenceCompareTo(present.Key);
-            if (order != 0 || !AreEqual(wanted.Row, present.Row))
+            if (order < 0 ? !IsEnding(wanted.Key, wanted.Row)
+                : order > 0 ? !IsEnding(present.Key, present.Row)
+                : !AreEqual(wanted.Row, present.Row) || !EndAlike(wanted.Key, wanted.Row, present.Row))
             {
                 var mutation = order > 0 ? Mutation.Delete(Key.From(present.Key)) : PutOf(Key.From(wanted.Key), wanted.Row);
                 (bytes, largeBytes) = (bytes + SizeOf(mutation), largeBytes + mutation.LargeBytes);
@@ -87,9 +103,45 @@ internal sealed class KeyspaceDifference(View view, KeyspaceId source, KeyspaceI
     /// <summary>Moves past the rows of large values; false at the end.</summary>
     private static bool Visible(in RowCursor cursor, bool isAtRow) => isAtRow && (!ValueKeys.Include(cursor.Key) || cursor.LeaveParts());
 
-    private static Mutation PutOf(Key key, in DataRow row) => row.IsReference
-        ? Mutation.PutReference(key, ValueReference.Read(row.Value), row.Metadata.ToArray())
-        : Mutation.Put(key, row.Value.ToArray(), row.Metadata.ToArray());
+    /// <summary>A deletion if the time of the row is over.</summary>
+    private Mutation PutOf(Key key, in DataRow row)
+    {
+        var (end, now) = (_lifetimes?.EndOf(key.Span, row) ?? LogTime.None, Now);
+        return end != LogTime.None && end <= now ? Mutation.Delete(key) : CopyLifetimes.PutOf(key, row, end, now);
+    }
+
+    /// <summary>True for a row that only one side has because the copies do not lose an expired key at the same moment.</summary>
+    private bool IsEnding(ReadOnlySpan<byte> key, in DataRow row)
+    {
+        if (_lifetimes is null || row.ExpiresAt == LogTime.None)
+        {
+            return false;
+        }
+
+        // While staging begins, the writers' keyspace lacks keys that have not expired.
+        var now = Now;
+        var isOver = _lifetimes.WrittenEndOf(key) is { } written
+            ? written != LogTime.None && written <= now
+            : _lifetimes.Staged.State.Phase != RolloutPhase.Preparing;
+        return _lifetimes.EndOf(key, row).Value <= now.Value + (isOver ? CopyLifetimes.DriftMilliseconds : 0);
+    }
+
+    private bool EndAlike(ReadOnlySpan<byte> key, in DataRow wanted, in DataRow present)
+    {
+        if (_lifetimes is null || wanted.ExpiresAt == present.ExpiresAt)
+        {
+            return true;
+        }
+
+        if (wanted.ExpiresAt == LogTime.None)
+        {
+            // Below feature level 6 a write passed the rings without its time to live. A discard must not make it permanent.
+            return target == _lifetimes.Next && present.Revision.Value <= _lifetimes.Staged.State.Finished;
+        }
+
+        return present.ExpiresAt != LogTime.None && !(WithRenewals && wanted.ExpiresAt > present.ExpiresAt)
+            && Math.Abs(_lifetimes.EndOf(key, wanted).Value - _lifetimes.EndOf(key, present).Value) <= CopyLifetimes.DriftMilliseconds;
+    }
 
     private static bool AreEqual(in DataRow one, in DataRow other) =>
         one.IsReference == other.IsReference && one.Metadata.SequenceEqual(other.Metadata) && (one.IsReference

@@ -153,6 +153,11 @@ internal sealed partial class RolloutDriver(
             return false;
         }
 
+        if (facts.Order?.Kind == OrderKind.Set && state.Order == facts.OrderRevision && state.Refusal is null)
+        {
+            state = state with { CopiesInherit = store.Progress.FeatureLevel >= RolloutNames.CopiesFeatureLevel };
+        }
+
         List<Mutation> mutations = [Mutation.Put(stateKey, state.ToBytes())];
         mutations.AddRange(facts.OrderRevision != 0 && state.Order == facts.OrderRevision ? [Mutation.Delete(orderKey)] : []);
         Condition[] unchanged = [Condition.RevisionIs(stateKey, read), Condition.RevisionIs(orderKey, new(facts.OrderRevision))];

@@ -42,8 +42,11 @@ internal sealed record FailedReader(TimeSpan Age, bool IsSilent, string Text);
 /// <summary>One piece of the work of a phase. Each can be repeated.</summary>
 internal abstract record RolloutWork
 {
-    /// <summary>A problem if a key expires: it would leave the copies at different times.</summary>
+    /// <summary>A problem if a key expires, below <see cref="RolloutNames.CopiesFeatureLevel"/>.</summary>
     public sealed record RequireNoExpiry(string Keyspace) : RolloutWork;
+
+    /// <summary>After <see cref="RequireEqual"/>: gives the stable copy the times to live that writers have extended.</summary>
+    public sealed record KeepRenewals(string From, string To) : RolloutWork;
 
     /// <summary>A problem if they differ.</summary>
     public sealed record RequireEqual(string Keyspace, string Other) : RolloutWork;

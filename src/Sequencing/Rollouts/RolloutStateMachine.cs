@@ -135,7 +135,8 @@ internal sealed class RolloutStateMachine(string name)
             RolloutPhase.Finishing => [new RolloutWork.Copy(rings[^1], name)],
             RolloutPhase.Aborting => [.. Reset(rings)],
             RolloutPhase.Discarding => [.. Reset([.. rings, next])],
-            RolloutPhase.Closing => [new RolloutWork.RequireEqual(next, name), new RolloutWork.RequireNoExpiry(next)],
+            RolloutPhase.Closing =>
+                [new RolloutWork.RequireEqual(next, name), new RolloutWork.RequireNoExpiry(next), new RolloutWork.KeepRenewals(next, name)],
             RolloutPhase.Removing => [.. Remove([.. rings, next])],
             _ => [],
         };

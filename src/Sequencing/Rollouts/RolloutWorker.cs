@@ -16,9 +16,14 @@ internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condi
         using var view = store.AcquireView();
         switch (work)
         {
+            case RolloutWork.RequireNoExpiry when view.Progress.FeatureLevel >= RolloutNames.CopiesFeatureLevel:
+                break;
+            case RolloutWork.KeepRenewals keep:
+                await CopyAsync(view, keep.From, keep.To, withRenewals: true).ConfigureAwait(false);
+                break;
             case RolloutWork.RequireNoExpiry check when FindExpiring(view, IdOf(view, check.Keyspace)) is { } key:
-                return new($"Key '{key}' of '{check.Keyspace}' has a time to live, which its copies cannot have. "
-                    + "Put it again without one.");
+                return new($"Key '{key}' of '{check.Keyspace}' has a time to live, which its copies cannot have yet. "
+                    + "Run 'qs hub upgrade', or put it again without one.");
             case RolloutWork.RequireEqual check when Between(view, check.Keyspace, check.Other).Read(maxCount: 1).Count > 0:
                 return new($"'{check.Keyspace}' has changes that are not rolled out. "
                     + $"Let them pass all rings (see 'qs rollout status {check.Other}'), or run 'qs rollout discard {check.Other}'.");
@@ -64,9 +69,9 @@ internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condi
         return new() { Source = (view.Position.Revision.Value, sequence.Value), IsUnchanged = isUnchanged };
     }
 
-    private async Task CopyAsync(View view, string from, string to)
+    private async Task CopyAsync(View view, string from, string to, bool withRenewals = false)
     {
-        var (difference, target) = (Between(view, from, to), IdOf(view, to));
+        var (difference, target) = (Between(view, from, to, withRenewals), IdOf(view, to));
         var mutations = difference.Read();
         if (difference.IsAtEnd)
         {
@@ -74,7 +79,7 @@ internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condi
             return;
         }
 
-        for (difference = Between(view, from, to); !difference.IsAtEnd;)
+        for (difference = Between(view, from, to, withRenewals); !difference.IsAtEnd;)
         {
             await CommitAsync(difference, target, difference.Read(PartMutations, PartBytes)).ConfigureAwait(false);
         }
@@ -143,7 +148,8 @@ internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condi
         return row.Found ? row.Row.Revision.Value : 0;
     }
 
-    private static KeyspaceDifference Between(View view, string from, string to) => new(view, IdOf(view, from), IdOf(view, to));
+    private KeyspaceDifference Between(View view, string from, string to, bool withRenewals = false) =>
+        new(view, IdOf(view, from), IdOf(view, to)) { Clock = writer.Clock, WithRenewals = withRenewals };
 
     private static KeyspaceId IdOf(View view, string name) => Find(view, name).Id;
 

@@ -14,6 +14,8 @@ internal sealed class RolloutStalledException(string why, bool isExpected = fals
 /// <param name="random">Part of the operation ids.</param>
 internal sealed class RolloutWriter(ISequencer sequencer, ILogClock clock, Func<ulong> random)
 {
+    public ILogClock Clock => clock;
+
     /// <param name="conditions">On rows of <see cref="RolloutNames.Keyspace"/>, whatever keyspace is changed.</param>
     public Task<Revision> CommitAsync(KeyspaceId keyspace, Condition[] conditions, List<Mutation> mutations, CancellationToken cancellation) =>
         SendAsync(

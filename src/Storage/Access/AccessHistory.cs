@@ -24,7 +24,7 @@ internal sealed class AccessHistory(AccessPolicies policies)
     /// The revision since which a principal may read a key, or all with a prefix, without a break; the next one where he may not. Looks no further back than
     /// it has to for <paramref name="from"/>.
     /// </summary>
-    public Revision ReadableSince(View view, string principal, string keyspace, ReadOnlySpan<byte> prefix, Revision from)
+    public Revision ReadableSince(View view, string principal, RightsTarget keyspace, ReadOnlySpan<byte> prefix, Revision from)
     {
         var since = view.Position.Revision.Next;
         var periods = PeriodsOf(view);

@@ -21,7 +21,7 @@ internal sealed class AccessPolicies(AccessCopyFile upstream)
     public RolloutPolicies Rollouts { get; init; } = new();
 
     /// <inheritdoc cref="RolloutPolicy.RightsOf"/>
-    public string RightsOf(View view, string keyspace) => Rollouts.Of(view).RightsOf(keyspace);
+    public RightsTarget RightsOf(View view, string keyspace) => Rollouts.Of(view).RightsOf(keyspace);
 
     /// <summary>The newer rows that this node has from its upstream, if any.</summary>
     public AccessCopyFile Upstream => upstream;

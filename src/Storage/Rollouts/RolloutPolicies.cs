@@ -6,9 +6,15 @@ namespace Quicksilver.Storage;
 /// <summary>The staged keyspaces of a store's Views. The rows are read only when they have changed. Safe for concurrent use.</summary>
 internal sealed class RolloutPolicies
 {
+    /// <summary>Stores can share it, because the chain of the rows names their content.</summary>
+    private static readonly RolloutPolicies s_shared = new();
+
     private volatile Known? _known;
 
     private sealed record Known(KeyspaceId Id, ChainHash Chain, RolloutPolicy Policy);
+
+    /// <summary>As <see cref="Of"/>, for a caller that has only the View.</summary>
+    public static RolloutPolicy In(View view) => s_shared.Of(view);
 
     /// <summary>Empty if the store does not hold the rows.</summary>
     public RolloutPolicy Of(View view) => view.Rollouts ??= Read(view);

@@ -129,7 +129,8 @@ public sealed class ScrubPass(NodeStore store)
             throw Damaged($"A row of keyspace {keyspace} is a stub, but this node keeps every value");
         }
 
-        if (row.IsStub && !store.Shards.Of(view).In(keyspace, state?.Name ?? default).WantsStub(key[StorageKeys.KeyspaceBytes..], row.ValueLength, isReference: false))
+        if (row.IsStub && !store.Shards.Of(view).In(keyspace, state?.Name ?? default, store.Rollouts.Of(view))
+            .WantsStub(key[StorageKeys.KeyspaceBytes..], row.ValueLength, isReference: false))
         {
             store.Shards.ReportStrayStub();
         }

@@ -1,5 +1,6 @@
 using System.Text;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Storage;
 
@@ -54,8 +55,21 @@ internal sealed class ShardMap
     }
 
     /// <summary>The slots whose values the node keeps in a keyspace.</summary>
-    public KeptSlots In(KeyspaceId keyspace, KeyspaceName name) =>
-        keyspace == KeyspaceId.Catalog || !Table.Current.Includes(name) || Table.Next?.Includes(name) == false ? default : new(keyspace, _current, _next);
+    /// <param name="rollouts">The copies of a staged keyspace are sharded if it is.</param>
+    public KeptSlots In(KeyspaceId keyspace, KeyspaceName name, RolloutPolicy rollouts) =>
+        keyspace != KeyspaceId.Catalog && Divides(name, rollouts) ? new(keyspace, _current, _next) : default;
+
+    /// <summary>The copies that are sharded only because their staged keyspace is, in order.</summary>
+    public IEnumerable<string> InheritingIn(RolloutPolicy rollouts) => rollouts.Staged.SelectMany(staged => staged.AllNames)
+        .Where(copy => KeyspaceName.TryParse(copy, out var name) && Divides(name, rollouts) && !Divides(name, RolloutPolicy.Empty))
+        .Order(StringComparer.Ordinal);
+
+    private bool Divides(KeyspaceName name, RolloutPolicy rollouts)
+    {
+        var origin = KeyspaceName.TryParse(rollouts.OriginOf(name.Value), out var staged) ? staged : name;
+        bool IsIn(ShardLayout layout) => layout.Includes(name) || layout.Includes(origin);
+        return IsIn(Table.Current) && (Table.Next is null || IsIn(Table.Next));
+    }
 
     /// <summary>True if the node keeps the values of a slot in the sharded keyspaces too.</summary>
     public bool Keeps(int slot) => KeepsAll || _current[slot] || _next[slot];

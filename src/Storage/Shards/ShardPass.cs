@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Quicksilver.Model;
 using Quicksilver.Storage.Native;
 
@@ -16,9 +17,13 @@ internal readonly record struct ShardGoal(HistoryId History, Revision Table, lon
     /// <summary>The store has not reached the table. Not stored: such a pass does not settle.</summary>
     public bool IsEarly { get; init; }
 
+    /// <summary>The names of <see cref="ShardMap.InheritingIn"/>: they can change while the table stays.</summary>
+    public string Inheriting { get; init; } = "";
+
     public static ShardGoal Of(View view, ShardMap map) => new(view.Position.History, map.Revision, view.Progress.FullCopies, view.Progress.Subscription)
     {
         IsEarly = map.IsEarly,
+        Inheriting = map.KeepsAll ? "" : string.Join(' ', map.InheritingIn(RolloutPolicies.In(view))),
         LastChange = map.Revision == Revision.None && view.Progress.HasStubs
             && ((view.FindKeyspace(ShardTable.Keyspace) is { } tables ? view.FindKeyspace(tables.Id) : null) ?? view.FindKeyspace(KeyspaceId.Catalog)) is { } state
             ? (state.Id, state.Sequence)
@@ -32,6 +37,7 @@ internal readonly record struct ShardGoal(HistoryId History, Revision Table, lon
         bytes.WritePosition(Table.Value);
         bytes.WriteVarint(FullCopies);
         Subscription.Write(bytes);
+        bytes.WriteRaw(Encoding.ASCII.GetBytes(Inheriting));
         return bytes.ToArray();
     }
 }
@@ -95,7 +101,8 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
         _next = end;
 
         // Without a state the keyspace is being added or removed, which changes the goal.
-        if (view.FindKeyspace(found.Keyspace) is not { } state || (map.In(state.Id, state.Name) is var kept && kept.IsAll && !view.Progress.HasStubs))
+        if (view.FindKeyspace(found.Keyspace) is not { } state
+            || (map.In(state.Id, state.Name, store.Rollouts.Of(view)) is var kept && kept.IsAll && !view.Progress.HasStubs))
         {
             return found;
         }

@@ -1,4 +1,5 @@
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Storage;
@@ -10,6 +11,7 @@ namespace Quicksilver.Storage;
 internal sealed class StubWriter(NodeStore store)
 {
     private ShardMap? _map;
+    private RolloutPolicy _rollouts = RolloutPolicy.Empty;
     private KeyspaceId _keyspace;
     private KeptSlots _kept;
 
@@ -19,6 +21,7 @@ internal sealed class StubWriter(NodeStore store)
     {
         var map = store.Shards.Of(view);
         (_map, _keyspace, _kept, HasWritten) = (map.KeepsAll ? null : map, KeyspaceId.Catalog, default, false);
+        _rollouts = map.KeepsAll ? RolloutPolicy.Empty : store.Rollouts.Of(view);
     }
 
     /// <summary>The mutations that follow are of this keyspace.</summary>
@@ -26,7 +29,7 @@ internal sealed class StubWriter(NodeStore store)
     {
         if (_map is not null && keyspace.Id != _keyspace)
         {
-            (_keyspace, _kept) = (keyspace.Id, _map.In(keyspace.Id, keyspace.Name));
+            (_keyspace, _kept) = (keyspace.Id, _map.In(keyspace.Id, keyspace.Name, _rollouts));
         }
     }
 

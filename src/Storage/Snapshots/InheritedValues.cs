@@ -24,7 +24,7 @@ internal sealed class InheritedValues(NodeStore store, View old, View next)
         var values = new InheritedValues(store, old, next);
         foreach (var state in StoreChecks.States(next).Where(state => state.Id != KeyspaceId.Catalog))
         {
-            if (map.In(state.Id, state.Name) is var kept && (kept.IsAll || ownsAny))
+            if (map.In(state.Id, state.Name, store.Rollouts.Of(next)) is var kept && (kept.IsAll || ownsAny))
             {
                 values.CopyKeyspace(state, kept);
             }

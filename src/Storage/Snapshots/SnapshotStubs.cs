@@ -32,8 +32,8 @@ internal sealed class SnapshotStubs
     /// <param name="sampleBytes">About the most that is read.</param>
     public static SnapshotStubs? For(View view, SnapshotSelection selection, ShardMap receiver, int sampleBytes)
     {
-        var share = ShareOf(receiver);
-        var sharded = selection.Keyspaces.Select(keyspace => (keyspace.Id, Kept: receiver.In(keyspace.Id, keyspace.Name)))
+        var (share, rollouts) = (ShareOf(receiver), RolloutPolicies.In(view));
+        var sharded = selection.Keyspaces.Select(keyspace => (keyspace.Id, Kept: receiver.In(keyspace.Id, keyspace.Name, rollouts)))
             .Where(keyspace => share < 1 && !keyspace.Kept.IsAll).ToDictionary(keyspace => keyspace.Id, keyspace => keyspace.Kept);
         if (sharded.Count == 0 && !view.Progress.HasStubs)
         {
@@ -54,8 +54,9 @@ internal sealed class SnapshotStubs
     public static bool AreIn(View view, SnapshotSelection selection, ShardMap own, int sampleBytes)
     {
         var (each, keepsAll) = (sampleBytes / Math.Max(1, selection.Keyspaces.Count), ShareOf(own) >= 1);
+        var rollouts = RolloutPolicies.In(view);
         return selection.Keyspaces.Any(keyspace => Take(view, keyspace.Id, default, each) is var sample
-            && (sample.HasStub || (!sample.IsWhole && !keepsAll && !own.In(keyspace.Id, keyspace.Name).IsAll)));
+            && (sample.HasStub || (!sample.IsWhole && !keepsAll && !own.In(keyspace.Id, keyspace.Name, rollouts).IsAll)));
     }
 
     private static double ShareOf(ShardMap map) => Enumerable.Range(0, Limits.SlotCount).Count(map.Keeps) / (double)Limits.SlotCount;

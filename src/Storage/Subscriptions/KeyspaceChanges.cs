@@ -57,6 +57,26 @@ public static class KeyspaceChanges
     }
 
     /// <summary>
+    /// After <see cref="Subscribe"/>: holds the wanted keyspaces without a snapshot, and so keeps the log, if no added one exists.
+    /// False if one does, or if the log may lack the records of a ring that was deleted.
+    /// </summary>
+    internal static bool TryWiden(this NodeStore store, Subscription wanted)
+    {
+        lock (store.Writing)
+        {
+            store.ThrowIfFailed();
+            using var view = store.AcquireView();
+            if (view.FindKeyspace(RolloutNames.Keyspace) is not null || StoreChecks.Missing(view, wanted).Count > 0)
+            {
+                return false;
+            }
+
+            store.WriteAndPublish(new(), store.Progress with { Subscription = wanted });
+            return true;
+        }
+    }
+
+    /// <summary>
     /// Takes in keyspaces that the store does not hold: a snapshot of them, whole, taken at exactly this store's position. They become
     /// readable in one step, with the next View. The log begins anew here: it has nothing of them before. For the thread that applies,
     /// between two batches; whoever stages batches makes a new <see cref="ApplyBatch"/>. Throws <see cref="ArgumentException"/> where the

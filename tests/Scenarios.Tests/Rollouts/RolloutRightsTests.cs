@@ -6,7 +6,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Scenarios.Tests;
 
 /// <summary>
-/// Goal: a right to a staged keyspace covers its rings and nothing else, and only a right by name steers rollouts. Method: principals use
+/// Goal: a right to a staged keyspace covers its copies and its state, and only a right by name steers rollouts. Method: principals use
 /// HTTP and <c>qs</c> at a secured cluster while a change is in the first ring.
 /// </summary>
 [Collection(Audited.Name)]
@@ -15,7 +15,7 @@ public sealed class RolloutRightsTests(AuditedCluster secured)
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Rights_to_a_staged_keyspace_open_its_rings_but_not_the_writers_keyspace_or_the_orders()
+    public async Task Rights_to_a_staged_keyspace_open_its_copies_and_its_state_but_not_the_orders()
     {
         await AdminAsync("keyspace create lanes");
         await AdminAsync("put lanes k old");
@@ -25,20 +25,19 @@ public sealed class RolloutRightsTests(AuditedCluster secured)
         await AddAsync("lanes-operator", $"--read {RolloutNames.Keyspace} --write {RolloutNames.Keyspace}");
         using var reader = secured.Http("eu", (await AdminAsync("access secret add lanes-reader")).Output.Trim());
         var set = await AdminAsync("rollout set lanes --ring eu --ring us --bake 1h --quiet 0");
-        Assert.Contains("lanes-writer may write 'lanes', but not 'lanes.next'", set.Errors, StringComparison.Ordinal);
-        Assert.DoesNotContain("lanes-any", set.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("lanes-", set.Errors, StringComparison.Ordinal);
 
         await AdminAsync("put lanes.next k new");
         await Eventually.TrueAsync(async () => await ReadAsync(reader, "lanes") == (HttpStatusCode.OK, "new"), "the change", Stop);
         Assert.Equal((HttpStatusCode.OK, "old"), await ReadAsync(reader, "lanes.ring2"));
         Assert.Equal((HttpStatusCode.OK, "old"), await ReadAsync(reader, "lanes.stable"));
-        Assert.Equal(HttpStatusCode.NotFound, (await ReadAsync(reader, "lanes.next")).Status);
-        Assert.Equal(HttpStatusCode.NotFound, (await ReadAsync(reader, RolloutNames.Keyspace.Value, "lanes/state")).Status);
+        Assert.Equal(HttpStatusCode.OK, (await ReadAsync(reader, "lanes.next")).Status);
+        Assert.Equal(HttpStatusCode.OK, (await ReadAsync(reader, RolloutNames.Keyspace.Value, "lanes/state")).Status);
 
         // In a region the name means a ring, and at the hub the stable copy.
         await RefusedAsync("lanes-writer", "eu", "put lanes k mine", ExitCodes.Guarded, "write to 'lanes.next'");
         await RefusedAsync("lanes-writer", "hub", "put lanes k mine", ExitCodes.Guarded, "write to 'lanes.next'");
-        await RefusedAsync("lanes-writer", "hub", "put lanes.next k mine", ExitCodes.NotFound, "lanes.next");
+        await RefusedAsync("lanes-reader", "hub", "put lanes.next k mine", ExitCodes.Error, "lanes.next");
         await RefusedAsync("lanes-any", "hub", "put lanes.ring2 k mine", ExitCodes.Guarded, "write to 'lanes.next'");
         await RefusedAsync("lanes-any", "hub", "rollout abort lanes", ExitCodes.Error, "the right must name it");
         await RefusedAsync("lanes-operator", "hub", $"delete {RolloutNames.Keyspace} lanes/state", ExitCodes.Error, "Only the hub");

@@ -41,10 +41,10 @@ internal static class Staging
         () => new RolloutClient(admin).ReadAsync(Keyspace, ReadOptions.Linearizable, Stop), $"a rollout that is {phase}", Stop,
         state => state.Phase == phase);
 
-    /// <summary>The partial replica lacks its ring, and so does an embedded replica below it. Any other one has its own ring.</summary>
+    /// <summary>An embedded replica has its own ring. Like the partial replica, it names only the staged keyspace.</summary>
     public static string VersionFor(Cell cell)
     {
-        var hasFirstRing = cell.Caller == Caller.Embedded ? cell.Node != Node.Partial : cell.IsSharded;
+        var hasFirstRing = cell.Caller == Caller.Embedded || cell.Node == Node.Partial || cell.IsSharded;
         return hasFirstRing && cell.State != State.Restored ? Changed : Rows.Before;
     }
 }

@@ -43,7 +43,7 @@ internal sealed class TableCluster : IAsyncDisposable
             {
                 // Owner and edge both pull from the hub, so that each enters a state by itself.
                 Upstreams = [settings.Upstreams[0]], Relays = node is Node.Owner or Node.Edge ? 2 : 1,
-                Keyspaces = node == Node.Partial ? ShardedCluster.Patterns("held*", Staging.Keyspace, "quicksilver.*") : Subscription.All,
+                Keyspaces = node == Node.Partial ? ShardedCluster.Patterns("held*", Staging.Keyspace) : Subscription.All,
             });
         }
 

@@ -62,6 +62,8 @@ internal sealed class SimulatedDisk(World world, SimulatedNode node) : IPulledSt
         return end;
     }
 
+    public bool TryWiden(Subscription wanted) => false;
+
     public bool Subscribe(Subscription wanted)
     {
         var before = Progress.Subscription;

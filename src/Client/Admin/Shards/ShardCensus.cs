@@ -56,7 +56,8 @@ internal sealed record ShardCensus(ShardStatus Newest, int[] Copies, bool IsSett
         return shards.ShardCount == newest.ShardCount ? shards.Complete.Select(shard => (int)shard).Where(shard => shard < newest.ShardCount) : [];
     }
 
-    public static Subscription KeyspacesOf(NodeStatus node) => Subscription.TryCreate(node.Keyspaces, out var held, out _) ? held : Subscription.None;
+    public static Subscription KeyspacesOf(NodeStatus node) =>
+        Subscription.TryCreate(node.AllKeyspaces ?? node.Keyspaces, out var held, out _) ? held : Subscription.None;
 
     /// <summary>False for a node of an older build, and for one that does not replicate the tables.</summary>
     public static bool GetsTable(NodeStatus node) => node.Shards is not null && KeyspacesOf(node).Includes(ShardTable.Keyspace);

@@ -43,12 +43,6 @@ internal sealed class EmbeddedCaller : SdkCaller
             Keyspaces = { Rows.Data, Staging.Keyspace }, Certificate = identity.CertificateFile, Deadline = TableCluster.Deadline,
             StartTimeout = TimeSpan.Zero,
         };
-        if (node != Node.Partial)
-        {
-            options.Keyspaces.Add($"{Staging.Keyspace}.*");
-            options.Keyspaces.Add(RolloutNames.Keyspace.Value);
-        }
-
         return new(options, TimeProvider.System, NullLoggerFactory.Instance);
     }
 
