@@ -1,3 +1,4 @@
+using System.Globalization;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -67,6 +68,7 @@ public sealed partial class ShelfGrain(IKeyspace prices, TimeProvider time, ILog
             {
                 case WatchEvent.Loading loading:
                     loading.Changes.ApplyTo(known);
+                    RejectInvalid(loading.Changes);
                     break;
                 case WatchEvent.Loaded:
                     _current = known;
@@ -74,7 +76,22 @@ public sealed partial class ShelfGrain(IKeyspace prices, TimeProvider time, ILog
                     break;
                 case WatchEvent.Changed changed:
                     changed.Changes.ApplyTo(known);
+                    RejectInvalid(changed.Changes);
                     break;
+            }
+        }
+        // end snippet
+    }
+
+    /// <summary>In a staged keyspace, a rejected value stops its rollout.</summary>
+    private void RejectInvalid(IReadOnlyList<Change> changes)
+    {
+        // snippet: orleans-reject
+        foreach (var (key, entry) in changes.OfType<Change.Put>())
+        {
+            if (!decimal.TryParse(entry.Text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out _))
+            {
+                prices.Reject(key, entry, "The price is not a number.");
             }
         }
         // end snippet

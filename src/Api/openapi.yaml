@@ -312,6 +312,15 @@ paths:
                 healthy: { type: boolean, default: false }
                 problem: { type: string, description: Why it is not healthy; truncated to 300 characters }
                 shutdown: { type: boolean, default: false, description: True in the last report of a clean shutdown }
+                application: { type: string, description: "The same for all instances that are compared; default: derived from the name" }
+                prefixes: { type: array, maxItems: 16, items: { type: string }, description: "Of the keys that it reads; default: all" }
+                causes:
+                  type: array
+                  maxItems: 32
+                  items: { type: string }
+                  description: A fixed name for each thing that is wrong, such as a key. Leave it out if one problem can hide another
+                starting: { type: boolean, default: false, description: True from the first load until the application has started }
+                crashed: { type: boolean, default: false, description: True in the last report of a reader that ends because of a failure }
               additionalProperties: false
       responses:
         "200":
@@ -601,6 +610,7 @@ components:
         cursor: { type: string, description: Pass it to continue after this event }
         revision: { type: integer, format: int64 }
         loaded: { type: boolean, description: "With `initial`, once: the map is exactly `revision`" }
+        moved: { type: boolean, description: "The staged keyspace now stands for another ring; `changes` lead to its content" }
         committedAt: { type: string, format: date-time, description: "With `authors`: when the hub committed the change" }
         principal: { type: string, description: "With `authors`: who made the change. Missing for a certificate of the cluster" }
         overriddenGuards: { type: string, description: "With `authors`: the guards that the writer has overridden, with a space between them" }

@@ -93,6 +93,7 @@ internal sealed class Invocation : IAsyncDisposable
     private QuicksilverClientOptions ClientOptions()
     {
         var options = new QuicksilverClientOptions { Deadline = Deadline, Certificate = Certificate, Credentials = Credentials };
+        options.ReportState = false;
         Token?.ApplyTo(options);
         return options;
     }

@@ -44,6 +44,15 @@ public interface IKeyspace
     ValueTask<IReadOnlyList<Entry?>> GetManyAsync(IReadOnlyList<Key> keys, ReadOptions? options = null, CancellationToken cancellation = default);
 
     /// <summary>
+    /// Says that the application cannot use a value. If the keyspace is staged, the application is reported as unhealthy until the key has
+    /// another value, which stops the rollout. It does not wait, and reads still return the value.
+    /// </summary>
+    /// <param name="entry">As it was read; null if the key must not be missing.</param>
+    /// <param name="reason">Operators see it, so leave out the value.</param>
+    void Reject(Key key, Entry? entry, string reason) =>
+        throw new NotSupportedException("This keyspace was written for an earlier version.");
+
+    /// <summary>
     /// Sets a key. The bytes of the value must not change until the call returns. One over 1 MiB (<see cref="Limits.MaxValueBytes"/>) is sent in parts; the key is
     /// set when all have arrived.
     /// </summary>
@@ -90,6 +99,7 @@ public interface IKeyspace
     /// changes as read. Throws <see cref="QuicksilverException"/> if a retry cannot help: the keyspace does not exist, the cursor is invalid or of
     /// another cluster, or the node does not hold the keyspace or has a damaged log. Throws <see cref="ArgumentException"/> for invalid options.
     /// With <see cref="WatchOptions.WithInitialState"/>, it returns the existing keys first.
+    /// If the name of a staged keyspace comes to stand for another ring, one event has the changes that lead to its content.
     /// </summary>
     IAsyncEnumerable<WatchEvent> WatchAsync(WatchOptions? options = null, CancellationToken cancellation = default);
 

@@ -39,6 +39,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
         : this(link, options, time, NewWriteLink(link, session, options, links, time, loggers), session)
     {
         _transport = links.Transport;
+        Reports = options.ReportState ? new(this, options, loggers.CreateLogger<QuicksilverClient>()) : null;
         session.Writer = () => _transport is null ? null : Author.Of(_transport.Current.Name);
     }
 
@@ -96,6 +97,9 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
 
     internal Session SessionState { get; }
 
+    /// <summary>Null unless this is the client of an application. To be set before the first read.</summary>
+    internal ClientReports? Reports { get; set; }
+
     /// <inheritdoc/>
     public IKeyspace Keyspace(string name) =>
         _keyspaces.GetOrAdd(KeyspaceName.Parse(name), static (name, client) => new(name, client), this);
@@ -133,6 +137,11 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
         if (!Requests.Close())
         {
             return;
+        }
+
+        if (Reports is not null)
+        {
+            await Reports.StopAsync().ConfigureAwait(false);
         }
 
         if (_writes is not null)

@@ -101,6 +101,23 @@ public sealed class QuicksilverClientOptions
     /// </summary>
     public bool UseFrames { get; set; } = true;
 
+    /// <summary>
+    /// Reports the application's health for the staged keyspaces that it reads, so that their rollouts wait for it. Default true. Set it
+    /// to false in a tool that reads values without using them.
+    /// </summary>
+    public bool ReportState { get; set; } = true;
+
+    /// <summary>
+    /// The name of this instance in its reports. A rollout compares the instances whose names are equal before the <c>@</c>. Null, the
+    /// default: <c>APPLICATION@MACHINE</c>.
+    /// </summary>
+    public string? InstanceName { get; set; }
+
+    internal TimeSpan ReportPeriod { get; set; } = StateReporter.DefaultPeriod;
+
+    /// <summary>Null outside of a container.</summary>
+    internal ReportingHost? Host { get; set; }
+
     /// <summary>A session starts only once its frames are open, so that a test knows how its calls travel.</summary>
     internal bool RequiresFrames { get; init; }
 

@@ -85,7 +85,7 @@ internal sealed class Session(TimeProvider time)
 
             return new(options.Consistency, _cluster, least, options.AllowStaleWhenCutOff)
             {
-                OnBehalf = OnBehalf, Credential = Credential, IsContinuation = options.IsContinuation,
+                OnBehalf = OnBehalf, Credential = Credential, IsContinuation = options.IsContinuation, KnowsRings = true,
             };
         }
     }

@@ -67,6 +67,9 @@ public sealed record WatchOptions
 /// </param>
 public abstract record WatchEvent(WatchCursor Cursor)
 {
+    /// <summary>True for the first event in another copy of a staged keyspace.</summary>
+    internal bool IsMove { get; init; }
+
     /// <summary>
     /// A part of the initial state: rows as puts, and then the changes that were made while the rows were read. Apply all in order to an empty map, and do
     /// not use it before <see cref="Loaded"/>.

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
@@ -42,10 +43,13 @@ public class QuicksilverSourceOptions
     /// </summary>
     public bool ReportState { get; set; } = true;
 
-    /// <summary>The name of this instance in its reports. Null, the default: <c>APPLICATION@MACHINE</c>.</summary>
+    /// <summary>
+    /// The name of this instance in its reports. A rollout compares the instances whose names are equal before the <c>@</c>. Null, the
+    /// default: <c>APPLICATION@MACHINE</c>.
+    /// </summary>
     public string? InstanceName { get; set; }
 
-    internal TimeSpan ReportPeriod { get; set; } = TimeSpan.FromSeconds(10);
+    internal TimeSpan ReportPeriod { get; set; } = StateReporter.DefaultPeriod;
 
     internal TimeProvider Time { get; set; } = TimeProvider.System;
 }

@@ -19,4 +19,10 @@ public readonly record struct AnswerContext(
 {
     /// <summary>In a refusal: the history that the request named, if an operator has declared its restore a mistake. Else null.</summary>
     [Id(20)] public HistoryId? Dismissed { get; init; }
+
+    /// <summary>
+    /// If a ring or the stable copy of a staged keyspace was read: the copy that the caller's region has at <see cref="Position"/>, under
+    /// the staged name. Only for a caller with <see cref="ReadRequirement.KnowsRings"/>.
+    /// </summary>
+    [Id(21)] internal KeyspaceInfo? Ring { get; init; }
 }

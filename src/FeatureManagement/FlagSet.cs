@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quicksilver.Configuration;
 using Quicksilver.Flags;
 using Quicksilver.Model;
@@ -10,6 +11,11 @@ namespace Quicksilver.FeatureManagement;
 /// </summary>
 internal sealed class FlagSet(SourcePlan plan)
 {
+    /// <summary>An application that asks for more names counts as one that uses every flag.</summary>
+    private const int MaxAsked = 10_000;
+
+    private readonly ConcurrentDictionary<string, bool> _asked = new(FlagNames.Comparer);
+    private int _askedCount;
     private volatile Lookup _current = new([], []);
     private Dictionary<string, KeyFlag> _byKey = [];
 
@@ -32,6 +38,11 @@ internal sealed class FlagSet(SourcePlan plan)
     /// <summary>The last layer that has the name in any case wins; within it, the exact spelling.</summary>
     public KeyFlag? Find(string name)
     {
+        if (_askedCount < MaxAsked && !_asked.ContainsKey(name) && _asked.TryAdd(name, true))
+        {
+            Interlocked.Increment(ref _askedCount);
+        }
+
         var (byName, bySpelling) = _current;
         var winner = byName.GetValueOrDefault(name);
         return bySpelling.GetValueOrDefault(name) is { } exact && exact.Layer == winner!.Layer ? exact : winner;
@@ -58,12 +69,14 @@ internal sealed class FlagSet(SourcePlan plan)
         var reported = new HashSet<string>();
         bool IsNew(string cause) => reported.Add(cause) && !_reported.Contains(cause);
         var problem = _conflict;
+        var invalid = new List<KeyFlag>();
         foreach (var newest in state.Rows.Select(Read).OfType<KeyFlag>())
         {
             var flag = newest;
             if (newest.Problem is { } cause)
             {
                 problem ??= cause;
+                invalid.Add(newest);
                 if (IsNew(cause))
                 {
                     plan.Logger.FlagRejected(plan.Keyspace, cause);
@@ -83,8 +96,14 @@ internal sealed class FlagSet(SourcePlan plan)
 
         // A filter that is not checked yet must not replace a valid version in the cache file.
         var isChecked = _filters is not null || !byKey.Values.Any(flag => flag.CustomFilters.Any());
-        return new([.. byKey.Values.Select(flag => flag.Row)], problem) { IsCached = isChecked };
+        return new([.. byKey.Values.Select(flag => flag.Row)], problem) { IsCached = isChecked, Faults = FaultsOf(invalid) };
     }
+
+    /// <summary>A flag with a foreign filter is a fault from the moment at which the application asks for it.</summary>
+    private IEnumerable<ReaderFault> FaultsOf(List<KeyFlag> invalid) => invalid
+        .Where(flag => !flag.IsForeign || Volatile.Read(ref _askedCount) >= MaxAsked || _asked.ContainsKey(flag.Name))
+        .OrderByDescending(flag => flag.Row.Revision).Select(flag => new ReaderFault($"key {flag.Row.Key}", flag.Problem!))
+        .Concat(_conflict is { } conflict ? [new(null, conflict)] : []);
 
     /// <summary>Parses a row once, and checks its filters once. Null if the key is not a flag.</summary>
     private KeyFlag? Read(Row row)
@@ -93,7 +112,9 @@ internal sealed class FlagSet(SourcePlan plan)
         {
             var flag = row.Parsed is Parsed earlier ? earlier.Flag : Parse(row);
             var fault = flag?.CustomFilters.Select(filter => _filters?.FindFault(filter)).FirstOrDefault(found => found is not null);
-            row.Parsed = parsed = new(fault is null ? flag : flag! with { Fault = fault }, _filters);
+            var isForeign = fault is not null
+                && flag!.CustomFilters.All(one => _filters!.IsForeign(one) || _filters.FindFault(one) is null);
+            row.Parsed = parsed = new(fault is null ? flag : flag! with { Fault = fault, IsForeign = isForeign }, _filters);
         }
 
         return parsed.Flag;

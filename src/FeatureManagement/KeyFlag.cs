@@ -12,6 +12,9 @@ internal sealed record KeyFlag(Row Row, int Layer, Flag Flag, string? Fault)
 
     public string Name => Flag.Name;
 
+    /// <summary>True if its only faults are filters that another application may have.</summary>
+    public bool IsForeign { get; init; }
+
     /// <summary>Completed; null if the flag is invalid.</summary>
     public Task<FeatureDefinition>? Definition => Fault is null ? _definition : null;
 

@@ -18,6 +18,10 @@ internal sealed class RegisteredFilters
         _ignoresMissing = ignoresMissing;
     }
 
+    /// <summary>True if the filter may be one of another application: this one lacks it, and it is not a mistyped built-in one.</summary>
+    public bool IsForeign(FlagFilter filter) =>
+        !Array.Exists(_filters, one => FilterNames.Matches(filter.Name, one.Alias)) && FilterNames.FindMeant(filter.Name) is null;
+
     /// <summary>Null if the library can use the filter.</summary>
     public string? FindFault(FlagFilter filter)
     {

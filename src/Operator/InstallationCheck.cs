@@ -44,7 +44,7 @@ internal static class InstallationCheck
         // The attempt returns what it did, or null if it is too early.
         async Task<bool> RepeatAsync(string gateway, Func<IQuicksilverClient, Task<string?>> attempt)
         {
-            var options = new QuicksilverClientOptions { Certificate = certificate, Gateways = { gateway } };
+            var options = new QuicksilverClientOptions { Certificate = certificate, Gateways = { gateway }, ReportState = false };
             await using var client = new QuicksilverClient(options, time, NullLoggerFactory.Instance);
             string problem;
             do

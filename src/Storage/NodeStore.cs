@@ -305,9 +305,13 @@ public sealed class NodeStore : IDisposable
         }
     }
 
+    /// <summary>Gets each new View before its readers do. It must not throw.</summary>
+    internal Action<View>? Prepare { get; set; }
+
     internal void Publish(StoreProgress progress)
     {
         var next = new View(_database, progress);
+        Prepare?.Invoke(next);
         var previous = Interlocked.Exchange(ref _view, next);
         var isRestart = previous.Progress.Position.History != progress.Position.History;
         previous.Dispose();

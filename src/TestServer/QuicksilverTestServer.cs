@@ -29,7 +29,8 @@ public sealed class QuicksilverTestServer : IAsyncDisposable
         _ports = ports;
         _settings = settings;
         _logging = logging;
-        _client = new(() => new(new() { Gateways = { Gateway }, Deadline = Patience }, TimeProvider.System, NullLoggerFactory.Instance));
+        _client = new(() => new(
+            new() { Gateways = { Gateway }, Deadline = Patience, ReportState = false }, TimeProvider.System, NullLoggerFactory.Instance));
     }
 
     internal NodeHost Node => _node ?? throw new InvalidOperationException("The server is stopped.");

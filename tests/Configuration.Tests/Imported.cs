@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Cli.Import;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration.Tests;
 
@@ -36,7 +37,10 @@ internal sealed class Imported
         var options = new QuicksilverConfigurationOptions { ConnectionString = "http://127.0.0.1:1" };
         Array.ForEach(prefixes, options.Prefixes.Add);
         var plan = SourcePlan.Of("imported", options, new ConfigurationBuilder());
-        return new ConfigurationRoot([new Provider(SettingsMap.Of(plan, [.. keys.Select(key => new Row(key.Key, key.Value, 1))], 0, []))]);
+        var faults = new List<ReaderFault>();
+        var map = SettingsMap.Of(plan, [.. keys.Select(key => new Row(key.Key, key.Value, 1))], 0, [], faults);
+        Assert.Empty(faults);
+        return new ConfigurationRoot([new Provider(map)]);
     }
 
     public IConfigurationRoot Settings(params string[] prefixes) => SettingsOf(Keys, prefixes);

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Configuration.Tests;
@@ -131,7 +132,7 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
     }
 
     [Fact]
-    public async Task Report_is_filed_under_the_keyspace_of_its_cursor_and_a_foreign_one_is_rejected()
+    public async Task Report_counts_only_for_the_copy_that_its_name_stands_for_and_a_foreign_one_is_rejected()
     {
         await node.PutAsync("routes", ("k", "1"));
         await node.PutAsync("routes.ring2", ("k", "1"));
@@ -141,7 +142,9 @@ public sealed class ReportTests(Node node) : IClassFixture<Node>
             (HttpStatusCode.OK, """{"reload":false}"""), await ReportAsync("routes", new { id = "a", cursor = own, healthy = true }));
         Assert.Equal(
             (HttpStatusCode.OK, """{"reload":true}"""),
-            await ReportAsync("routes", new { id = "b", name = "b\u001b[0m", cursor = ring, problem = "bad\nroute" }));
+            await ReportAsync("routes", new { id = "stray", cursor = ring }));
+        await ReportAsync("routes.ring2", new { id = "b", name = "b\u001b[0m", cursor = ring, problem = "bad\nroute" });
+        Assert.DoesNotContain("stray", await node.QsAsync("readers", "routes"));
 
         Assert.Equal(HttpStatusCode.BadRequest, (await ReportAsync("routes", new { id = "c", cursor = foreign })).Status);
         Assert.Equal(HttpStatusCode.BadRequest, (await ReportAsync("routes.ring2", new { id = "c", cursor = own })).Status);

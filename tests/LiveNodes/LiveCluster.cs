@@ -186,11 +186,11 @@ public sealed class LiveCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>A client of its own session.</summary>
+    /// <summary>A client of its own session, which is not a reader of any rollout.</summary>
     /// <param name="deadline">Of a call that must fail; null for one that must succeed, however busy the machine is.</param>
     public QuicksilverClient Connect(string region, TimeSpan? deadline = null)
     {
-        var options = new QuicksilverClientOptions { Deadline = deadline ?? Eventually.Deadline };
+        var options = new QuicksilverClientOptions { Deadline = deadline ?? Eventually.Deadline, ReportState = false };
         options.Gateways.Add(Gateway(region));
         return new(options, TimeProvider.System, NullLoggerFactory.Instance);
     }

@@ -40,11 +40,13 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         await using var secondWatch = await WatchAsync("us");
         using var first = PackageHost.Build(_build, _cluster.Http("eu"), Keyspace);
         using var second = PackageHost.Build(_build, _cluster.Http("us"), Keyspace);
-        (IHost Host, ChildProcess Watch)[] readers = [(first, firstWatch), (second, secondWatch), (earlier, earlierWatch)];
+        using var stable = PackageHost.Build(_build, _cluster.Http("hub"), Keyspace);
+        (IHost Host, ChildProcess Watch)[] readers = [(first, firstWatch), (second, secondWatch), (stable, earlierWatch)];
 
         await WriteAsync($"{Keyspace}.next", "new");
         await SeeAsync(firstWatch, "Title\tnew");
         await ExpectAsync("ring-1", "new", "old", "old");
+        await Eventually.TrueAsync(() => TitleOf(earlier) == "new", "the ring at the earlier application", Stop);
         Assert.Equal("new", await ReleasedAsync("eu", $"get {Keyspace} Title --consistency linearizable"));
         Assert.Equal("old", await ReleasedAsync("us", $"get {Keyspace} Title"));
         var refusal = await ReleasedAsync("eu", $"put {Keyspace} Title mine", code: 7);
@@ -53,9 +55,9 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         await QsAsync($"rollout next {Keyspace}");
         await ExpectAsync("ring-2", "new", "new", "old");
         await QsAsync($"rollout next {Keyspace}");
-        await Eventually.TrueAsync(() => TitleOf(earlier) == "new", "the change in the stable copy", Stop);
+        await Eventually.TrueAsync(() => TitleOf(stable) == "new", "the change in the stable copy", Stop);
 
-        // An application that started before the keyspace was staged moves to its ring with its next connection.
+        // An application that started before the keyspace was staged stays in its ring with its next connection.
         await WriteAsync($"{Keyspace}.next", "bad");
         await SeeAsync(firstWatch, "Title\tbad");
         await _cluster.Process.SignalAsync(15, Stop);

@@ -140,7 +140,8 @@ internal sealed class ConsulIndexer(ConsulReader reader, ConsulQuery query, Cons
         {
             await foreach (var told in reader.WatchAsync(scope, keyspace, start, cancellation).ConfigureAwait(false))
             {
-                if (told is not (WatchEvent.Changed or WatchEvent.Progress))
+                // An index belongs to one ring.
+                if (told is not (WatchEvent.Changed or WatchEvent.Progress) || told.IsMove)
                 {
                     return;
                 }

@@ -39,6 +39,18 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         }
     }
 
+    /// <summary>One client has several connections, so it is known by its address and credential.</summary>
+    private static (System.Net.IPAddress?, string?) ClientOf(ServerCallContext context, NodeCaller caller) =>
+        (context.GetHttpContext().Connection.RemoteIpAddress, caller.Credential);
+
+    private void NoteRead(ServerCallContext context, NodeCaller caller, Requirement? asked, uint keyspace, ReadStatus status)
+    {
+        if (asked is not { KnowsRings: true } && status == ReadStatus.Ok)
+        {
+            (node as IReportNode)?.OnReleasedRead(ClientOf(context, caller), new(keyspace));
+        }
+    }
+
     public override async Task<HelloResponse> Hello(HelloRequest request, ServerCallContext context)
     {
         // Not counted: a client that sends too much must not take the node for a dead one.
@@ -54,6 +66,11 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         var caller = await FindAsync(context).ConfigureAwait(false);
         var answer = await caller.Node.ResolveAsync(
             KeyspaceName.Parse(request.Name), Require(request.Requirement, caller), context.CancellationToken).ConfigureAwait(false);
+        if (request.Requirement is not { KnowsRings: true } && answer.Status == ReadStatus.Ok)
+        {
+            (node as IReportNode)?.OnReleasedResolve(ClientOf(context, caller), request.Name);
+        }
+
         return new()
         {
             Status = StatusOf(answer.Status),
@@ -87,6 +104,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             new(Require(request.Requirement, caller), request.Keys.ToPayload()) { MayDefer = request.MayDefer },
             context.CancellationToken).ConfigureAwait(false);
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
+        NoteRead(context, caller, request.Requirement, request.Keyspace, answer.Status);
         return new()
         {
             Status = StatusOf(answer.Status),
@@ -112,6 +130,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             },
             context.CancellationToken).ConfigureAwait(false);
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
+        NoteRead(context, caller, request.Requirement, request.Keyspace, answer.Status);
         return new()
         {
             Status = StatusOf(answer.Status),
@@ -132,10 +151,11 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
                 Require(request.Requirement, caller), request.Prefix.ToPayload(), request.After is null ? null : request.After.ToPosition(), request.MaxBytes,
                 TimeSpan.FromMilliseconds(Math.Clamp(request.MaxWaitMs, 0, 60_000)))
             {
-                MorePrefixes = request.MorePrefixes.ToPayload(),
+                MorePrefixes = request.MorePrefixes.ToPayload(), Name = request.Name,
             },
             context.CancellationToken).ConfigureAwait(false);
         Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
+        NoteRead(context, caller, request.Requirement, request.Keyspace, answer.Status);
         return new()
         {
             Status = StatusOf(answer.Status),
@@ -176,6 +196,15 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         }
 
         return response;
+    }
+
+    public override async Task<ReportResponse> Report(ReportRequest request, ServerCallContext context)
+    {
+        var caller = await FindAsync(context).ConfigureAwait(false);
+        var reports = node as IReportNode ?? throw new BadRequestException("Only the HTTP port of a node takes reports.");
+        await reports.ReportAsync(caller, KeyspaceName.Parse(request.Keyspace), request.ToReport(), context.CancellationToken)
+            .ConfigureAwait(false);
+        return new();
     }
 
     public override async Task<CommitResponse> Commit(CommitRequest request, ServerCallContext context)

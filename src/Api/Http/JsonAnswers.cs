@@ -147,6 +147,11 @@ internal static class JsonAnswers
             json.WriteString("cursor", told.Cursor.ToString());
         }
 
+        if (told.IsMove)
+        {
+            json.WriteBoolean("moved", true);
+        }
+
         switch (told)
         {
             case WatchEvent.Changed changed:

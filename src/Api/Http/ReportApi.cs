@@ -10,6 +10,13 @@ internal interface IReportNode
 {
     /// <summary>True if the reader should load again. Throws <see cref="QuicksilverException"/> for a rejected report.</summary>
     ValueTask<bool> ReportAsync(NodeCaller caller, KeyspaceName keyspace, ReaderReport report, CancellationToken cancellation);
+
+    /// <summary>A .NET client that can neither report nor follow its ring looks a name up.</summary>
+    /// <param name="client">Equal for all its calls.</param>
+    void OnReleasedResolve(object client, string name);
+
+    /// <summary>Such a client has read or watched a keyspace.</summary>
+    void OnReleasedRead(object client, KeyspaceId keyspace);
 }
 
 /// <summary><c>POST /v1/KEYSPACE:report</c></summary>
@@ -49,16 +56,16 @@ internal static class ReportApi
         {
             using var json = JsonDocument.Parse(body, Options);
             var fields = new JsonFields(json.RootElement, "the body");
-            var id = fields.Text("id");
-            if (id is not { Length: > 0 and <= ReaderReport.MaxIdLength } || id.AsSpan().ContainsAnyExceptInRange('!', '~'))
-            {
-                throw new BadRequestException($"id of the body must be 1 to {ReaderReport.MaxIdLength} ASCII characters, without spaces.");
-            }
-
+            var id = fields.Text("id") ?? "";
             var cursor = Parameters.ReadCursor(fields.Text("cursor"))
                 ?? throw new BadRequestException("The body has no cursor. Send the one of the last event of the watch.");
             var report = new ReaderReport(
-                id, fields.Text("name") ?? id, cursor, fields.Flag("healthy"), fields.Text("problem") ?? "", fields.Flag("shutdown"));
+                id, fields.Text("name") ?? id, cursor, fields.Flag("healthy"), fields.Text("problem") ?? "", fields.Flag("shutdown"))
+            {
+                Application = fields.Text("application") ?? "", IsStarting = fields.Flag("starting"), IsCrashed = fields.Flag("crashed"),
+                Prefixes = [.. fields.Texts("prefixes", ReaderReport.MaxPrefixes)],
+                Causes = [.. fields.Texts("causes", ReaderReport.MaxCauses)],
+            };
             fields.ThrowIfUnknown();
             return report;
         }

@@ -131,7 +131,7 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
     /// <param name="deadline">Of each of its operations.</param>
     public QuicksilverClient Connect(RegionName region, TimeSpan deadline)
     {
-        var options = new QuicksilverClientOptions { Deadline = deadline, Certificate = Certificate };
+        var options = new QuicksilverClientOptions { Deadline = deadline, Certificate = Certificate, ReportState = false };
         foreach (var gateway in GatewaysOf(region))
         {
             options.Gateways.Add(gateway);

@@ -15,6 +15,7 @@ public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gat
 {
     // The client itself is in the manifest, too, and has no grains.
     private static readonly GrainType s_overview = GrainType.Create(IOverviewGrain.Type);
+    private static readonly GrainType s_report = GrainType.Create(IReportGrain.Type);
 
     /// <summary>The grains behind the gateway, for what is asked of nodes and not by applications. Throws where the node is in this process: it has none.</summary>
     public IGrainFactory Grains => (Node as GrainCalls)?.Grains ?? throw new InvalidOperationException($"There are no grains behind {Gateway}.");
@@ -29,10 +30,13 @@ public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gat
     /// What gathers how the cluster is; null as long as one of its nodes is of an older build, which would write an error into its log each time that it
     /// is asked for that.
     /// </summary>
-    internal IOverviewGrain? FindOverview() =>
-        Manifests?.Current.Silos.Values.All(node => node.Grains.Count == 0 || node.Grains.ContainsKey(s_overview)) == true
-            ? Grains.GetGrain<IOverviewGrain>(0)
-            : null;
+    internal IOverviewGrain? FindOverview() => Has(s_overview) ? Grains.GetGrain<IOverviewGrain>(0) : null;
+
+    /// <summary>What takes the reports of readers; null as for <see cref="FindOverview"/>.</summary>
+    internal IReportGrain? FindReports() => Has(s_report) ? Grains.GetGrain<IReportGrain>(0) : null;
+
+    private bool Has(GrainType grain) =>
+        Manifests?.Current.Silos.Values.All(node => node.Grains.Count == 0 || node.Grains.ContainsKey(grain)) == true;
 
     /// <summary>For the node behind it: that this process may pull from it under a name.</summary>
     internal PeerProof? Prove(NodeId child) => Transport is { } transport ? PeerProof.Of(transport.Current, Hello.Node, child) : null;

@@ -5,7 +5,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
-/// <summary>One keyspace over the link: resolves its name once, then calls its shards.</summary>
+/// <summary>One keyspace over the link: resolves its name, then calls its shards, until an answer names another ring.</summary>
 internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClient client) : IKeyspace
 {
     /// <summary>How often a read that needs several answers starts over before it gives up on one revision.</summary>
@@ -16,7 +16,24 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
 
     private KeyspaceInfo? _known;
 
+    /// <summary>The last keyspaces that the name has stood for, the latest first.</summary>
+    private volatile KeyspaceInfo[] _former = [];
+
+    private bool _isPinned;
+    private KeyspaceReports? _reports;
+
     public KeyspaceName Name => name;
+
+    /// <summary>Null if the next read looks the name up.</summary>
+    internal KeyspaceInfo? Known => Volatile.Read(ref _known);
+
+    /// <summary>True once a node has said so. Before that, another id for the name means that the keyspace was created again.</summary>
+    internal bool WasStaged { get; private set; }
+
+    /// <summary>Null if its reads are not reported.</summary>
+    internal KeyspaceReports? Reports => _isPinned || client.Reports is not { } all
+        ? null
+        : _reports ?? Interlocked.CompareExchange(ref _reports, new(this, client, all), null) ?? _reports;
 
     /// <inheritdoc/>
     public IKeyspaceHistory History => Past;
@@ -51,6 +68,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
             // Rows that did not fit the answer are asked for again. Where the node has moved on meanwhile, everything is read again,
             // so that the result is never of two revisions.
             LogPosition? position = null;
+            KeyspaceId? ring = null;
             long bytes = 0;
             for (var restarts = 0; wanted.Count > 0;)
             {
@@ -59,7 +77,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
                     (keyspace, node) => node.GetManyAsync(
                         ShardOf(keyspace, keys[asked[0]]), new(Require(options, position), ReadBlocks.PackKeys(keys, asked))),
                     options, deadline, cancellation).ConfigureAwait(false);
-                if (position is { } first && answer.Context.Position != first)
+                if (position is { } first && (answer.Context.Position != first || answer.Context.Ring?.Id != ring))
                 {
                     if (++restarts > MaxRestarts)
                     {
@@ -72,7 +90,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
                     continue;
                 }
 
-                position = answer.Context.Position;
+                (position, ring) = (answer.Context.Position, answer.Context.Ring?.Id);
                 bytes += answer.Rows.Length;
                 ThrowIfTooMany(bytes, keys.Count);
 
@@ -164,7 +182,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
     internal Entry ToEntry(Key key, in RowContent row, LogPosition seenAt) => row.IsReference
         ? new(default, row.Metadata.ToArray(), row.Revision)
         {
-            ExpiresAt = ToTime(row.ExpiresAt), History = seenAt.History, Large = new(this, key, row.Reference, row.Revision, seenAt),
+            ExpiresAt = ToTime(row.ExpiresAt), History = seenAt.History, Large = new(Pin(), key, row.Reference, row.Revision, seenAt),
         }
         : new(row.Value.ToArray(), row.Metadata.ToArray(), row.Revision) { ExpiresAt = ToTime(row.ExpiresAt), History = seenAt.History };
 
@@ -257,7 +275,15 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
     {
         options ??= new();
         options.ThrowIfUnusable(nameof(options));
-        return new KeyspaceWatch(name, this, client, options).RunAsync(cancellation);
+        return new RingWatch(this, client, options).RunAsync(cancellation);
+    }
+
+    /// <inheritdoc/>
+    public void Reject(Key key, Entry? entry, string reason)
+    {
+        ThrowIfEmpty(key);
+        ArgumentNullException.ThrowIfNull(reason);
+        Reports?.Reject(key, Rejections.HashOf(entry), reason);
     }
 
     /// <summary>As <see cref="ResolveAsync"/>, where what is known has shown to be old.</summary>
@@ -292,11 +318,34 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
         return found;
     }
 
-    /// <summary>The keyspace that this client reads: the one that it knows already, or else this one.</summary>
-    internal KeyspaceInfo Agree(KeyspaceInfo found) => Interlocked.CompareExchange(ref _known, found, null) ?? found;
+    /// <summary>True if an answer says that the name stands for another copy than the one that was read. Later reads use that.</summary>
+    internal bool Follow(KeyspaceId read, KeyspaceInfo? ring)
+    {
+        if (ring is null || _isPinned || (ring.Id == read && WasStaged) || ring.Name != name)
+        {
+            return false;
+        }
+
+        WasStaged = true;
+        MoveTo(ring);
+        return ring.Id != read;
+    }
+
+    internal void MoveTo(KeyspaceInfo? copy)
+    {
+        if (Known is { } former && former.Id != copy?.Id)
+        {
+            _former = [former, .. _former.Where(other => other.Id != former.Id).Take(RolloutNames.MaxRings)];
+        }
+
+        Volatile.Write(ref _known, copy);
+    }
+
+    /// <summary>For reads that stay in the present copy while it exists, and are not reported, such as those of large values.</summary>
+    internal KeyspaceClient Pin() => new(name, client) { _known = Known, _isPinned = true };
 
     /// <summary>What is known of the keyspace is old.</summary>
-    internal void Forget() => Volatile.Write(ref _known, null);
+    internal void Forget() => MoveTo(null);
 
     private ReadRequirement Require(ReadOptions options, LogPosition? atLeast)
     {

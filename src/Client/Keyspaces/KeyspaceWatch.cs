@@ -6,7 +6,8 @@ namespace Quicksilver.Client;
 
 /// <summary>
 /// One watch of a keyspace: asks for what comes after its cursor, again and again, whoever answers. The cursor moves only with what was told, so
-/// nothing is lost or told twice over lost answers, gateways and nodes.
+/// nothing is lost or told twice over lost answers, gateways and nodes. It stays in one copy of a staged keyspace, and ends with
+/// <see cref="WatchMoved"/> if the name stands for another.
 /// </summary>
 internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, QuicksilverClient client, WatchOptions options)
 {
@@ -20,9 +21,14 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     private const int PageRows = 1_000;
 
     /// <summary>Wait of one request at a node that is behind the one that the initial state was read from.</summary>
-    private static readonly TimeSpan LagWait = TimeSpan.FromMilliseconds(200);
+    public static readonly TimeSpan LagWait = TimeSpan.FromMilliseconds(200);
 
     private readonly WatchPrefixes _prefixes = WatchPrefixes.Of(options.Prefixes.Count == 0 ? [options.Prefix] : [.. options.Prefixes.Select(static prefix => prefix.Memory)]);
+
+    /// <summary>True if its requests get the changes of a copy even if the name stands for another.</summary>
+    public bool IsPinned { get; init; }
+
+    public WatchPrefixes Prefixes => _prefixes;
 
     public IAsyncEnumerable<WatchEvent> RunAsync(CancellationToken cancellation) =>
         options.WithInitialState ? LoadAndFollowAsync(cancellation) : FollowAsync(options.From, options.From is not null, Revision.None, cancellation);
@@ -74,7 +80,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                 continue;
             }
 
-            if (told is WatchEvent.TooOld or WatchEvent.KeyspaceDeleted)
+            if (told is WatchEvent.TooOld or WatchEvent.KeyspaceDeleted or WatchMoved)
             {
                 yield return told with { Cursor = default };
                 yield break;
@@ -104,10 +110,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     private async Task<(WatchEvent Page, WatchCursor At, Payload Next)> ReadPageAsync(
         ReadOnlyMemory<byte> prefix, Payload after, WatchCursor least, CancellationToken cancellation)
     {
-        // Not a scan of the keyspace client: that continues in a restored hub, and in a new keyspace of the same name.
-        var requirement = client.SessionState.Require(ReadOptions.Session) with { Cluster = least.Cluster, AtLeast = least.Position };
-        var request = new ScanRequest(requirement, new(prefix), default, default, PageRows, after);
-        var answer = await ReadAsync((node, _) => node.ScanAsync(least.Keyspace, request), cancellation).ConfigureAwait(false);
+        var answer = await ScanAsync(prefix, after, least, cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {
             var refused = ReadErrorMapper.ToException(answer.Status, answer.Context, answer.Problem, name.Value);
@@ -123,10 +126,19 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         return (end ?? new WatchEvent.Loading(rows), at, answer.Cursor);
     }
 
+    /// <summary>Not a scan of the keyspace client: that continues in a restored hub, and in a new keyspace of the same name.</summary>
+    public Task<ScanAnswer> ScanAsync(ReadOnlyMemory<byte> prefix, Payload after, WatchCursor least, CancellationToken cancellation)
+    {
+        var requirement = client.SessionState.Require(ReadOptions.Session) with { Cluster = least.Cluster, AtLeast = least.Position };
+        var request = new ScanRequest(requirement, new(prefix), default, default, PageRows, after);
+        return ReadAsync((node, _) => node.ScanAsync(least.Keyspace, request), cancellation);
+    }
+
     /// <param name="from">Null to start now.</param>
     /// <param name="isResumed">True if the cursor is the caller's.</param>
     /// <param name="known">A revision that exists: up to it, no request waits for changes.</param>
-    private async IAsyncEnumerable<WatchEvent> FollowAsync(WatchCursor? from, bool isResumed, Revision known, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<WatchEvent> FollowAsync(
+        WatchCursor? from, bool isResumed, Revision known, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var isNamed = !isResumed;
         var cursor = from ?? await BeginAsync(cancellation).ConfigureAwait(false);
@@ -158,6 +170,12 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                 client.SessionState.Learn(answer.Context, answer.To);
             }
 
+            if (await FindMoveAsync(answer, cursor, isNamed, cancellation).ConfigureAwait(false) is { } moved)
+            {
+                yield return moved;
+                yield break;
+            }
+
             isLagging = answer.To.Revision <= cursor.Position.Revision;
             switch (answer.Status)
             {
@@ -173,21 +191,14 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                     throw ReadErrorMapper.ToException(answer.Status, answer.Context, answer.Problem, name.Value);
             }
 
-            if (!isNamed && (await ResolveAsync(cancellation).ConfigureAwait(false)).Id != cursor.Keyspace)
-            {
-                yield return await IsOtherRingAsync(cursor.Keyspace, cancellation).ConfigureAwait(false)
-                    ? new WatchEvent.TooOld(cursor, answer.Context.Position.Revision.Next)
-                    : throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, $"The cursor belongs to another keyspace than '{name}'.");
-                yield break;
-            }
-
+            await OnRead(cursor.Keyspace, answer).ConfigureAwait(false);
             isNamed = true;
             var told = cursor.Position.Revision;
             foreach (var changed in Unpack(answer, cursor))
             {
                 var whole = options.WithLargeValues ? await LoadAsync(changed, cancellation).ConfigureAwait(false) : changed;
                 yield return whole;
-                if (whole is WatchEvent.TooOld or WatchEvent.KeyspaceDeleted)
+                if (whole is WatchEvent.TooOld or WatchEvent.KeyspaceDeleted or WatchMoved)
                 {
                     yield break;
                 }
@@ -210,20 +221,16 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         }
     }
 
-    /// <summary>True for what the name of a staged keyspace means in another region. Its watcher has to load again.</summary>
-    private async Task<bool> IsOtherRingAsync(KeyspaceId id, CancellationToken cancellation)
-    {
-        var rings = Enumerable.Range(1, RolloutNames.MaxRings).Select(ring => RolloutNames.Ring(name.Value, ring));
-        foreach (var copy in name.Value.Length > RolloutNames.MaxLength ? [] : rings.Prepend(RolloutNames.Stable(name.Value)))
-        {
-            var found = await TryAgainAsync(() => client.Catalog.FindAsync(copy, null, cancellation), cancellation).ConfigureAwait(false);
-            if (found is null || found.Id == id)
-            {
-                return found is not null;
-            }
-        }
+    private Task OnRead(KeyspaceId copy, WatchAnswer answer) => keyspace.Reports?.OnRead(copy, answer.Context) ?? Task.CompletedTask;
 
-        return false;
+    /// <inheritdoc cref="WatchMoved.FindAsync"/>
+    private ValueTask<WatchMoved?> FindMoveAsync(WatchAnswer answer, WatchCursor cursor, bool isNamed, CancellationToken cancellation)
+    {
+        return WatchMoved.IsPossible(keyspace, answer, cursor.Keyspace) ? new(FindAsync(answer, cursor, isNamed, cancellation)) : default;
+
+        // With parameters of its own, so that the other answers allocate no closure.
+        Task<WatchMoved?> FindAsync(WatchAnswer said, WatchCursor at, bool isOwn, CancellationToken stop) =>
+            TryAgainAsync(() => WatchMoved.FindAsync(keyspace, client, said, at, isOwn, stop), stop);
     }
 
     /// <summary>One revision with its large values; the last event where they are no longer there.</summary>
@@ -242,7 +249,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
     /// <summary>Fills in the large values. Returns null, or the last event if one is no longer there.</summary>
     /// <param name="before">The cursor of that event.</param>
-    private async ValueTask<WatchEvent?> LoadValuesAsync(IList<Change> changes, WatchCursor before, CancellationToken cancellation)
+    public async ValueTask<WatchEvent?> LoadValuesAsync(IList<Change> changes, WatchCursor before, CancellationToken cancellation)
     {
         for (var i = 0; i < changes.Count; i++)
         {
@@ -270,6 +277,11 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     {
         // Only a watch knows its keyspace by what it was: for other reads one that was deleted, replaced or is for others now is all the same.
         var answer = await AskAsync(before.Keyspace, before.Cluster, before.Position, TimeSpan.Zero, cancellation).ConfigureAwait(false);
+        if (await FindMoveAsync(answer, before, isNamed: true, cancellation).ConfigureAwait(false) is { } moved)
+        {
+            return moved;
+        }
+
         return answer.Status switch
         {
             ReadStatus.KeyspaceDeleted => new WatchEvent.KeyspaceDeleted(before),
@@ -281,13 +293,16 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
     private async Task<WatchCursor> BeginAsync(CancellationToken cancellation)
     {
-        for (var mayFollow = true; ;)
+        for (var (mayFollow, moves) = (true, 0); ;)
         {
             var found = await ResolveAsync(cancellation).ConfigureAwait(false);
             var answer = await AskAsync(found.Id, client.SessionState.Cluster, null, MaxWait, cancellation).ConfigureAwait(false);
             switch (answer.Status)
             {
+                case ReadStatus.Ok when moves++ < RequestExecutor.MaxMoves && keyspace.Follow(found.Id, answer.Context.Ring):
+                    continue;
                 case ReadStatus.Ok:
+                    await OnRead(found.Id, answer).ConfigureAwait(false);
                     return new(answer.Context.Cluster, found.Id, answer.To);
                 case ReadStatus.ForeignPosition when mayFollow && client.SessionState.Follow(answer.Context):
                     mayFollow = false;
@@ -318,10 +333,11 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     private WatchRequest NewRequest(ReadRequirement requirement, LogPosition? after, TimeSpan maxWait, Deadline deadline) =>
         new(requirement, new(_prefixes[0]), after, Limits.MaxBatchBytes, deadline.Left / 2 < maxWait ? deadline.Left / 2 : maxWait)
         {
-            WithAuthors = options.WithAuthors, MorePrefixes = _prefixes.PackMore(),
+            WithAuthors = options.WithAuthors, MorePrefixes = _prefixes.PackMore(), Name = IsPinned ? null : name.Value,
         };
 
-    private async Task<WatchAnswer> AskAsync(KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, CancellationToken cancellation)
+    public async Task<WatchAnswer> AskAsync(
+        KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, CancellationToken cancellation)
     {
         var requirement = client.SessionState.Require(ReadOptions.Session) with { Cluster = cluster };
 
@@ -374,7 +390,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         }
     }
 
-    private List<WatchEvent.Changed> Unpack(WatchAnswer answer, WatchCursor cursor)
+    public List<WatchEvent.Changed> Unpack(WatchAnswer answer, WatchCursor cursor)
     {
         var events = new List<WatchEvent.Changed>();
         var reader = new ByteReader(answer.Changes.Span);

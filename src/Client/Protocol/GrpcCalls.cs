@@ -92,6 +92,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
             {
                 Requirement = request.Requirement.ToWire(), Keyspace = keyspace.Value, Prefix = request.Prefix.ToBytes(), After = request.After?.ToWire(), MaxBytes = request.MaxBytes,
                 MaxWaitMs = (long)request.MaxWait.TotalMilliseconds, MorePrefixes = request.MorePrefixes.ToBytes(),
+                Name = request.Name ?? "",
             },
             Options(cancellation))).ConfigureAwait(false);
         return new(
@@ -133,6 +134,9 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
             throw INodeCalls.HistoryUnknown(e);
         }
     }
+
+    public async Task ReportAsync(ReportRequest report, CancellationToken cancellation) =>
+        await CallAsync(node.ReportAsync(report, Options(cancellation))).ConfigureAwait(false);
 
     public ValueTask<AuditAnswer> AuditAsync(Contracts.AuditRequest request, CancellationToken cancellation) => throw new QuicksilverException(
         QuicksilverErrorCode.AccessDenied, "Credentials do not permit to see who changed what. Use a certificate of the cluster.");

@@ -48,19 +48,19 @@ internal static class Wire
     public static Context ToWire(this AnswerContext context) => new()
     {
         Cluster = context.Cluster.ToWire(), Position = context.Position.ToWire(), LogTime = context.LogTime.Value,
-        Dismissed = context.Dismissed?.ToWire() ?? ByteString.Empty,
+        Dismissed = context.Dismissed?.ToWire() ?? ByteString.Empty, Ring = context.Ring?.ToWire(),
     };
 
     public static AnswerContext ToContext(this Context? context) =>
         context is null ? default : new(context.Cluster.ToCluster(), context.Position.ToPosition(), new(context.LogTime), null)
         {
-            Dismissed = context.Dismissed.IsEmpty ? null : context.Dismissed.ToHistory(),
+            Dismissed = context.Dismissed.IsEmpty ? null : context.Dismissed.ToHistory(), Ring = context.Ring?.ToKeyspace(),
         };
 
     public static Requirement ToWire(this ReadRequirement requirement) => new()
     {
         Consistency = (uint)requirement.Consistency, Cluster = requirement.Cluster.ToWire(), AtLeast = requirement.AtLeast.ToWire(), AllowStale = requirement.AllowStaleWhenCutOff,
-        IsContinuation = requirement.IsContinuation,
+        IsContinuation = requirement.IsContinuation, KnowsRings = requirement.KnowsRings,
     };
 
     /// <param name="principal">Who reads, as the node knows it.</param>
@@ -69,6 +69,7 @@ internal static class Wire
         new((ReadConsistency)(byte)(requirement?.Consistency ?? 0), requirement?.Cluster.ToCluster() ?? default, requirement?.AtLeast.ToPosition() ?? default, requirement?.AllowStale == true)
         {
             OnBehalf = principal, Credential = credential, IsContinuation = requirement?.IsContinuation == true,
+            KnowsRings = requirement?.KnowsRings == true,
         };
 
     public static Keyspace ToWire(this KeyspaceInfo keyspace) => new()
@@ -78,6 +79,21 @@ internal static class Wire
 
     public static KeyspaceInfo ToKeyspace(this Keyspace keyspace) =>
         new(new(keyspace.Id), KeyspaceName.Parse(keyspace.Name), new() { ShardCount = keyspace.Shards, SkipUnchanged = keyspace.SkipUnchanged }, new(keyspace.CreatedAt));
+
+    public static ReportRequest ToWire(this StateReport report, KeyspaceName keyspace) => new()
+    {
+        Keyspace = keyspace.Value, Id = report.Id, Name = report.Name, Cursor = report.Cursor, Healthy = report.Problem is null,
+        Problem = report.Problem ?? "", Shutdown = report.IsShutdown, Application = report.Application, Prefixes = { report.Prefixes },
+        Causes = { report.Causes }, Starting = report.IsStarting, Crashed = report.IsCrashed,
+    };
+
+    public static ReaderReport ToReport(this ReportRequest report) => WatchCursor.TryParse(report.Cursor, out var cursor)
+        ? new(report.Id, report.Name, cursor, report.Healthy, report.Problem, report.Shutdown)
+        {
+            Application = report.Application, Prefixes = [.. report.Prefixes], Causes = [.. report.Causes], IsStarting = report.Starting,
+            IsCrashed = report.Crashed,
+        }
+        : throw new MalformedDataException("The report has no valid cursor.");
 
     public static Outcome ToWire(this CommitOutcome outcome) => new()
     {

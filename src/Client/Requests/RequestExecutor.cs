@@ -6,6 +6,9 @@ namespace Quicksilver.Client;
 /// <summary>Begins the operations of one client, and makes its reads over a link until they are answered or the deadline passes.</summary>
 internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions options, TimeProvider time)
 {
+    /// <summary>How often one read follows an answer to another ring. Nodes of several regions behind one address never agree.</summary>
+    public const int MaxMoves = 4;
+
     private bool _isClosed;
 
     public TimeProvider Time => time;
@@ -52,7 +55,7 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
         cancellation.ThrowIfCancellationRequested();
         CarriedTrace.SetCurrent();
         var policy = new ReadRetryPolicy(session, read, keyspace?.Name, options.MinBackoff);
-        while (true)
+        for (var moves = 0; ;)
         {
             ThrowIfClosed();
             var found = keyspace is null ? default : await keyspace.ResolveAsync(read, deadline, cancellation).ConfigureAwait(false);
@@ -90,6 +93,17 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
                     if (keyspace is not null)
                     {
                         session?.Learn(answer!.Context, answer.Context.Position);
+                        if (moves++ < MaxMoves && keyspace.Follow(found!.Id, answer!.Context.Ring))
+                        {
+                            continue;
+                        }
+
+                        // History does not say whether a keyspace is staged, and no application runs on it.
+                        if (answer is not HistoryAnswer
+                            && keyspace.Reports?.OnRead(found!.Id, answer!.Context) is { IsCompleted: false } first)
+                        {
+                            await first.WaitAsync(deadline.Left, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                        }
                     }
 
                     return answer!;

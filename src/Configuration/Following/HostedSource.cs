@@ -2,6 +2,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
@@ -12,7 +13,7 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
     /// <summary>To be called before the follower starts.</summary>
     public static void Prepare(IHostApplicationBuilder builder, SourcePlan plan)
     {
-        plan.Host.Expect();
+        plan.Host.IsExpected = true;
 
         // Two sources of one application would overwrite each other's file.
         if (plan.CacheFile is { } file && !builder.Properties.TryAdd((typeof(StateCache), file), file))
@@ -31,15 +32,11 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
         }
 
         builder.Services.AddHealthChecks().AddCheck(name, () => follower().Health(), ["quicksilver"]);
+        HostBinding.Add(builder.Services, _ => plan.Host);
         builder.Services.AddSingleton(new Registration(follower));
         builder.Services.AddSingleton<IHostedService>(services =>
         {
             (plan.Logger as DeferredLogger)?.Attach(services.GetRequiredService<ILoggerFactory>().CreateLogger(SourcePlan.LogCategory));
-            var lifetime = services.GetService<IHostApplicationLifetime>();
-            lifetime?.ApplicationStarted.Register(() => plan.Host.OnStarted(services));
-
-            // Not later: health checks can fail while the application drains, and that can take longer than a reader may be silent.
-            lifetime?.ApplicationStopping.Register(() => follower().Reporter.Stop());
             return new HostedSource(follower, plan, services.GetRequiredService<IConfiguration>());
         });
     }

@@ -52,7 +52,9 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     private long _contact = -1;
     private int _consumerThread;
 
-    public StateReporter Reporter { get; } = new(plan);
+    public StateReporter Reporter => Reports.Reporter;
+
+    private FollowerReports Reports => field ?? Interlocked.CompareExchange(ref field, new(plan, _catchUps.Reload), null) ?? field;
 
     /// <summary>Blocks until the consumer has a state. If it throws, the follower is disposed.</summary>
     public void Start()
@@ -77,12 +79,22 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         using (ExecutionContext.SuppressFlow())
         {
             _loop = Task.Run(RunAsync);
-            Reporter.Start(_catchUps.Reload);
+        }
+
+        if (plan.Reports)
+        {
+            Reporter.Start(isLoading: true);
         }
 
         _started.Task.Wait(plan.StartTimeout);
         var (served, outage) = (Volatile.Read(ref _served), _outage);
         var cause = outage is null ? _problem : Volatile.Read(ref _failures) == 0 ? $"{string.Join<Uri>(", ", plan.Connection.Endpoints)}: no complete answer yet." : outage;
+        if (plan.Reports && outage is null)
+        {
+            // The node must know of this start before the application can crash on a value.
+            Reporter.FirstReport.Wait(StateReporter.WaitLimit);
+        }
+
         if (served >= 0 && outage is not null)
         {
             plan.Logger.StartedFromCache(plan.Keyspace, served, cause);
@@ -93,11 +105,14 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         }
         else if (served < 0)
         {
+            Reporter.Stop("The application cannot start.");
             Dispose();
             throw new InvalidOperationException(
                 $"Cannot load keyspace '{plan.Keyspace}' from Quicksilver within {plan.StartTimeout.TotalSeconds} s (StartTimeout). {cause} "
                 + $"To start without it, set CacheFile or Optional; in a test, set the connection string to {ConnectionSettings.None}.");
         }
+
+        Reporter.OnLoaded();
     }
 
     /// <summary>Never unhealthy: an outage of the store must not make all applications unready.</summary>
@@ -258,7 +273,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                 {
                     (loading, isFollowing) = (null, true);
                     OnFollowing();
-                    Reporter.OnFollowing(endpoint);
+                    Reports.OnFollowing(endpoint);
                 }
             }
 
@@ -339,8 +354,13 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
             lock (_handing)
             {
                 _handed = _handed is null ? null : _handed with { Cursor = _cursor!, Revision = revision };
-                Reporter.OnProgress(_cursor!);
+                Reports.OnProgress(_cursor!, revision);
             }
+        }
+
+        if (told.TryGetProperty("moved", out _))
+        {
+            Reporter.Wake();
         }
 
         return true;
@@ -405,6 +425,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     private Applied Hand(KeyspaceState state)
     {
         _handed = state;
+        Reports.OnHanding(state);
         Volatile.Write(ref _consumerThread, Environment.CurrentManagedThreadId);
         try
         {
@@ -415,7 +436,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                 Volatile.Write(ref _served, state.Revision);
             }
 
-            Reporter.OnHanded(state.Cursor, applied.Problem);
+            Reports.OnHanded(applied.Faults);
             return applied;
         }
         finally

@@ -1,3 +1,5 @@
+using Quicksilver.Model;
+
 namespace Quicksilver.Configuration;
 
 /// <summary>One version of a key. An unchanged key keeps its object from state to state.</summary>
@@ -26,6 +28,9 @@ internal readonly record struct Applied(Row[]? InUse, string? Problem)
 {
     /// <summary>Whether the rows are fit for the cache file.</summary>
     public bool IsCached { get; init; } = true;
+
+    /// <summary>All that is wrong, as <see cref="ReaderState.Faults"/>.</summary>
+    public IEnumerable<ReaderFault> Faults { get; init; } = [];
 }
 
 /// <summary>The order of UTF-8 bytes, in which surrogate pairs come after all other characters.</summary>

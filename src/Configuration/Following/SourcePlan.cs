@@ -1,4 +1,3 @@
-using System.Reflection;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
@@ -20,7 +19,7 @@ internal sealed record SourcePlan(
 
     public bool Reports { get; private init; }
 
-    public string InstanceName { get; private init; } = "";
+    public string? InstanceName { get; private init; }
 
     public TimeSpan ReportPeriod { get; private init; }
 
@@ -48,7 +47,7 @@ internal sealed record SourcePlan(
         {
             Token = TokenOf(connection, options),
             Configured = configured, Reports = options.ReportState, ReportPeriod = options.ReportPeriod,
-            InstanceName = options.InstanceName ?? $"{Assembly.GetEntryAssembly()?.GetName().Name}@{Environment.MachineName}",
+            InstanceName = options.InstanceName,
         };
     }
 

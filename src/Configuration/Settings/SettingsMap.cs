@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Configuration;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
@@ -12,11 +13,11 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
     private readonly Dictionary<string, (string? Value, Row? Row)> _settings = settings;
 
     /// <param name="Json">Null for a plain value.</param>
-    private sealed record Parsed(int Layer, string Path, JsonSettings? Json);
+    private sealed record Parsed(int Layer, string Path, JsonSettings? Json, ReaderFault? Fault = null);
 
-    /// <summary>Throws <see cref="FormatException"/> that names the key.</summary>
     /// <param name="ignored">Gets a sentence for each key that has no effect.</param>
-    public static SettingsMap Of(SourcePlan plan, Row[] rows, int capacity, HashSet<string> ignored)
+    /// <param name="faults">Gets one for each key that cannot be parsed. The map lacks their settings.</param>
+    public static SettingsMap Of(SourcePlan plan, Row[] rows, int capacity, HashSet<string> ignored, List<ReaderFault> faults)
     {
         var settings = new Dictionary<string, (string? Value, Row? Row)>(Math.Max(capacity, rows.Length), StringComparer.OrdinalIgnoreCase);
         Parsed ParsedOf(Row row) => (Parsed)(row.Parsed ??= Parse(plan, row));
@@ -40,7 +41,11 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
             foreach (var row in own)
             {
                 var parsed = ParsedOf(row);
-                if (parsed.Json is { } json)
+                if (parsed.Fault is { } fault)
+                {
+                    faults.Add(fault);
+                }
+                else if (parsed.Json is { } json)
                 {
                     json.Values.ForEach(pair => Set(pair.Key, pair.Value, row));
                 }
@@ -72,7 +77,7 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
         }
         catch (FormatException e)
         {
-            throw new FormatException($"The value of {row} {e.Message}.");
+            return new(layer, path, null, new($"key {row.Key}", $"The value of {row} {e.Message}."));
         }
     }
 
@@ -122,9 +127,12 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
     }
 
     /// <summary>The key of a section that was changed last.</summary>
-    public Row? Newest(string section) => _settings
-        .Where(pair => section.Length == 0 || $"{pair.Key}:".StartsWith($"{section}:", StringComparison.OrdinalIgnoreCase))
-        .Select(pair => pair.Value.Row).MaxBy(row => row?.Revision);
+    public Row? Newest(string section) => Within(section)._settings.Values.Select(setting => setting.Row).MaxBy(row => row?.Revision);
+
+    /// <summary>A setting and all that are below it.</summary>
+    public SettingsMap Within(string section) => section.Length == 0 ? this : new(new(
+        _settings.Where(pair => $"{pair.Key}:".StartsWith($"{section}:", StringComparison.OrdinalIgnoreCase)),
+        StringComparer.OrdinalIgnoreCase));
 
     public bool HasSameValues(SettingsMap other) =>
         Count == other.Count && _settings.All(pair => other._settings.TryGetValue(pair.Key, out var same) && same.Value == pair.Value.Value);

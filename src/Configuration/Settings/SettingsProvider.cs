@@ -1,13 +1,21 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Configuration;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
 /// <summary>Serves one immutable map of settings, and swaps it for that of the next valid revision.</summary>
 internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
 {
+    /// <summary>Beyond this number, a new rejection replaces another one.</summary>
+    private const int MaxRejections = 100;
+
     private readonly SourcePlan _plan;
     private readonly SectionCheck[] _checks;
     private readonly object _setting = new();
+    private readonly ConcurrentDictionary<string, (SettingsMap Values, ReaderFault Fault)> _rejected =
+        new(StringComparer.OrdinalIgnoreCase);
+
     private volatile SettingsMap _map = SettingsMap.Empty;
     private int _isStarted;
 
@@ -36,20 +44,18 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     private Applied Apply(KeyspaceState state)
     {
         var ignored = new HashSet<string>();
-        SettingsMap next;
-        try
+        var faults = new List<ReaderFault>();
+        var next = SettingsMap.Of(_plan, state.Rows, _map.Count, ignored, faults);
+        faults.AddRange(_checks.Select(check => Candidate.Check(next, check)).OfType<ReaderFault>());
+        if (faults is [var first, ..])
         {
-            next = SettingsMap.Of(_plan, state.Rows, _map.Count, ignored);
-            Array.ForEach(_checks, check => Candidate.Check(next, check));
-        }
-        catch (FormatException e)
-        {
-            if (_rejection != e.Message)
+            if (_rejection != first.Text)
             {
-                _plan.Logger.Rejected(state.Revision, _plan.Keyspace, _rejection = e.Message);
+                _plan.Logger.Rejected(state.Revision, _plan.Keyspace, _rejection = first.Text);
             }
 
-            return new(null, $"Revision {state.Revision} is not applied. {e.Message}");
+            faults[0] = first with { Text = $"Revision {state.Revision} is not applied. {first.Text}" };
+            return new(null, faults[0].Text) { Faults = faults.Concat(FaultsInUse()) };
         }
 
         foreach (var cause in ignored.Except(_ignored))
@@ -62,6 +68,10 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         lock (_setting)
         {
             _map = next;
+            foreach (var (section, _) in _rejected.Where(pair => !pair.Value.Values.HasSameValues(next.Within(pair.Key))))
+            {
+                _rejected.TryRemove(section, out _);
+            }
         }
 
         if (isChanged)
@@ -70,7 +80,34 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         }
 
         // A state that the application failed on must not be the one that it starts with later.
-        return new(state.Rows, _reloadFailure) { IsCached = _reloadFailure is null };
+        return new(state.Rows, _reloadFailure) { IsCached = _reloadFailure is null && _rejected.IsEmpty, Faults = FaultsInUse() };
+    }
+
+    /// <summary>Includes later rejections. A callback that throws has no cause: it does not get to a second bad value.</summary>
+    private IEnumerable<ReaderFault> FaultsInUse() =>
+        _rejected.Select(pair => pair.Value.Fault).Concat(_reloadFailure is { } failure ? [new(null, failure)] : []);
+
+    public bool Has(string section) => _rejected.ContainsKey(section) || _map.Within(section).Count > 0;
+
+    /// <summary>Reports the application as unhealthy until a value of the section changes.</summary>
+    public void Reject(string section, string reason)
+    {
+        lock (_setting)
+        {
+            if (_rejected.ContainsKey(section))
+            {
+                return;
+            }
+
+            if (_rejected.Count >= MaxRejections)
+            {
+                _rejected.TryRemove(_rejected.Keys.First(), out _);
+            }
+
+            _rejected[section] = (_map.Within(section), new($"setting {section}", $"The application rejects '{section}': {reason}"));
+        }
+
+        Follower.Reporter.Wake();
     }
 
     private void Reload(long revision, SettingsMap map)
@@ -110,8 +147,9 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     {
         private Row? _lastRead;
 
-        public static void Check(SettingsMap map, SectionCheck check)
+        public static ReaderFault? Check(SettingsMap map, SectionCheck check)
         {
+            var cause = $"section {check.Section} as {check.TypeName}";
             var candidate = new Candidate(map);
             using var root = new ConfigurationRoot([candidate]);
             object? bound = null;
@@ -119,19 +157,20 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
             {
                 if ((bound = check.Bind(root)) is null || check.IsValid(bound))
                 {
-                    return;
+                    return null;
                 }
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
                 if (bound is null)
                 {
-                    throw new FormatException(
+                    return new(
+                        $"{cause} at {candidate._lastRead?.Key}",
                         $"Section '{check.Section}' cannot be bound to {check.TypeName}: {e.GetBaseException().GetType().Name} at {candidate._lastRead?.ToString() ?? "its start"}.");
                 }
             }
 
-            throw new FormatException($"Section '{check.Section}' fails the check of {check.TypeName}; its newest is {map.Newest(check.Section)}.");
+            return new(cause, $"Section '{check.Section}' fails the check of {check.TypeName}; its newest is {map.Newest(check.Section)}.");
         }
 
         public override bool TryGet(string key, out string? value)

@@ -2,12 +2,18 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Contracts;
 
-/// <summary>What a reader sends to <c>POST /v1/KEYSPACE:report</c>.</summary>
+/// <summary>What a reader sends to <c>POST /v1/KEYSPACE:report</c>, or by the calls of the .NET client.</summary>
 /// <param name="Id">Random, and the same for the life of the reader.</param>
 /// <param name="Cursor">Of the state that it was given last.</param>
 /// <param name="IsShutdown">True for its last report, whose health is ignored.</param>
+[GenerateSerializer, Immutable, Alias("qs.ReaderReport")]
 internal sealed record ReaderReport(
-    string Id, string Name, WatchCursor Cursor, bool IsHealthy, string Problem = "", bool IsShutdown = false)
+    [property: Id(0)] string Id,
+    [property: Id(1)] string Name,
+    [property: Id(2)] WatchCursor Cursor,
+    [property: Id(3)] bool IsHealthy,
+    [property: Id(4)] string Problem = "",
+    [property: Id(5)] bool IsShutdown = false)
 {
     /// <summary>Follows the name of the keyspace in the path.</summary>
     public const string Route = ":report";
@@ -15,30 +21,30 @@ internal sealed record ReaderReport(
     public const int MaxIdLength = 64;
 
     /// <summary>Longer names and problems are truncated.</summary>
-    public const int MaxNameLength = 100;
+    public const int MaxNameLength = StateReport.MaxNameLength;
 
-    public const int MaxProblemLength = 300;
+    public const int MaxProblemLength = StateReport.MaxProblemLength;
 
     /// <summary>A reader with more prefixes counts as one that reads all keys.</summary>
-    public const int MaxPrefixes = 16;
+    public const int MaxPrefixes = StateReport.MaxPrefixes;
 
-    public const int MaxCauses = 32;
+    public const int MaxCauses = StateReport.MaxCauses;
 
     /// <summary>The same for all instances that are compared with each other. If it is empty, it is derived from the name.</summary>
-    public string Application { get; init; } = "";
+    [Id(6)] public string Application { get; init; } = "";
 
     /// <summary>Of the keys that it reads; empty for all keys.</summary>
-    public string[] Prefixes { get; init; } = [];
+    [Id(7)] public string[] Prefixes { get; init; } = [];
 
     /// <summary>
     /// A name for each thing that is wrong, such as a key or a health check. It is the same in all instances and at all revisions, so that
     /// a new problem can be told from an old one. Empty if the reader is healthy, or could not notice a second problem.
     /// </summary>
-    public string[] Causes { get; init; } = [];
+    [Id(8)] public string[] Causes { get; init; } = [];
 
     /// <summary>True from its first load until its application has started. Such a report does not say that the state is good.</summary>
-    public bool IsStarting { get; init; }
+    [Id(9)] public bool IsStarting { get; init; }
 
     /// <summary>True for the last report of a reader that ends because of a failure.</summary>
-    public bool IsCrashed { get; init; }
+    [Id(10)] public bool IsCrashed { get; init; }
 }

@@ -47,8 +47,11 @@ public readonly record struct ReadRequirement(
     /// </summary>
     [Id(6)] internal string? Credential { get; init; }
 
-    /// <summary>Of a name that another node resolves: the region of the node that was asked first, whose ring is meant.</summary>
+    /// <summary>Of a read that another node answers: the region of the node that was asked first, whose ring is meant.</summary>
     [Id(7)] internal string? Region { get; init; }
+
+    /// <summary>True from clients of version 0.4 on, which follow <see cref="AnswerContext.Ring"/>.</summary>
+    [Id(8)] internal bool KnowsRings { get; init; }
 }
 
 /// <summary>How a read ended. On the wire: explicit numbers, append-only.</summary>

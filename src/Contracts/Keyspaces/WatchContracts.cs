@@ -24,6 +24,9 @@ public sealed record WatchRequest(
     /// checks <see cref="WatchAnswer.HasMorePrefixes"/>.
     /// </summary>
     [Id(6)] public Payload MorePrefixes { get; init; }
+
+    /// <summary>The name that the watch follows. If it stands for another copy, the node answers at once and without changes.</summary>
+    [Id(7)] internal string? Name { get; init; }
 }
 
 /// <param name="Status">Ok also where nothing changed.</param>
@@ -54,4 +57,8 @@ public sealed record WatchAnswer(
 
     /// <summary>True if the request has <see cref="WatchRequest.MorePrefixes"/>, and the answer is for them, too.</summary>
     [Id(8)] public bool HasMorePrefixes { get; init; }
+
+    /// <summary>The copy to which the watch of a name must move, or null. A node that is behind the watch does not decide that.</summary>
+    internal KeyspaceInfo? FindMove(string? name, KeyspaceId watched) =>
+        Context.Ring is { } ring && ring.Id != watched && ring.Name.Value == name && Context.Position.Revision >= To.Revision ? ring : null;
 }

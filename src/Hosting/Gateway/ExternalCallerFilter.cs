@@ -8,7 +8,7 @@ namespace Quicksilver.Hosting;
 /// Lets callers from outside the cluster reach only interfaces marked <see cref="IExternalContract"/>, and the few of the
 /// runtime that every client needs. The other nodes of the hub or region also reach the node service and the copies of shards. Defence in depth: network policy and TLS are the boundary.
 /// </summary>
-internal sealed class ExternalCallerFilter(PeerGate peers) : IIncomingGrainCallFilter
+internal sealed class ExternalCallerFilter(PeerGate peers, NodeContext node) : IIncomingGrainCallFilter
 {
     private static readonly HashSet<string> RuntimeInterfaces =
     [
@@ -26,6 +26,11 @@ internal sealed class ExternalCallerFilter(PeerGate peers) : IIncomingGrainCallF
             && !((type == typeof(INodeService) || type == typeof(IShardStoreGrain)) && peers.IsAdmitted(context.SourceId!.Value)))
         {
             throw new UnauthorizedAccessException($"{type.Name} cannot be called from outside the cluster.");
+        }
+
+        if (external)
+        {
+            ReleasedCalls.Observe(context, context.SourceId!.Value, node.Released);
         }
 
         return external ? context.Invoke() : GossipFilter.InvokeAsync(context);

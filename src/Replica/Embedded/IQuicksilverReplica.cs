@@ -33,6 +33,7 @@ public interface ILocalKeyspace : IKeyspace
     /// Returns false, and appends nothing, if the key does not exist.
     /// This is an eventual read: it returns the newest revision that the replica has, which may not include the application's last writes. Consecutive
     /// calls never go back in time. For a session read, or for metadata and revision, use <see cref="IKeyspace.GetAsync"/>.
+    /// The first read of a staged keyspace also waits up to 2 s for the first report, and the first one in another ring allocates.
     /// Any number of threads may call it, each with its own buffer, even while the replica installs a snapshot or is disposed.
     /// </summary>
     /// <param name="key">1 to 1,024 bytes (<see cref="Limits.MaxKeyBytes"/>).</param>
@@ -44,4 +45,8 @@ public interface ILocalKeyspace : IKeyspace
     /// </exception>
     /// <exception cref="ObjectDisposedException">The replica was disposed.</exception>
     bool TryGet(ReadOnlySpan<byte> key, IBufferWriter<byte> value);
+
+    /// <summary>As <see cref="IKeyspace.Reject"/>, for a value from <see cref="TryGet"/>.</summary>
+    void Reject(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, string reason) =>
+        Reject(Key.From(key), new Entry(value.ToArray(), default, default), reason);
 }

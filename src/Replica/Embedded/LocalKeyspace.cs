@@ -17,8 +17,9 @@ namespace Quicksilver.Hosting;
 internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replica, KeyspaceClient sdk, Session session) : ILocalKeyspace
 {
     // Id of the keyspace as it was found last, or that of the catalog where it was not yet. Ids are never used again, so each View tells whether it
-    // is still that.
-    private uint _known;
+    // is still that. The upper half is the version of the RingMap for which it is right: in one word, so that no thread mixes two.
+    private ulong _known;
+    private volatile bool _wasCopy;
 
     // Whether the keyspace is among those that the replica holds; by reference, so that asking again costs nothing.
     private Holding? _holding;
@@ -48,12 +49,13 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
     private bool TryGetCached(ReadOnlySpan<byte> key, IBufferWriter<byte> value)
     {
         var view = replica.PeekView();
-        var known = new KeyspaceId(Volatile.Read(ref _known));
+        var (known, version) = ReadKnown();
         var held = view.Progress.Subscription;
 
         // As in Find: a row proves its keyspace only if the replica holds all of them.
         var isHeld = held.IsAll ? known != KeyspaceId.Catalog : Holds(held) && view.RemembersKeyspace(known);
-        if (!isHeld || view.FindCached(known, key) is not { Found: true, IsReference: false } row)
+        if (!isHeld || view.Rings is not { } rings || rings.Version != version
+            || view.FindCached(known, key) is not { Found: true, IsReference: false } row)
         {
             return false;
         }
@@ -67,7 +69,7 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
         using var view = replica.AcquireView();
         try
         {
-            using var row = Find(view, key, out var keyspace);
+            using var row = Find(view, key, mayBlock: true, out var keyspace);
             if (keyspace is not { } id)
             {
                 throw Missing(view.Progress.Subscription);
@@ -160,7 +162,7 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
                 return false;
             }
 
-            using var row = Find(view, key.Span, out var keyspace);
+            using var row = Find(view, key.Span, mayBlock: false, out var keyspace);
             if (keyspace is null)
             {
                 return false;
@@ -192,9 +194,12 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
     /// The row in a View, and the keyspace that it is of; null where that is not in the View, or not held. The caller disposes the row. No managed
     /// allocation once the keyspace is known.
     /// </summary>
-    private PinnedRow Find(View view, ReadOnlySpan<byte> key, out KeyspaceId? keyspace)
+    /// <param name="mayBlock">False to find no keyspace while its first report is in flight.</param>
+    private PinnedRow Find(View view, ReadOnlySpan<byte> key, bool mayBlock, out KeyspaceId? keyspace)
     {
-        var (known, admitter) = (new KeyspaceId(Volatile.Read(ref _known)), replica.Admitter);
+        var node = replica.Engines?.Node ?? throw new ObjectDisposedException(nameof(QuicksilverReplica));
+        var (rings, admitter) = (node.Rings.Of(view), replica.Admitter);
+        var known = FindKnown(rings);
         if (known != KeyspaceId.Catalog)
         {
             if (!view.Progress.Subscription.IsAll)
@@ -219,19 +224,57 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
         }
 
         // Not known yet, or gone: another may have the name by now.
-        var node = replica.Engines?.Node;
-        var found = node is null ? view.FindKeyspace(name) : node.Store.Rollouts.Resolve(view, name, node.RingRegion);
-        if (found is not null && Holds(view.Progress.Subscription) && view.HasKeyspace(found.Id))
+        var found = node.Store.Rollouts.Resolve(view, name, node.RingRegion);
+        keyspace = null;
+        if (found is null || !Holds(view.Progress.Subscription) || !view.HasKeyspace(found.Id))
         {
-            // Gets must read the same ring as scans and watches, also if the keyspace was staged between their first calls.
-            found = sdk.Agree(found) is var agreed && view.HasKeyspace(agreed.Id) ? agreed : found;
-            Volatile.Write(ref _known, found.Id.Value);
-            keyspace = found.Id;
-            return view.GetCached(found.Id, key, admitter);
+            return default;
         }
 
-        keyspace = null;
-        return default;
+        if (sdk.Reports?.OnRead(found.Id, node.Answer(view.Progress) with { Ring = rings.Find(found.Id) }) is { IsCompleted: false } first)
+        {
+            if (!mayBlock)
+            {
+                return default;
+            }
+
+            first.Wait(StateReporter.WaitLimit);
+        }
+
+        WriteKnown(found.Id, rings);
+        keyspace = found.Id;
+        return view.GetCached(found.Id, key, admitter);
+    }
+
+    /// <summary>That of the catalog if the name must be looked up. Most changes of the rings concern other keyspaces.</summary>
+    private KeyspaceId FindKnown(RingMap rings)
+    {
+        var (known, version) = ReadKnown();
+        if (version == rings.Version)
+        {
+            return known;
+        }
+
+        if (rings.Find(known) is { } ring ? ring.Id != known && ring.Name == name : _wasCopy)
+        {
+            return KeyspaceId.Catalog;
+        }
+
+        WriteKnown(known, rings);
+        return known;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private (KeyspaceId Id, uint Version) ReadKnown()
+    {
+        var known = Volatile.Read(ref _known);
+        return (new((uint)known), (uint)(known >> 32));
+    }
+
+    private void WriteKnown(KeyspaceId id, RingMap rings)
+    {
+        _wasCopy = rings.Find(id) is not null;
+        Volatile.Write(ref _known, ((ulong)rings.Version << 32) | id.Value);
     }
 
     private bool Holds(Subscription subscription)
@@ -254,6 +297,9 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
     private QuicksilverException Missing(Subscription held) => Holds(held)
         ? ReadErrorMapper.ToException(ReadStatus.KeyspaceNotFound, default, null, name.Value)
         : ReadErrorMapper.ToException(ReadStatus.KeyspaceNotHeld, default, $"The embedded replica replicates {held} (QuicksilverReplicaOptions.Keyspaces).", name.Value);
+
+    /// <inheritdoc/>
+    public void Reject(Key key, Entry? entry, string reason) => sdk.Reject(key, entry, reason);
 
     /// <inheritdoc/>
     public ValueTask<IReadOnlyList<Entry?>> GetManyAsync(IReadOnlyList<Key> keys, ReadOptions? options = null, CancellationToken cancellation = default) =>

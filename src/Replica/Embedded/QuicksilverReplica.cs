@@ -51,6 +51,11 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
         // The link to the upstream merges commits; two mergers one behind the other would only wait for each other. Reads make no calls.
         _client = new(_link, new() { Deadline = options.Deadline, MergeCommits = false, MergeReads = false }, time);
         _client.SessionState.Writer = () => _transport is null ? null : Author.Of(_transport.Current.Name);
+        var reporting = new QuicksilverClientOptions
+        {
+            InstanceName = options.InstanceName, ReportPeriod = options.ReportPeriod, Host = options.Host,
+        };
+        _client.Reports = options.ReportState ? new(_client, reporting, _logger, new ReplicaReports(this)) : null;
     }
 
     /// <inheritdoc/>
@@ -175,6 +180,9 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
             store = NodeRuntime.OpenStore(settings, directory);
             var role = new ReplicaRole(settings, store, new(() => settings.Upstreams, IsDownstream: _ => false, Region: null), _time, _loggers);
             engines = new(settings, directory, role, downstreams: null, notice: () => null, _time, _loggers);
+
+            // TryGet needs the rings of each View, and must not allocate to read them.
+            store.Prepare = view => role.Node.Rings.Of(view);
             engines.Start();
             return engines;
         }
@@ -209,11 +217,15 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
     /// <summary>Stops pulling, and ends watches' waits for a change. Reads and writes go on until the replica is disposed.</summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
+        await StopReportsAsync().ConfigureAwait(false);
         if (Engines is { } engines)
         {
             await engines.StopAsync(cancellationToken).ConfigureAwait(false);
         }
     }
+
+    /// <summary>The last reports need the store and the upstream.</summary>
+    private Task StopReportsAsync() => _client.Reports?.StopAsync() ?? Task.CompletedTask;
 
     /// <summary>Ends all calls and closes the store. Safe to call more than once.</summary>
     public async ValueTask DisposeAsync()
@@ -222,6 +234,8 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
         {
             return;
         }
+
+        await StopReportsAsync().ConfigureAwait(false);
 
         // First nobody new gets in, then those inside are let go.
         var engines = Interlocked.Exchange(ref _engines, null);

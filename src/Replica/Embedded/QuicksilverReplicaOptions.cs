@@ -17,7 +17,10 @@ public sealed class QuicksilverReplicaOptions
     /// </summary>
     public string NodeId { get; set; } = "";
 
-    /// <summary>The region where the application runs, for information only: a name as for <see cref="NodeId"/>, but not <c>hub</c>. Required.</summary>
+    /// <summary>
+    /// The region where the application runs, which selects its rings: a name as for <see cref="NodeId"/>, but not <c>hub</c>.
+    /// Required.
+    /// </summary>
     public string Region { get; set; } = "";
 
     /// <summary>Directory of this replica alone, on a local disk. Created if missing. Required.</summary>
@@ -95,6 +98,23 @@ public sealed class QuicksilverReplicaOptions
 
     /// <summary>Size limit of the change log on disk, in bytes. Default 1 GiB, 1 MiB to 1 PiB.</summary>
     public long RetentionMaxBytes { get; set; } = 1L << 30;
+
+    /// <summary>
+    /// Reports the application's health for the staged keyspaces that it reads, so that their rollouts wait for it. Default true. Set it
+    /// to false in a tool that reads values without using them.
+    /// </summary>
+    public bool ReportState { get; set; } = true;
+
+    /// <summary>
+    /// The name of this instance in its reports. A rollout compares the instances whose names are equal before the <c>@</c>. Null, the
+    /// default: <c>APPLICATION@MACHINE</c>.
+    /// </summary>
+    public string? InstanceName { get; set; }
+
+    internal TimeSpan ReportPeriod { get; set; } = StateReporter.DefaultPeriod;
+
+    /// <summary>Null outside of a container.</summary>
+    internal ReportingHost? Host { get; set; }
 
     /// <summary>The options, checked. Throws <see cref="ConfigurationException"/>.</summary>
     internal RuntimeSettings ToSettings()

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
@@ -26,9 +27,10 @@ public static class ReplicaServiceCollectionExtensions
 
         services.TryAddSingleton(TimeProvider.System);
         services.AddLogging();
+        services.AddReportingHost();
         services.AddSingleton(provider =>
         {
-            var options = new QuicksilverReplicaOptions();
+            var options = new QuicksilverReplicaOptions { Host = provider.GetRequiredService<ReportingHost>() };
             configure(options);
             return new QuicksilverReplica(options, provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILoggerFactory>());
         });

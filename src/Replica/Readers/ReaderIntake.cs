@@ -16,6 +16,12 @@ internal sealed class ReaderIntake(NodeContext node, INodeCalls calls)
     public async ValueTask<bool> TakeAsync(
         KeyspaceName name, ReaderReport report, string? principal, string? credential, CancellationToken cancellation)
     {
+        if (report.Id is not { Length: > 0 and <= ReaderReport.MaxIdLength } id || id.AsSpan().ContainsAnyExceptInRange('!', '~'))
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.InvalidRequest, $"The id must be 1 to {ReaderReport.MaxIdLength} ASCII characters, without spaces.");
+        }
+
         var requirement = new ReadRequirement(ReadConsistency.Eventual, default, default, true)
         {
             OnBehalf = principal, Credential = credential,
@@ -49,7 +55,13 @@ internal sealed class ReaderIntake(NodeContext node, INodeCalls calls)
             return true;
         }
 
-        node.Readers.Add(principal ?? "", real, report);
+        // A reader of this region does not speak for another ring. It may still sign off from one that it has left.
+        if (isResolved || report.IsShutdown)
+        {
+            var (prefixes, causes) = (StateReport.BoundPrefixes(report.Prefixes), StateReport.BoundCauses(report.Causes));
+            node.Readers.Add(principal ?? "", real, report with { Prefixes = prefixes, Causes = causes });
+        }
+
         return !isResolved;
     }
 

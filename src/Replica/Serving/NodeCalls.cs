@@ -33,7 +33,7 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
                 view => _access.Judge(view, requirement.OnBehalf, name) is { } refusal
                     ? new ResolveAnswer(refusal.Status, node.Answer(view.Progress), null, refusal.Problem)
                     : node.Store.Rollouts.Resolve(view, name, requirement.Region ?? node.RingRegion) is { } keyspace
-                    ? new(ReadStatus.Ok, node.Answer(view.Progress), keyspace, null)
+                    ? new(ReadStatus.Ok, node.Rings.Answer(view, keyspace.Id, requirement), keyspace, null)
                     : new(ReadStatus.KeyspaceNotFound, node.Answer(view.Progress), null, null),
                 (hub, stop) => hub.GetGrain<ICatalogGrain>(0).Resolve(name, requirement with { Region = requirement.Region ?? RegionFor(name) }, stop),
                 (status, context, problem) => status == ReadStatus.Unavailable && IsHidden(requirement.OnBehalf, name)
@@ -49,6 +49,21 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
         return held.IsAll || (held.Includes(RolloutNames.Keyspace) && Enumerable.Range(1, RolloutNames.MaxRings).All(Holds))
             ? node.RingRegion
             : RolloutPlan.NoRegions;
+    }
+
+    /// <summary>For a read that another node answers: it must name the same ring as it does for the name.</summary>
+    private ReadRequirement PassOn(in ReadRequirement requirement, KeyspaceId keyspace)
+    {
+        if (requirement.Region is not null || node.Store.Progress.Subscription.IsAll)
+        {
+            return requirement with { Region = requirement.Region ?? node.RingRegion };
+        }
+
+        using var view = node.Store.AcquireView();
+        var name = node.Rings.Of(view).Find(keyspace)?.Name ?? view.FindKeyspace(keyspace)?.Name;
+        return name is { } held
+            ? requirement with { Region = RegionFor(held) }
+            : requirement with { Region = node.RingRegion, KnowsRings = false };
     }
 
     /// <summary>In a region that cannot ask the hub: whether a principal has no right to a keyspace, as far as is known here. He need not wait for the hub.</summary>
@@ -128,7 +143,8 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
                 (view, stubs) => _access.Judge(view, request.Requirement.OnBehalf, shard.Keyspace, (view, shard.Keyspace, request.Keys), AccessGate.MayReadAll) is { } refusal
                     ? Refuse(refusal.Status, node.Answer(view.Progress), refusal.Problem)
                     : StateReader.GetMany(node, view, shard.Keyspace, request, stubs),
-                (hub, stop) => hub.GetGrain<IShardGrain>(shard.ToGrainKey()).GetMany(request, stop),
+                (hub, stop) => hub.GetGrain<IShardGrain>(shard.ToGrainKey())
+                    .GetMany(request with { Requirement = PassOn(request.Requirement, shard.Keyspace) }, stop),
                 Refuse, cancellation).ConfigureAwait(false);
         }
         catch (MalformedDataException e)
@@ -157,7 +173,8 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
                 : ScanCursor.TryDecode(view.Progress.Cluster, keyspace, request, out var after)
                     ? StateReader.Scan(node, view, keyspace, request, after, stubs, Shown(view))
                     : Refuse(ReadStatus.Invalid, node.Answer(view.Progress), "The cursor does not belong to this scan: it was changed, or comes from another keyspace, range, direction or cluster."),
-            (hub, stop) => hub.GetGrain<IKeyspaceGrain>(keyspace.Value).Scan(request, stop),
+            (hub, stop) => hub.GetGrain<IKeyspaceGrain>(keyspace.Value)
+                .Scan(request with { Requirement = PassOn(request.Requirement, keyspace) }, stop),
             Refuse, cancellation).ConfigureAwait(false);
 
         AccessScope? Shown(View view) => _access.ShownByScan(view, request.Requirement.OnBehalf, keyspace);
@@ -185,7 +202,10 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
 
     /// <inheritdoc/>
     public ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation) => watches.NextAsync(
-        keyspace, request, (hub, stop) => hub.GetGrain<IKeyspaceGrain>(keyspace.Value).Watch(request with { MaxWait = TimeSpan.Zero }, stop), cancellation);
+        keyspace, request,
+        (hub, stop) => hub.GetGrain<IKeyspaceGrain>(keyspace.Value)
+            .Watch(request with { MaxWait = TimeSpan.Zero, Requirement = PassOn(request.Requirement, keyspace) }, stop),
+        cancellation);
 
     /// <inheritdoc/>
     ILocalWatch ILocalWatches.Open(KeyspaceId keyspace, WatchRequest request, CancellationToken lost, CancellationToken cancellation) =>

@@ -31,6 +31,10 @@ public sealed record NodeContext(
     /// <summary>The readers that report to this node.</summary>
     internal ReaderTable Readers => field ?? Interlocked.CompareExchange(ref field, new(Time), null) ?? field;
 
+    internal NodeRings Rings => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
+
+    internal ReleasedClients Released => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
+
     /// <summary>Finds the values behind stubs; null on a node that keeps every value.</summary>
     internal ValueResolver? Values { get; init; }
 

@@ -49,7 +49,7 @@ internal static class StateReader
         return (found == 0 || !view.RowsProveKeyspaces) && keyspace != KeyspaceId.Catalog
             && (view.Progress.Subscription.IsAll ? !view.HasKeyspace(keyspace) : view.FindKeyspace(keyspace) is null)
             ? new(Missing(view), node.Answer(view.Progress), default, MissingProblem(view, request.Requirement))
-            : new(ReadStatus.Ok, node.Answer(view.Progress), new(rows.WrittenMemory), null);
+            : new(ReadStatus.Ok, node.Rings.Answer(view, keyspace, request.Requirement), new(rows.WrittenMemory), null);
     }
 
     private static ReadStatus Missing(View view) => view.Progress.Subscription.IsAll ? ReadStatus.KeyspaceNotFound : ReadStatus.KeyspaceNotHeld;
@@ -175,7 +175,7 @@ internal static class StateReader
         var block = new ByteWriter(rows.Length + 5);
         block.WriteVarint(count);
         block.WriteRaw(rows.WrittenSpan);
-        return new(ReadStatus.Ok, node.Answer(view.Progress), new(block.WrittenMemory), new(cursor), null);
+        return new(ReadStatus.Ok, node.Rings.Answer(view, keyspace, request.Requirement), new(block.WrittenMemory), new(cursor), null);
     }
 
     /// <summary>What of a row the scan asks for; of a stub without the value.</summary>

@@ -30,7 +30,10 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
 {
     private readonly AccessGate _access = new(node);
 
-    internal WatchRouter Router { get; } = new(node.Store, options, time);
+    internal WatchRouter Router { get; } = new(node.Store, options, time)
+    {
+        IsOtherCopy = (view, keyspace) => node.Rings.Of(view).Find(keyspace) is { } own && own.Id != keyspace,
+    };
 
     internal ChangeReads Reads { get; } = new(options.MaxRecords);
 
@@ -84,7 +87,8 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
                         ?? Refuse(ReadStatus.Unavailable, answer.Context, $"{answer.Problem} The hub, which may have it, is unreachable.");
                 }
 
-                if (answer.Status != ReadStatus.Ok || answer.Changes.Length > 0 || watch is null)
+                if (answer.Status != ReadStatus.Ok || answer.Changes.Length > 0 || watch is null
+                    || answer.FindMove(request.Name, keyspace) is not null)
                 {
                     return answer;
                 }
@@ -147,7 +151,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
 
             var (keyspace, prefixes) = (watch.Keyspace, watch.Prefixes);
             var answer = Judge(view, keyspace, request, prefixes) ?? Read(view, keyspace, request, prefixes, after, unchanged);
-            return answer.Status == ReadStatus.Ok ? answer : null;
+            return answer.Status == ReadStatus.Ok && answer.FindMove(request.Name, keyspace) is null ? answer : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -199,7 +203,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
     /// <summary>Where a new watch begins: behind everything that this View has.</summary>
     private WatchAnswer Begin(View view, KeyspaceId keyspace, WatchRequest request) => Missing(view, keyspace) is { } missing
         ? Refuse(missing == ReadStatus.KeyspaceDeleted ? ReadStatus.KeyspaceNotFound : missing, node.Answer(view.Progress), null)
-        : Answer(view, request, default, view.Position);
+        : Answer(view, keyspace, request, default, view.Position);
 
     private WatchAnswer Read(
         View view, KeyspaceId keyspace, WatchRequest request, WatchPrefixes prefixes, LogPosition after, Unchanged unchanged)
@@ -215,10 +219,11 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
             return Refuse(ReadStatus.ForeignPosition, node.Answer(view.Progress), $"The watch has history {after.History}, this node has {position.History}.");
         }
 
-        if (position.Revision <= after.Revision)
+        if (position.Revision <= after.Revision
+            || (node.Rings.Find(view, keyspace, request.Requirement) is { } ring && ring.Id != keyspace && ring.Name.Value == request.Name))
         {
-            // Nothing new, or a node that is behind the one that was asked before.
-            return Answer(view, request, default, after);
+            // Nothing new, a node that is behind the one that was asked before, or a watch that must get no more changes of this copy.
+            return Answer(view, keyspace, request, default, after);
         }
 
         if (Missing(view, keyspace) is { } missing)
@@ -229,7 +234,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         var from = unchanged.Skip(after.Revision, view);
         if (from >= position.Revision)
         {
-            return Answer(view, request, default, position);
+            return Answer(view, keyspace, request, default, position);
         }
 
         if (FindTooOld(view, keyspace, request, prefixes, from) is { } refusal)
@@ -239,7 +244,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
 
         var withAuthors = request is { WithAuthors: true, Requirement.OnBehalf: null };
         var page = Reads.Read(view, new(keyspace, from, prefixes, Math.Clamp(request.MaxBytes, 1, Limits.MaxBatchBytes), withAuthors));
-        var answer = Answer(view, request, page.Changes, position with { Revision = page.To });
+        var answer = Answer(view, keyspace, request, page.Changes, position with { Revision = page.To });
         if (page.Changes.Length > 0 && view.Progress.HasStubs)
         {
             node.Values?.Admission.OnWatched(view, keyspace, request, answer);
@@ -298,8 +303,11 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         return false;
     }
 
-    private WatchAnswer Answer(View view, WatchRequest request, Payload changes, LogPosition to) =>
-        new(ReadStatus.Ok, node.Answer(view.Progress), changes, to, view.Progress.Oldest, null) { HasMorePrefixes = request.MorePrefixes.Length > 0 };
+    private WatchAnswer Answer(View view, KeyspaceId keyspace, WatchRequest request, Payload changes, LogPosition to) =>
+        new(ReadStatus.Ok, node.Rings.Answer(view, keyspace, request.Requirement), changes, to, view.Progress.Oldest, null)
+        {
+            HasMorePrefixes = request.MorePrefixes.Length > 0,
+        };
 
     private static WatchAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) => new(status, context, default, default, default, problem);
 }

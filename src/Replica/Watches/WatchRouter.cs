@@ -30,6 +30,9 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
 
     public WakeQueue Queue { get; } = new();
 
+    /// <summary>Whether a keyspace is a copy of a staged one that this region does not read. Its watches may have to move.</summary>
+    public Func<View, KeyspaceId, bool> IsOtherCopy { get; init; } = static (_, _) => false;
+
     /// <summary>The next change after a revision will wake the watch, once. Returns what was scanned since it was last armed.</summary>
     public Unchanged Arm(WaitingWatch watch, Revision after)
     {
@@ -162,6 +165,7 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
         }
 
         var access = view.FindKeyspace(AccessPolicy.Keyspace)?.Id;
+        var rollouts = view.FindKeyspace(RolloutNames.Keyspace)?.Id;
         var (records, chains) = (0L, new KeyspaceChains());
         using var log = view.OpenLog();
         for (var more = log.Seek(after.Next); more && log.Revision <= last; more = log.Next())
@@ -177,7 +181,7 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
             record = IsWatched(record.Header.Keyspace) ? chains.Check(view, log.Record, log.Revision) : record;
             lock (_gate)
             {
-                Route(view, record, access);
+                Route(view, record, access, rollouts);
             }
         }
 
@@ -192,7 +196,7 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
         }
     }
 
-    private void Route(View view, in RecordView record, KeyspaceId? access)
+    private void Route(View view, in RecordView record, KeyspaceId? access, KeyspaceId? rollouts)
     {
         var (keyspace, revision) = (record.Header.Keyspace, record.Header.Revision);
         if (keyspace == KeyspaceId.Catalog)
@@ -204,6 +208,10 @@ internal sealed class WatchRouter(NodeStore store, WatchHandlerOptions options, 
         else if (keyspace == access)
         {
             _found.AddRange(_all.Where(static watch => watch.HasPrincipal));
+        }
+        else if (keyspace == rollouts)
+        {
+            _found.AddRange(_all.Where(watch => IsOtherCopy(view, watch.Keyspace)));
         }
 
         WakeFound(view, revision);

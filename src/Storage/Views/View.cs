@@ -36,6 +36,9 @@ public sealed class View : IDisposable
     /// <summary>Null until <see cref="RolloutPolicies"/> has read it. Each lookup of a name needs it.</summary>
     internal Policies.RolloutPolicy? Rollouts { get; set; }
 
+    /// <summary>Null until the node has derived it from <see cref="Rollouts"/>. Each read of a client needs it.</summary>
+    internal RingMap? Rings { get; set; }
+
     /// <summary>False if there can be rows of keyspaces that are deleted, or not held yet.</summary>
     internal bool RowsProveKeyspaces => Progress.Subscription.IsAll && !_database.KeepsRows;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Quicksilver.Client;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Testing;
 

@@ -208,11 +208,11 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         await RefusedAsync(ExitCodes.Guarded, "qs rollout off rules", "keyspace", "delete", "rules.ring1");
         await RefusedAsync(ExitCodes.Error, "Only the hub", "delete", "quicksilver.rollouts", "rules/state");
 
-        // A watch that goes on in another ring has to load again.
+        // A watch that goes on in another ring moves there.
         await using var eu = Cluster.Connect("eu");
         await using var us = Cluster.Connect("us");
         var cursor = (await eu.Keyspace("rules").WatchAsync(cancellation: Stop).FirstAsync(Stop)).Cursor;
-        Assert.IsType<WatchEvent.TooOld>(await us.Keyspace("rules").WatchAsync(new() { From = cursor }, Stop).FirstAsync(Stop));
+        Assert.IsType<WatchEvent.Progress>(await us.Keyspace("rules").WatchAsync(new() { From = cursor }, Stop).FirstAsync(Stop));
 
         // Large rows, so that few exceed a transaction. They are written during a hold, or a part would start.
         await RefusedAsync(ExitCodes.ConditionFailed, "has passed all rings", "rollout", "abort", "rules");

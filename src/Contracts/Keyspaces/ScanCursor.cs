@@ -1,8 +1,7 @@
 using System.Security.Cryptography;
 using Quicksilver.Model;
-using Quicksilver.Contracts;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Contracts;
 
 /// <summary>
 /// Where a scan goes on: version, last key, and a tag over cluster, keyspace, direction, bounds and key. A cursor of another cluster,

@@ -1,0 +1,158 @@
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>
+/// What a client reports about one keyspace. A get always sees the node's revision, so an idle client reports that one. Invariant: no
+/// healthy report is ahead of an open watch, whose consumer may serve from a cache. Safe for concurrent use.
+/// </summary>
+internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient client, ClientReports reports) : IReportSource
+{
+    private readonly Lock _gate = new();
+    private readonly Rejections _rejections = new();
+
+    /// <summary>The last event that the consumer of each open watch has finished with; the default before the first.</summary>
+    private readonly Dictionary<RingWatch, WatchCursor> _watches = [];
+
+    private volatile Task? _firstReport;
+    private volatile StateReporter? _reporter;
+
+    // What the node has said last.
+    private WatchCursor _latest;
+    private volatile uint _copy;
+    private volatile bool _isStaged;
+
+    private WatchCursor _vouched;
+
+    public bool HasReporter => _reporter is not null;
+
+    public IReportTarget? Target => reports.FindTarget(keyspace.Name);
+
+    public ReaderState? Newest
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return StateAt(reports.Position is { } seen && seen.Covers(_latest.Position) ? _latest with { Position = seen } : _latest);
+            }
+        }
+    }
+
+    /// <summary>
+    /// The application is about to get what was read from a copy. It must await the result first, so that the node knows of a reader that
+    /// crashes on its first value. The task ends within <see cref="StateReporter.WaitLimit"/>, and never fails.
+    /// </summary>
+    public Task OnRead(KeyspaceId copy, in AnswerContext context)
+    {
+        if (_firstReport is { } known && (context.Ring is null || (_isStaged && _copy == copy.Value)))
+        {
+            return known;
+        }
+
+        lock (_gate)
+        {
+            Learn(copy, context);
+            if (_firstReport is null && _reporter is null)
+            {
+                reports.AwaitStaging(this);
+            }
+
+            _reporter?.Wake();
+            return _firstReport ??= _reporter is { } reporter && Target is not null ? WaitAsync(reporter) : Task.CompletedTask;
+        }
+
+        static async Task WaitAsync(StateReporter reporter) =>
+            await reporter.FirstReport.WaitAsync(StateReporter.WaitLimit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private void Learn(KeyspaceId copy, in AnswerContext context)
+    {
+        // Only the reporter ends reports, after its first one.
+        (_latest, _copy) = (new(context.Cluster, copy, context.Position), copy.Value);
+        _isStaged = context.Ring is not null || _reporter is { FirstReport.IsCompleted: false };
+        _reporter ??= _isStaged ? reports.StartReporter(this) : null;
+    }
+
+    public void OnWatched(RingWatch watch, WatchCursor cursor, bool isChange)
+    {
+        lock (_gate)
+        {
+            _watches[watch] = cursor;
+        }
+
+        if (isChange && _isStaged)
+        {
+            _reporter?.Wake();
+        }
+    }
+
+    public void OnClosed(RingWatch watch)
+    {
+        lock (_gate)
+        {
+            _watches.Remove(watch);
+        }
+    }
+
+    public void Reject(Key key, ChainHash? hash, string reason)
+    {
+        if (_rejections.Add(key, hash, reason))
+        {
+            _reporter?.Wake();
+        }
+    }
+
+    /// <summary>Asks what the name stands for, without advancing the session. False if the node does not answer.</summary>
+    public async Task<bool> TryLookUpAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            var answer = await client.Requests.ReadAsync(
+                node => node.ResolveAsync(keyspace.Name, client.SessionState.Require(ReadOptions.Eventual)), session: null,
+                ReadOptions.Eventual, client.Requests.Begin(), cancellation).ConfigureAwait(false);
+            lock (_gate)
+            {
+                Learn(answer.Keyspace?.Id ?? _latest.Keyspace, answer.Context);
+            }
+
+            if (answer.Keyspace is { } found && keyspace.Known is { } known && found.Id != known.Id
+                && !keyspace.Follow(known.Id, answer.Context.Ring))
+            {
+                keyspace.Forget();
+            }
+
+            return true;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The reads of the application report the cause.
+            return false;
+        }
+    }
+
+    public async ValueTask<ReaderState?> ReadAsync(CancellationToken cancellation)
+    {
+        if (!await TryLookUpAsync(cancellation).ConfigureAwait(false))
+        {
+            return null;
+        }
+
+        await _rejections.EndChangedAsync(keyspace.Pin(), cancellation).ConfigureAwait(false);
+        lock (_gate)
+        {
+            // A watch that still loads, or has not moved to this copy yet, keeps the report where it was.
+            var before = IsComparable(_vouched) ? _vouched.Position.Revision : Revision.None;
+            var revisions = _watches.Values.Select(cursor => IsComparable(cursor) ? cursor.Position.Revision : before);
+            var least = revisions.Append(_latest.Position.Revision).Min(revision => revision.Value);
+            return StateAt(_vouched = _latest with { Position = _latest.Position with { Revision = new(least) } });
+        }
+    }
+
+    private bool IsComparable(WatchCursor cursor) =>
+        cursor.Keyspace == _latest.Keyspace && cursor.Position.History == _latest.Position.History;
+
+    private ReaderState StateAt(WatchCursor cursor) =>
+        new(cursor.ToString(), cursor.Position.Revision.Value, _rejections.Faults) { IsReported = _isStaged };
+}

@@ -1,0 +1,52 @@
+using System.Collections.Concurrent;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>The values of one keyspace that the application cannot use. Safe for concurrent use.</summary>
+internal sealed class Rejections
+{
+    /// <summary>Beyond this number, a new rejection replaces another one.</summary>
+    private const int MaxKeys = 100;
+
+    private static readonly ReadOptions s_read = new() { WithLargeValues = false };
+
+    // By hash and not by revision: the same value has another revision in each ring. A missing key has no hash.
+    private readonly ConcurrentDictionary<Key, (ChainHash? Hash, string Reason)> _rejected = new(concurrencyLevel: 1, capacity: 1);
+
+    /// <summary>Includes later rejections.</summary>
+    public IEnumerable<ReaderFault> Faults =>
+        _rejected.Select(pair => new ReaderFault($"key {pair.Key}", $"The application rejects key '{pair.Key}': {pair.Value.Reason}"));
+
+    public static ChainHash? HashOf(Entry? entry) =>
+        entry is null ? null : entry.Large?.Reference.Hash ?? ChainHash.DigestOf(entry.Value.Span);
+
+    /// <summary>True if the key was not rejected before.</summary>
+    public bool Add(Key key, ChainHash? hash, string reason)
+    {
+        var isNew = !_rejected.ContainsKey(key);
+        if (isNew && _rejected.Count >= MaxKeys)
+        {
+            _rejected.TryRemove(_rejected.Keys.FirstOrDefault(), out _);
+        }
+
+        _rejected[key] = (hash, reason);
+        return isNew;
+    }
+
+    /// <summary>Ends those whose keys have other values now, even if the application does not read them again.</summary>
+    public Task EndChangedAsync(KeyspaceClient keyspace, CancellationToken cancellation) => Task.WhenAll(_rejected.Select(async pair =>
+    {
+        try
+        {
+            if (HashOf(await keyspace.GetAsync(pair.Key, s_read, cancellation).ConfigureAwait(false)) != pair.Value.Hash)
+            {
+                _rejected.TryRemove(pair);
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // It stays until its key can be read.
+        }
+    }));
+}

@@ -1,0 +1,65 @@
+namespace Quicksilver.Model;
+
+/// <summary>What reports need from the application's host: when it runs, its health checks, and how it ends. Thread-safe.</summary>
+internal sealed class ReportingHost
+{
+    private static readonly TimeSpan s_checkLimit = TimeSpan.FromSeconds(5);
+
+    private volatile Func<CancellationToken, Task<string[]>>? _findFailingChecks;
+    private volatile Func<string?>? _findFailedService;
+    private volatile bool _isStopping;
+
+    public event Action? Started;
+
+    public event Action? Stopping;
+
+    /// <summary>True if the application has a host. To be set before the first report.</summary>
+    public bool IsExpected { get; set; }
+
+    /// <summary>Meanwhile a report would be healthy without the health checks.</summary>
+    public bool IsStarting => IsExpected && _findFailingChecks is null;
+
+    public bool IsStopping => _isStopping;
+
+    /// <summary>Why the application ends, if that is a failure; else null. A host that was never asked to start has not failed.</summary>
+    public string? Crash => _findFailedService is not { } find ? null
+        : find() is { } service ? $"The application stopped because {service} failed."
+        : IsStarting && !_isStopping ? "The host of the application failed to start."
+        : null;
+
+    public void OnStarting(Func<string?> findFailedService) => _findFailedService = findFailedService;
+
+    public void OnStarted(Func<CancellationToken, Task<string[]>> findFailingChecks)
+    {
+        _findFailingChecks = findFailingChecks;
+        Started?.Invoke();
+    }
+
+    public void OnStopping()
+    {
+        _isStopping = true;
+        Stopping?.Invoke();
+    }
+
+    /// <summary>Only the names of failing checks: the description of a check may quote a value.</summary>
+    public async Task<ReaderFault[]> CheckAsync(CancellationToken stop)
+    {
+        if (_findFailingChecks is not { } find)
+        {
+            return [];
+        }
+
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        limit.CancelAfter(s_checkLimit);
+        try
+        {
+            var failing = await find(limit.Token).WaitAsync(limit.Token).ConfigureAwait(false);
+            return [.. failing.Select(name => new ReaderFault($"check {name}", $"Failing health checks: {string.Join(", ", failing)}."))];
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            var failure = limit.IsCancellationRequested ? $"did not end within {s_checkLimit.TotalSeconds} s" : $"threw {e.GetType().Name}";
+            return [new(null, $"The health checks {failure}.")];
+        }
+    }
+}

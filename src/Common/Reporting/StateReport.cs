@@ -1,0 +1,80 @@
+using System.Reflection;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Quicksilver.Model;
+
+/// <summary>A report, whichever transport carries it. Invariant: as JSON it fits the 8 KiB that a node accepts.</summary>
+internal sealed record StateReport(string Id, string Name, string Application, string[] Prefixes)
+{
+    public const int MaxNameLength = 100;
+    public const int MaxProblemLength = 300;
+    public const int MaxPrefixes = 16;
+    public const int MaxCauses = 32;
+    public const int MaxCauseLength = 64;
+
+    /// <summary>Of all prefixes together.</summary>
+    public const int MaxPrefixesLength = 400;
+
+    private const int HashLength = 12;
+
+    public string Cursor { get; init; } = "";
+
+    /// <summary>Null if the reader is healthy.</summary>
+    public string? Problem { get; init; }
+
+    public string[] Causes { get; init; } = [];
+
+    public bool IsStarting { get; init; }
+
+    public bool IsCrashed { get; init; }
+
+    public bool IsShutdown { get; init; }
+
+    /// <summary>What all reports of a new reader have in common.</summary>
+    /// <param name="instance">Null for the default.</param>
+    public static StateReport Of(string? instance, string[] prefixes)
+    {
+        var program = Assembly.GetEntryAssembly()?.GetName().Name ?? "";
+        var application = instance?.Split('@') is [{ Length: > 0 } given, _, ..] ? given : program;
+        return new(
+            RandomNumberGenerator.GetHexString(32, lowercase: true), Cut(instance ?? $"{program}@{Environment.MachineName}", MaxNameLength),
+            Cut(application, MaxNameLength), BoundPrefixes(prefixes));
+    }
+
+    public StateReport With(string cursor, ReaderFault[] faults) => this with
+    {
+        Cursor = cursor,
+        Problem = faults.Length == 0 ? null : Cut(string.Join(' ', faults.Select(fault => fault.Text).Distinct()), MaxProblemLength),
+        Causes = faults.Any(fault => fault.Cause is null) ? [] : BoundCauses([.. faults.Select(fault => fault.Cause!)]),
+    };
+
+    /// <summary>A reader with too many prefixes counts as one that reads all keys.</summary>
+    public static string[] BoundPrefixes(string[] prefixes) =>
+        prefixes.Length > MaxPrefixes || prefixes.Any(string.IsNullOrEmpty) || prefixes.Sum(prefix => prefix.Length) > MaxPrefixesLength
+            ? []
+            : prefixes;
+
+    /// <summary>Invariant: a further cause always adds a name to the result, because what does not fit is replaced by its hash.</summary>
+    public static string[] BoundCauses(string[] causes)
+    {
+        if (causes.Length == 0)
+        {
+            return causes;
+        }
+
+        string[] all = [.. causes.Select(Shorten).Distinct().Order(StringComparer.Ordinal)];
+        return all.Length <= MaxCauses ? all : [.. all[..(MaxCauses - 1)], $"more {HashOf(string.Join('\n', all[(MaxCauses - 1)..]))}"];
+    }
+
+    private static string Shorten(string cause) => cause.Length <= MaxCauseLength && cause.All(IsPlain)
+        ? cause
+        : $"{string.Concat(cause.Where(IsPlain).Take(MaxCauseLength - HashLength - 1))} {HashOf(cause)}";
+
+    private static bool IsPlain(char c) => char.IsAsciiLetterOrDigit(c) || c is ' ' or '/' or ':' or '.' or '-' or '_';
+
+    private static string HashOf(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..HashLength];
+
+    private static string Cut(string text, int length) =>
+        text.Length <= length ? text : text[..(char.IsHighSurrogate(text[length - 1]) ? length - 1 : length)];
+}

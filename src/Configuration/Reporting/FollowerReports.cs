@@ -1,0 +1,142 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using Quicksilver.Model;
+
+namespace Quicksilver.Configuration;
+
+/// <summary>What a follower reports, and how: over HTTP, to the node that it follows. Safe for concurrent use.</summary>
+internal sealed class FollowerReports : IReportSource, IDisposable
+{
+    private readonly SourcePlan _plan;
+    private readonly NodeAccess _access;
+    private readonly Action _reload;
+
+    // Written by the follower.
+    private volatile ReaderState? _handed;
+    private volatile ReaderState? _newest;
+    private volatile Node? _node;
+
+    // Of the reporter's loop.
+    private NodeClient? _client;
+    private long _openedAt;
+    private long? _reloadedAt;
+    private bool _isFailing;
+    private bool _isOldNode;
+    private bool _isLogged;
+
+    /// <param name="reload">Makes the follower load the keyspace again.</param>
+    public FollowerReports(SourcePlan plan, Action reload)
+    {
+        (_plan, _access, _reload) = (plan, new(plan), reload);
+        Reporter = new(this, StateReport.Of(plan.InstanceName, plan.Prefixes), plan.Host, plan.ReportPeriod, plan.Time);
+    }
+
+    public StateReporter Reporter { get; }
+
+    public IReportTarget? Target => _node;
+
+    public ReaderState? Newest => _node is null ? null : _newest;
+
+    public ValueTask<ReaderState?> ReadAsync(CancellationToken cancellation) => new(_handed);
+
+    /// <summary>The consumer is about to get a state.</summary>
+    public void OnHanding(KeyspaceState state) => _newest = new(state.Cursor, state.Revision, _handed?.Faults ?? []);
+
+    /// <summary>The consumer has taken or rejected that state.</summary>
+    public void OnHanded(IEnumerable<ReaderFault> faults)
+    {
+        _handed = _newest = _newest! with { Faults = faults };
+        Reporter.Wake();
+    }
+
+    /// <summary>That state is also the one of a later cursor. Not while a state is handed.</summary>
+    public void OnProgress(string cursor, long revision) =>
+        _handed = _newest = _handed is { } state ? state with { Cursor = cursor, Revision = revision } : null;
+
+    public void OnFollowing(Uri endpoint)
+    {
+        if (_node?.Endpoint != endpoint)
+        {
+            _node = new(this, endpoint);
+            Reporter.Wake();
+        }
+    }
+
+    private async Task<ReportDelivery> SendAsync(Uri node, StateReport report, CancellationToken limit)
+    {
+        try
+        {
+            if (_client is null || _isFailing || _client.Endpoint != node
+                || _plan.Time.GetElapsedTime(_openedAt) >= KeyspaceFollower.StreamLife)
+            {
+                _client?.Dispose();
+                (_client, _openedAt, _isOldNode, _isFailing) = (_access.Open(node), _plan.Time.GetTimestamp(), false, false);
+            }
+
+            if (_isOldNode && report.IsStarting)
+            {
+                // It would count the reader as healthy.
+                return ReportDelivery.Skipped;
+            }
+
+            // Once in a period at most: a load balancer may have nodes that resolve the name differently.
+            if (await _client.ReportAsync(ToJson(report), limit).ConfigureAwait(false) && !report.IsShutdown
+                && (_reloadedAt is not { } at || _plan.Time.GetElapsedTime(at) >= _plan.ReportPeriod))
+            {
+                _reloadedAt = _plan.Time.GetTimestamp();
+                _reload();
+            }
+
+            return ReportDelivery.Accepted;
+        }
+        catch (RefusedException e) when (!_isOldNode && e.Message.Contains("a field that does not belong", StringComparison.Ordinal))
+        {
+            // Version 0.3 says this of the fields that it does not know.
+            _isOldNode = true;
+            return await SendAsync(node, report, limit).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            _isFailing = true;
+            if (!_isLogged && !report.IsShutdown && !Reporter.IsStopped)
+            {
+                _isLogged = true;
+                _plan.Logger.CannotReport(_plan.Keyspace, node, e.GetBaseException().Message);
+            }
+
+            return e is RefusedException { Status: < HttpStatusCode.TooManyRequests } ? ReportDelivery.Refused : ReportDelivery.Failed;
+        }
+    }
+
+    /// <summary>Without the fields that have their default: each costs the node time, for thousands of readers.</summary>
+    private string ToJson(StateReport report)
+    {
+        static JsonNode? Flag(bool isSet) => isSet ? (JsonNode)true : null;
+        static JsonArray? List(string[] texts) => texts.Length == 0 ? null : new([.. texts.Select(text => (JsonNode?)text)]);
+
+        var fields = new Dictionary<string, JsonNode?>
+        {
+            ["id"] = report.Id, ["name"] = report.Name, ["cursor"] = report.Cursor, ["healthy"] = report.Problem is null,
+            ["problem"] = report.Problem, ["shutdown"] = Flag(report.IsShutdown),
+        };
+        if (!_isOldNode)
+        {
+            fields["application"] = report.Application;
+            fields["prefixes"] = List(report.Prefixes);
+            fields["causes"] = List(report.Causes);
+            fields["starting"] = Flag(report.IsStarting);
+            fields["crashed"] = Flag(report.IsCrashed);
+        }
+
+        return new JsonObject(fields.Where(field => field.Value is not null)).ToJsonString();
+    }
+
+    public void Dispose() => _client?.Dispose();
+
+    private sealed record Node(FollowerReports Reports, Uri Endpoint) : IReportTarget
+    {
+        public string Name => Endpoint.AbsoluteUri;
+
+        public Task<ReportDelivery> SendAsync(StateReport report, CancellationToken limit) => Reports.SendAsync(Endpoint, report, limit);
+    }
+}

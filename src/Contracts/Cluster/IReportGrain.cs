@@ -1,0 +1,16 @@
+using Orleans.Concurrency;
+using Quicksilver.Model;
+
+namespace Quicksilver.Contracts;
+
+/// <summary>Takes the reports of clients and embedded replicas (key: 0). Nodes before version 0.4 do not have it.</summary>
+[Alias("qs.IReport")]
+internal interface IReportGrain : IGrainWithIntegerKey, IExternalContract
+{
+    const string Type = "qs.report";
+
+    /// <summary>Returns why the report is rejected, or null.</summary>
+    /// <param name="keyspace">The name that the reader asks for.</param>
+    [Alias("Take"), AlwaysInterleave]
+    ValueTask<string?> Take(KeyspaceName keyspace, ReaderReport report);
+}
