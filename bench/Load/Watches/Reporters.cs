@@ -28,7 +28,8 @@ internal static class Reporters
             Description = "One for each round. In the first, a new node still compiles.", DefaultValueFactory = _ => [5_000, 5_000, 0],
         };
         var ticks = new Option<int>("--ticks") { Description = "In a period; 10000 spreads the reports.", DefaultValueFactory = _ => 40 };
-        var command = new Command("reports", "Lets many readers report to a node, and prints its CPU.") { url, pid, counts, ticks };
+        var old = new Option<bool>("--old-fields") { Description = "Reports as the packages of version 0.3 do." };
+        var command = new Command("reports", "Lets many readers report to a node, and prints its CPU.") { url, pid, counts, ticks, old };
         command.SetAction(async (parsed, stop) =>
         {
             var node = new Uri(parsed.GetRequiredValue(url));
@@ -41,10 +42,12 @@ internal static class Reporters
                 cursor = (string)JsonNode.Parse((await watch.ReadLineAsync(stop))!)!["cursor"]!;
             }
 
+            var fields = $"\"cursor\":\"{cursor}\",\"healthy\":true,"
+                + (parsed.GetValue(old) ? "\"problem\":null,\"shutdown\":false" : "\"application\":\"Shop\"");
             foreach (var count in parsed.GetRequiredValue(counts))
             {
                 var readers = Enumerable.Range(0, count).Select(_ => Connect(node)).ToList();
-                Task RunPeriodAsync(TimeSpan period) => ReportAsync(readers, cursor, period, parsed.GetValue(ticks), stop);
+                Task RunPeriodAsync(TimeSpan period) => ReportAsync(readers, fields, period, parsed.GetValue(ticks), stop);
 
                 for (var i = 0; i < WarmUpPeriods; i++)
                 {
@@ -68,11 +71,11 @@ internal static class Reporters
     private static HttpClient Connect(Uri node) =>
         new(new SocketsHttpHandler { UseProxy = false, MaxResponseDrainSize = 0 }) { BaseAddress = node };
 
-    private static Task ReportAsync(List<HttpClient> readers, string cursor, TimeSpan period, int ticks, CancellationToken stop) =>
+    private static Task ReportAsync(List<HttpClient> readers, string fields, TimeSpan period, int ticks, CancellationToken stop) =>
         Task.WhenAll(readers.Select(async (reader, i) =>
         {
             await Task.Delay((period * (i * ticks / readers.Count) / ticks) + TimeSpan.FromMilliseconds(i % MaxSkewMilliseconds), stop);
-            using var body = new StringContent($$"""{"id":"{{i:x32}}","name":"Shop@web-{{i}}","cursor":"{{cursor}}","healthy":true}""");
+            using var body = new StringContent($$"""{"id":"{{i:x32}}","name":"Shop@web-{{i}}",{{fields}} }""");
             using var response = await reader.PostAsync($"{Keyspace}:report", body, stop);
             response.EnsureSuccessStatusCode();
         }).Append(Task.Delay(period, stop)));

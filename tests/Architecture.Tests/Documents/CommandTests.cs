@@ -219,6 +219,7 @@ public sealed class CommandTests
         ["bench/watches.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/tokens.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/rollouts.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
+        ["bench/readers.sh CHECKOUT"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/shards.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["bench/copies.sh"] = "Measures for minutes, and nothing else may run meanwhile.",
         ["dotnet run -c Release --project bench/Load -- --help"] = "Lists for a person what can be measured.",

@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# Compares this build with a checkout of version 0.3, each with its own client and its own hub and region: gets of a plain and of a staged
+# keyspace, in turn, and the CPU of a node for 5,000 readers that report, at the same time. It takes 3 minutes after the builds.
+#   bench/readers.sh [--no-build] CHECKOUT     PAIRS: of runs for each keyspace, by default 3
+set -euo pipefail
+build=1
+[[ ${1:-} != --no-build ]] || { build=; shift; }
+if [[ $# -ne 1 || ! -f "$1/Quicksilver.Orleans.sln" ]]; then
+    sed -n '2,4s/^# //p' "${BASH_SOURCE[0]}" >&2
+    exit 2
+fi
+
+declare -A root gateway http pid rate
+root[other]="$(cd "$1" && pwd)"
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+root[this]="$PWD"
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 LC_ALL=C
+for project in {"$PWD","${root[other]}"}/{bench/Load,src/Silo,src/Cli} infra/local/LocalCluster; do
+    [ -z "$build" ] || dotnet build "$project" -c Release -v quiet -clp:ErrorsOnly >&2
+done
+
+cluster=artifacts/bin/LocalCluster/release/LocalCluster
+load=artifacts/bin/Load/release/Quicksilver.Load
+directory="$(mktemp -d /tmp/quicksilver-bench-XXXXXX)"
+trap 'for data in "$directory"/*/; do "$cluster" down --data "$data" >/dev/null || true; done; rm -rf "$directory"' EXIT
+
+# gets BUILD KEYSPACE WARMUP SECONDS: per second. Without profiling, the client has compiled its code within the warm-up.
+gets() {
+    DOTNET_TieredPGO=0 "${root[$1]}/$load" --scenario get --json --gateway "${gateway[$1]}" --keyspace "$2" --keys 10000 --concurrency 64 \
+        --warmup "$3" --seconds "$4" | grep -o '"perSecond":[0-9]*' | cut -d: -f2
+}
+
+port=32160
+for side in this other; do
+    bin=${root[$side]}/artifacts/bin
+    started=$("$cluster" up --hubs 1 --regions eu --data "$directory/$side" --base-port $port \
+        --executable "$bin/Quicksilver.Silo/release/Quicksilver.Orleans.Silo")
+    port=$((port + 8))
+    read -r _ _ _ _ "gateway[$side]" _ "http[$side]" _ "pid[$side]" < <(grep '^eu-0 ' <<<"$started")
+    read -r _ _ _ _ hub _ < <(grep '^hub-0 ' <<<"$started")
+    gets $side staged 0 0.1 >/dev/null
+    "$bin/Quicksilver.Cli/release/qs" rollout set staged --ring eu --gateway "$hub" --timeout 60 >/dev/null
+    gets $side plain 10 0.1 >/dev/null
+done
+
+for _ in $(seq "${PAIRS:-3}"); do
+    for keyspace in plain staged; do
+        for side in $(shuf -e this other); do rate[$side]=$(gets "$side" $keyspace 3 3); done
+        echo "${rate[this]} ${rate[other]}" >>"$directory/$keyspace.rates"
+    done
+done
+
+for keyspace in plain staged; do
+    awk '{ print $1 / $2, $2 }' "$directory/$keyspace.rates" | sort -n | awk -v text=$keyspace '
+        { r[NR] = $1; rate += $2 }
+        END { printf "Gets, %s, this to other: %.3f (%.2f to %.2f; goal: 0.95) of %d/s\n", text, r[int((NR + 1) / 2)], r[1], r[NR], rate / NR }'
+done
+
+reports() { "$load" reports --url "http://${http[$1]}" --pid "${pid[$1]}" --readers 5000 "${@:2}" | sed "s/^/Reports, $1: /"; }
+reports other --old-fields &
+reports this
+wait $!
