@@ -95,6 +95,7 @@ public sealed class SerializerTests : IDisposable
         Shards, Shards.Values, Status with { Shards = Shards }, new GetManyRequest(Requirement, Bytes) { MayDefer = true, Hops = 3, Stubs = Bytes, IsBulk = true },
         new FetchRequest(Position, Bytes) { IsLocal = true, IsBulk = true }, new FetchAnswer(Position, Bytes, CopyState.Leaving),
         Readers, Readers.Rings[0], Readers.Rings[0].Failures[0], Hub with { Readers = Readers }, Below with { Readers = Readers },
+        Application, Application.Troubles[0], Readers.Rings[0] with { Applications = [Application] },
         Reader, new LatestChange(Keyspace.Name, new(3)), new ReadersAnswer([Reader], [new(Keyspace.Name, new(3))]),
         new ReaderTableStatus(1, TimeSpan.FromSeconds(2), true), Status with { Readers = new(1, TimeSpan.FromSeconds(2), true) },
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
@@ -111,6 +112,10 @@ public sealed class SerializerTests : IDisposable
     private static ReaderSummary Readers => new(
         [new(Keyspace.Name, 1, new(2), TimeSpan.FromSeconds(3), [new(TimeSpan.FromSeconds(4), true, "name", "problem")])],
         TimeSpan.FromSeconds(5), true);
+
+    private static ApplicationReaders Application => new(
+        "shop", "web", ["shop/"], 3, 2, 7, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2),
+        [new(TroubleKind.Crashed, [5], 1, [TimeSpan.FromSeconds(3)], "example")]);
 
     private static ReaderRecord Reader => new(
         "checkout", "id", "name", Keyspace.Name, new(1), "problem", true, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3), new(4),

@@ -60,7 +60,7 @@ public sealed class ReaderTableTests
 
         Assert.Equal(expected, Summary().Rings switch
         {
-            [] => "",
+            [] or [{ Healthy: 0, Failures: [] }] => "",
             [{ Healthy: 1, Failures: [] } ring] => $"healthy at {ring.Revision}, quiet for {ring.QuietFor.TotalSeconds}",
             [{ Healthy: 0, Failures: [var failure] }] => $"{(failure.IsSilent ? "silent" : "unhealthy")} for {failure.Age.TotalSeconds}",
             _ => "counted twice",
@@ -73,12 +73,13 @@ public sealed class ReaderTableTests
     [InlineData("hhhhhs...... ....uHhhhhhh hhhhhhhs.... ......uuhhhh", true)] // A rolling restart.
     [InlineData("hhhhhhhhhhhh huuuuuuuuuuu uuuuuuuuuuuu h...........", true)] // Unhealthy or dead before the change.
     [InlineData("hhhhhhhhhhhh hhhhhhuuuuuu", false)]
-    [InlineData("hhhhhhhhhhhh hhhhhh......", false)]
+    [InlineData("hhhhhhhhhhhh hhhhhh...... hhhhhhh.....", false)]
+    [InlineData("hhhhhhhhhhhhhhhh hhhhhh..........", true)] // A lost machine.
     public void Gate_aborts_only_for_readers_that_the_change_has_broken(string readers, bool advances)
     {
         const int Step = 4;
         var began = _time.GetUtcNow().AddSeconds(10 * Step).ToUnixTimeMilliseconds();
-        var gate = new RolloutGate("routes", new(["eu"], TimeSpan.FromSeconds(50)), [new(began, 1)]);
+        var gate = new RolloutGate("routes", new() { Plan = new(["eu"], TimeSpan.FromSeconds(50)), Steps = [new(began, 1)] }, _ => true);
         var (all, outcomes) = (readers.Split(' '), new List<RolloutGate.Outcome>());
         for (var i = 0; i < all[0].Length; i++, Pass(10))
         {
@@ -93,6 +94,32 @@ public sealed class ReaderTableTests
 
         var first = outcomes.First(outcome => outcome is RolloutGate.Outcome.Advance or RolloutGate.Outcome.Abort);
         Assert.Equal(advances ? RolloutGate.Outcome.Advance : RolloutGate.Outcome.Abort, first);
+    }
+
+    [Theory]
+    [InlineData("Shop.V2@web-1", "Shop.V2")]
+    [InlineData("edge-2", "edge")]
+    [InlineData("web12", "web")]
+    [InlineData("order-api-7d9f8-xkqzv", "order-api")]
+    [InlineData("error-rate", "error-rate")]
+    [InlineData("ab5c1f0e9d2b4c7a8e3f6a1b2c3d4e5f", "unnamed")]
+    public void Application_is_derived_from_the_name(string name, string application)
+    {
+        Report(name);
+        Assert.Equal(application, Summary().Rings[0].Applications![0].Name);
+    }
+
+    [Fact]
+    public void Principal_with_too_many_applications_does_not_hide_that_of_another()
+    {
+        _nodes[0] = new(_time);
+        Report("shop@1", principal: "web");
+        for (var i = 0; i < 2 * ApplicationTally.MaxApplications; i++)
+        {
+            Report($"{i}@1", principal: "flood");
+        }
+
+        Assert.Equal([("shop", 1), ("", 400)], Summary().Rings[0].Applications!.Select(one => (one.Name, one.Running)));
     }
 
     [Fact]

@@ -46,6 +46,7 @@ internal static class ReadersCommand
             {
                 json.WriteString("region", reader.Region.Value);
                 json.WriteString("name", reader.Name);
+                json.WriteString("application", reader.Application);
                 json.WriteString("principal", reader.Principal.Length == 0 ? null : reader.Principal);
                 json.WriteString("id", reader.Id);
                 json.WriteString("keyspace", reader.Keyspace.Value);
@@ -83,6 +84,8 @@ internal static class ReadersCommand
     {
         ReaderHealth.Healthy => "healthy",
         ReaderHealth.Unhealthy => "unhealthy",
+        ReaderHealth.Starting => "starting",
+        ReaderHealth.Crashed => "crashed",
         _ => "silent",
     };
 }

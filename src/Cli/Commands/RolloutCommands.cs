@@ -14,7 +14,7 @@ internal static class RolloutCommands
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var rollout = new Command("rollout", "Releases the changes of a keyspace to one ring of regions after another");
-        rollout.Subcommands.Add(Set(add));
+        rollout.Subcommands.Add(SetCommand.Build(add));
         rollout.Subcommands.Add(RolloutReports.Status(add));
         rollout.Subcommands.Add(DiffCommand.Build(add));
         rollout.Subcommands.Add(RolloutReports.Wait(add));
@@ -26,49 +26,6 @@ internal static class RolloutCommands
         rollout.Subcommands.Add(ProbeCommand.Build(add));
         rollout.Subcommands.Add(Plain(add, OrderKind.Off, "off", "Ends staging, and deletes the rings and KEYSPACE.next"));
         return rollout;
-    }
-
-    private static Command Set(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
-    {
-        var keyspace = ValueCommands.KeyspaceArgument();
-        var rings = new Option<string[]>("--ring")
-        {
-            Description = "The regions of the next ring, such as canary or 'eu-*,us-1'; - for none. Repeat it", HelpName = "REGIONS", Required = true,
-        };
-        var bake = TimeOptions.Seconds("--bake", "How long the readers of each ring must be healthy with a change", 600, 0, 7 * 86_400);
-        var quiet = TimeOptions.Seconds("--quiet", "How long writers must pause before a rollout starts", 5, 0, 60);
-        var tolerate = new Option<int>("--tolerate")
-        {
-            Description = "The percentage of a region's readers that may fail", HelpName = "N", DefaultValueFactory = _ => 5,
-            Validators = { Checks.Between(0, 99) },
-        };
-        var timed = new Option<bool>("--timed") { Description = "Let a ring advance although no reader reports its health" };
-        return add(
-            new Verb("set", "Stages a keyspace, or changes its rings", "qs rollout set routes --ring canary --ring '*' --bake 10m")
-            {
-                keyspace, rings, bake, quiet, tolerate, timed,
-            },
-            async (parsed, run) =>
-            {
-                var name = KeyspaceName.Parse(parsed.GetRequiredValue(keyspace)).Value;
-                var plan = new RolloutPlan(
-                    [.. parsed.GetRequiredValue(rings).Select(ring => string.Join(',', ring.Split(',', StringSplitOptions.TrimEntries)))],
-                    TimeSpan.FromSeconds(parsed.GetValue(bake)), parsed.GetValue(tolerate), parsed.GetValue(timed))
-                {
-                    Quiet = TimeSpan.FromSeconds(parsed.GetValue(quiet)),
-                };
-                await StagingCheck.RequireAsync(run, name, plan);
-
-                // To create it takes a right that a change of its rows does not.
-                if (!await new RolloutClient(run.Client).HasRowsAsync(ReadOptions.Linearizable, run.Cancellation))
-                {
-                    await run.Client.Catalog.CreateAsync(RolloutNames.Keyspace.Value, cancellation: run.Cancellation);
-                }
-
-                var code = await OrderAsync(run, name, new(OrderKind.Set) { Plan = plan }, $"staged {name}; write to {RolloutNames.Next(name)}");
-                await (code == ExitCodes.Ok ? StagingCheck.WarnOfWritersAsync(run, name) : Task.CompletedTask);
-                return code;
-            });
     }
 
     private static Command Plain(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add, OrderKind kind, string word, string description)

@@ -24,6 +24,7 @@ internal static class RolloutReports
                 if (!run.Json)
                 {
                     WriteRings(run, name, state);
+                    await StrandedReaders.WarnAsync(run, name);
                     await RingReach.ReportAsync(run, name, ReadOptions.Session);
                 }
 
@@ -81,21 +82,25 @@ internal static class RolloutReports
                     case RolloutPhase.Off:
                         throw RolloutClient.NotStaged(name);
                     case RolloutPhase.Discarding when state.Finished < written:
-                    case var _ when state.Discarded is var (start, end) && start <= awaited && awaited < end:
-                        await run.Errors.WriteLineAsync($"qs: The change of '{name}' was discarded.");
+                    case var _ when state.Discarded is var (start, end) && start <= awaited && written < end:
+                        await run.Errors.WriteLineAsync($"qs: The change of '{name}' was discarded, or reverted by its writers.");
                         return ExitCodes.ConditionFailed;
                     case var _ when state.Finished >= written:
-                    case RolloutPhase.Idle when !await DiffersAsync():
+                    case RolloutPhase.Idle when !await DiffersAsync(state.Finished > 0 ? state.Finished : long.MaxValue):
                         Write(run, name, state, state.Finished >= written
                             ? $"all rings of {name} have the change"
                             : $"all rings of {name} are as {RolloutNames.Next(name)}");
                         return ExitCodes.Ok;
+                    case RolloutPhase.Held when state.Source < written && await rollouts.IsHoldEndingAsync(name, state, run.Cancellation):
+                        continue;
                     case RolloutPhase.Held:
-                        await run.Errors.WriteLineAsync($"qs: Keyspace '{name}' is {RolloutWords.Describe(state)}. {RolloutWords.AdviceFor(name)}");
+                        await run.Errors.WriteLineAsync(
+                            $"qs: Keyspace '{name}' is {RolloutWords.Describe(state)}. {RolloutWords.AdviceFor(name, state)}");
                         return ExitCodes.ConditionFailed;
                 }
 
                 var text = state.Phase == RolloutPhase.Idle ? "the rollout is about to start" : RolloutWords.Describe(state);
+                text += RolloutWords.DescribeUntested(state) is { } untested ? $". {untested}" : "";
                 await (text == said ? Task.CompletedTask : run.Errors.WriteLineAsync($"qs: {name}: {said = text}"));
             }
         }
@@ -105,8 +110,8 @@ internal static class RolloutReports
             !await rollouts.CompareAsync(RolloutNames.Ring(name, 1), RolloutNames.Next(name), run.Cancellation).AnyAsync(run.Cancellation)
             && (await rollouts.ReadAsync(name, ReadOptions.Linearizable, run.Cancellation)).Steps is [var still, ..] && still == first;
 
-        ValueTask<bool> DiffersAsync() =>
-            rollouts.CompareAsync(RolloutNames.Stable(name), RolloutNames.Next(name), run.Cancellation).AnyAsync(run.Cancellation);
+        ValueTask<bool> DiffersAsync(long finished) => rollouts
+            .CompareAsync(RolloutNames.Stable(name), RolloutNames.Next(name), finished, run.Cancellation).AnyAsync(run.Cancellation);
     }
 
     /// <param name="text">What to say to people; by default the state.</param>
@@ -132,6 +137,13 @@ internal static class RolloutReports
             }
 
             json.WriteEndArray();
+            json.WriteStartArray("untested");
+            foreach (var application in state.Untested)
+            {
+                json.WriteStringValue(application);
+            }
+
+            json.WriteEndArray();
         });
     }
 
@@ -146,11 +158,20 @@ internal static class RolloutReports
         }
 
         run.WriteLine(table.Render(width: null).TrimEnd('\n'));
-        var bake = plan.Bake == TimeSpan.Zero ? "0s" : Durations.Format(plan.Bake);
-        run.WriteLine($"Each ring bakes for {bake}{(plan.IsTimed ? ", also without readers" : "")}; {plan.ToleratePercent} % of a region's readers may fail.");
+        run.WriteLine(SetCommand.Describe(plan));
+        if (RolloutWords.DescribeUntested(state) is { } untested)
+        {
+            run.WriteLine(untested);
+        }
+
+        if (state is { Phase: RolloutPhase.Baking, Waiting: not null })
+        {
+            run.WriteLine($"To let the ring pass without that, run 'qs rollout next {name}'.");
+        }
+
         if (state.Phase == RolloutPhase.Held)
         {
-            run.WriteLine(RolloutWords.AdviceFor(name));
+            run.WriteLine(RolloutWords.AdviceFor(name, state));
         }
     }
 }

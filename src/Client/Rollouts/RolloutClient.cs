@@ -40,9 +40,18 @@ internal sealed class RolloutClient(IQuicksilverClient client)
     /// <summary>Throws <see cref="QuicksilverException"/> (KeyspaceNotFound) if the keyspace is not staged.</summary>
     public async Task<RolloutState> ReadAsync(string name, ReadOptions options, CancellationToken cancellation)
     {
-        var row = await HasRowsAsync(options, cancellation).ConfigureAwait(false)
-            ? await Rows.GetAsync(name + RolloutNames.StateSuffix, options, cancellation).ConfigureAwait(false)
-            : null;
+        Entry? row;
+        try
+        {
+            row = await HasRowsAsync(options, cancellation).ConfigureAwait(false)
+                ? await Rows.GetAsync(name + RolloutNames.StateSuffix, options, cancellation).ConfigureAwait(false)
+                : null;
+        }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
+        {
+            throw NotStaged(name);
+        }
+
         return row is not null && RolloutState.Read(row.Value.Span) is { Phase: not RolloutPhase.Off } state ? state : throw NotStaged(name);
     }
 
@@ -65,24 +74,44 @@ internal sealed class RolloutClient(IQuicksilverClient client)
     /// <summary>Returns when the hub has carried the order out, or has refused it: see <see cref="RolloutState.Refusal"/>.</summary>
     public async Task<RolloutState> OrderAsync(string name, RolloutOrder order, CancellationToken cancellation)
     {
-        long? sent = null;
+        var (sent, isTaken) = ((long?)null, false);
         var key = Key.From(name + RolloutNames.OrderSuffix);
+        await HasRowsAsync(ReadOptions.Linearizable, cancellation).ConfigureAwait(false);
+        var row = (order with { History = client.Session?.Position.History.ToString() }).ToBytes();
         await foreach (var state in FollowAsync(name, cancellation).ConfigureAwait(false))
         {
             if (sent is null)
             {
-                // If another order waits, the hub takes it with a change of the state. Only an abort goes before it.
-                var options = new WriteOptions { IfAbsent = order.Kind != OrderKind.Abort };
-                var result = await Rows.PutAsync(key, order.ToBytes(), options, cancellation).ConfigureAwait(false);
-                sent = result.Status == CommitStatus.Committed ? result.Revision.Value : null;
+                // The hub would refuse these while it copies. If another order waits, the hub takes it with a change of the state.
+                if (state.IsSettled || state.Waiting is not null || order.Kind is not (OrderKind.Set or OrderKind.Next or OrderKind.Resume))
+                {
+                    var result = await Rows.PutAsync(key, row, new() { IfAbsent = true }, cancellation).ConfigureAwait(false);
+                    sent = result.Status == CommitStatus.Committed ? result.Revision.Value : null;
+                }
             }
-            else if (state.Order == sent && state.IsSettled)
+            else if (state.Order == sent)
             {
-                return state;
+                var isAnswered = (!isTaken && state.Refusal is not null) || (order.Kind == OrderKind.Push && state.Push is null);
+                if (isAnswered || state.IsSettled)
+                {
+                    return state;
+                }
+
+                isTaken = true;
             }
-            else if (state.Order > sent)
+            else if (state.Order > sent && !isTaken)
             {
                 break;
+            }
+            else if (state.Order > sent && state.IsSettled)
+            {
+                var isDone = order.Kind switch
+                {
+                    OrderKind.Set => state.Plan?.Rings.SequenceEqual(order.Plan!.Rings) == true,
+                    OrderKind.Off => state.Phase == RolloutPhase.Off,
+                    _ => true,
+                };
+                return state with { Refusal = isDone ? null : $"Another order came between. Now: {RolloutWords.Describe(state)}." };
             }
         }
 
@@ -115,7 +144,12 @@ internal sealed class RolloutClient(IQuicksilverClient client)
     }
 
     /// <summary>What would change if one keyspace became as another, in key order. A key that changes meanwhile may be missed.</summary>
-    public async IAsyncEnumerable<KeyDifference> CompareAsync(string before, string after, [EnumeratorCancellation] CancellationToken cancellation)
+    public IAsyncEnumerable<KeyDifference> CompareAsync(string before, string after, CancellationToken cancellation) =>
+        CompareAsync(before, after, long.MaxValue, cancellation);
+
+    /// <param name="finished">A key that was written after this revision may also differ in its time to live.</param>
+    public async IAsyncEnumerable<KeyDifference> CompareAsync(
+        string before, string after, long finished, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var old = Scan(before, cancellation);
         await using var closesOld = old.ConfigureAwait(false);
@@ -125,7 +159,8 @@ internal sealed class RolloutClient(IQuicksilverClient client)
         while (hasOld || hasFresh)
         {
             var order = !hasFresh ? -1 : !hasOld ? 1 : old.Current.Key.CompareTo(fresh.Current.Key);
-            if (order != 0 || !AreEqual(old.Current.Entry, fresh.Current.Entry))
+            if (order != 0 || HashOf(old.Current.Entry) != HashOf(fresh.Current.Entry)
+                || (fresh.Current.Entry.Revision.Value > finished && fresh.Current.Entry.ExpiresAt != old.Current.Entry.ExpiresAt))
             {
                 yield return new((order < 0 ? old : fresh).Current.Key, order <= 0 ? old.Current.Entry : null, order >= 0 ? fresh.Current.Entry : null);
             }
@@ -135,6 +170,27 @@ internal sealed class RolloutClient(IQuicksilverClient client)
         }
     }
 
+    /// <summary>True if writers have done what ends the hold of this state, which the hub notices within seconds.</summary>
+    public async Task<bool> IsHoldEndingAsync(string name, RolloutState state, CancellationToken cancellation)
+    {
+        if (!state.IsHeldByGate)
+        {
+            return false;
+        }
+
+        var (rejected, stable, next) = (state.Rejected?.Keys ?? [], RolloutNames.Stable(name), RolloutNames.Next(name));
+        var hashes = await HashAsync([stable, next], [.. rejected.Select(one => Key.From(one.Key))], cancellation).ConfigureAwait(false);
+        return Rewrites.EndHold(state, [.. rejected.Select((one, i) => one.Compare(hashes[0][i], hashes[1][i]))])
+            || (state.Rejected is not { IsWhole: true }
+                && !await CompareAsync(stable, next, state.Finished, cancellation).AnyAsync(cancellation).ConfigureAwait(false));
+    }
+
+    /// <summary>For each copy, the <see cref="ContentHash"/> of each key.</summary>
+    public Task<ulong[][]> HashAsync(string[] copies, IReadOnlyList<Key> keys, CancellationToken cancellation) =>
+        Task.WhenAll(copies.Select(async copy => keys.Count == 0 ? []
+            : (await client.Keyspace(copy).GetManyAsync(keys, WithoutLargeValues, cancellation).ConfigureAwait(false)).Select(HashOf)
+                .ToArray()));
+
     public static QuicksilverException NotStaged(string name) => new(
         QuicksilverErrorCode.KeyspaceNotFound,
         $"Keyspace '{name}' is not staged, or these credentials lack --read {RolloutNames.Keyspace}. 'qs rollout status' lists the staged ones.");
@@ -142,10 +198,10 @@ internal sealed class RolloutClient(IQuicksilverClient client)
     private IAsyncEnumerator<Row> Scan(string keyspace, CancellationToken cancellation) =>
         client.Keyspace(keyspace).ScanAsync(new() { Read = WithoutLargeValues }, cancellation).GetAsyncEnumerator(cancellation);
 
-    private static bool AreEqual(Entry one, Entry other) => one.Metadata.Span.SequenceEqual(other.Metadata.Span) && (one.Large, other.Large) switch
+    private static ulong HashOf(Entry? entry) => entry switch
     {
-        (null, null) => one.Value.Span.SequenceEqual(other.Value.Span),
-        ({ } large, { } another) => large.Reference.HasContentOf(another.Reference),
-        _ => false,
+        null => ContentHash.Absent,
+        { Large: { } large } => ContentHash.Of(large.Reference, entry.Metadata.Span),
+        _ => ContentHash.Of(entry.Value.Span, entry.Metadata.Span),
     };
 }

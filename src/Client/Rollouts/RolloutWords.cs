@@ -11,11 +11,12 @@ internal static class RolloutWords
         { Push: not null } => "pushing keys to all rings",
         { Phase: RolloutPhase.Idle } => "no rollout is running",
         { Phase: RolloutPhase.Preparing } => "filling the rings",
+        { Phase: RolloutPhase.Copying or RolloutPhase.Finishing, Waiting: { } what } => $"the next copy of the change waits for {what}",
         { Phase: RolloutPhase.Copying } => $"copying the change to ring {state.Ring}",
         { Phase: RolloutPhase.Baking, Waiting: { } what } => $"ring {state.Ring} of {state.Plan!.Rings.Count} has the change, and waits for {what}",
         { Phase: RolloutPhase.Baking } => $"ring {state.Ring} of {state.Plan!.Rings.Count} has the change, and bakes",
         { Phase: RolloutPhase.Finishing } => "all rings have passed; copying the change to the stable copy",
-        { Phase: RolloutPhase.Aborting } => $"taking the change back, because {state.Reason}",
+        { Phase: RolloutPhase.Aborting } => $"taking the change back, because {state.Reason ?? "its writers have corrected it"}",
         { Phase: RolloutPhase.Held } => $"held, because {state.Reason}",
         { Phase: RolloutPhase.Discarding } => "discarding the change",
         { Phase: RolloutPhase.Closing or RolloutPhase.Removing } => "removing the rings",
@@ -32,7 +33,16 @@ internal static class RolloutWords
         _ => ring <= state.Ring ? "passed" : "stable",
     };
 
-    /// <summary>What to do about a hold.</summary>
+    /// <summary>A sentence about the applications that no ring has tested with the change; null if there are none.</summary>
+    public static string? DescribeUntested(RolloutState state) => state.Untested.Count == 0 ? null
+        : $"These applications read a changed key, and run only in later rings: {string.Join(", ", state.Untested)}.";
+
+    public static string AdviceFor(string name, RolloutState state) => state is { IsHeldByGate: true, Rejected.Keys.Count: > 0 }
+        ? $"Revert or correct the change in '{RolloutNames.Next(name)}', which ends the hold. "
+            + $"'qs rollout resume {name}' tries it again, and 'qs rollout discard {name}' drops it."
+        : AdviceFor(name);
+
+    /// <summary>What ends any hold.</summary>
     public static string AdviceFor(string name) =>
         $"Correct '{RolloutNames.Next(name)}' and run 'qs rollout resume {name}', or run 'qs rollout discard {name}'.";
 }

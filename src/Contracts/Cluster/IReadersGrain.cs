@@ -27,6 +27,40 @@ internal sealed record ReaderRecord(
 {
     /// <summary>A reader that has not reported for this long, and has not shut down, is silent.</summary>
     public static readonly TimeSpan SilenceLimit = TimeSpan.FromSeconds(30);
+
+    /// <summary>Null from a node of version 0.3.</summary>
+    [Id(11)]
+    public string? Application { get; init; }
+
+    /// <summary>Of the keys that it reads; null for all.</summary>
+    [Id(12)]
+    public string[]? Prefixes { get; init; }
+
+    /// <summary>Hashes of what its last report found wrong, in ascending order; null if nothing was.</summary>
+    [Id(13)]
+    public int[]? Causes { get; init; }
+
+    /// <summary>For each cause, how long before its last report it was first reported.</summary>
+    [Id(14)]
+    public TimeSpan[]? CauseDurations { get; init; }
+
+    /// <summary>True if the reader has named the causes, and false if they stand for the text of its problem.</summary>
+    [Id(15)]
+    public bool NamesCauses { get; init; }
+
+    /// <summary>Of its first report, if it was starting then.</summary>
+    [Id(16)]
+    public TimeSpan? StartAge { get; init; }
+
+    [Id(17)]
+    public bool IsStarting { get; init; }
+
+    [Id(18)]
+    public bool IsCrashed { get; init; }
+
+    /// <summary>Of the report of <see cref="StartAge"/>.</summary>
+    [Id(19)]
+    public Revision StartRevision { get; init; }
 }
 
 /// <summary>The state of a node's table of readers.</summary>

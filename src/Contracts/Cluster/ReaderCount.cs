@@ -14,7 +14,12 @@ internal sealed record ReaderCount(
     [property: Id(1)] int Healthy,
     [property: Id(2)] Revision Revision,
     [property: Id(3)] TimeSpan QuietFor,
-    [property: Id(4)] ReaderFailure[] Failures);
+    [property: Id(4)] ReaderFailure[] Failures)
+{
+    /// <summary>What the gate judges by; null from nodes of version 0.3. The other counts are for hubs of that version.</summary>
+    [Id(5)]
+    public ApplicationReaders[]? Applications { get; init; }
+}
 
 /// <param name="Age">The time since its first unhealthy report, or since its last report if it is silent.</param>
 /// <param name="Name">Empty for all but the latest few, as is <paramref name="Problem"/>.</param>
@@ -32,4 +37,9 @@ internal sealed record ReaderFailure(
 internal sealed record ReaderSummary(
     [property: Id(0)] ReaderCount[] Rings,
     [property: Id(1)] TimeSpan CollectedFor,
-    [property: Id(2)] bool IsComplete);
+    [property: Id(2)] bool IsComplete)
+{
+    /// <inheritdoc cref="ReaderTableStatus.Stranded"/>
+    [Id(3)]
+    public string[]? Stranded { get; init; }
+}

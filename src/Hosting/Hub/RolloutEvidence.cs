@@ -22,14 +22,20 @@ internal static class RolloutEvidence
 
     public static RegionEvidence Of(string region, long now, TimeSpan age, bool isWhole, Revision revision, ReaderSummary? readers) => new(
         region, now - (long)age.TotalMilliseconds, isWhole && readers is { IsComplete: true }, revision.Value,
-        readers?.CollectedFor ?? TimeSpan.Zero, [.. (readers?.Rings ?? []).Select(Of)]);
-
-    private static RingReaders Of(ReaderCount ring) =>
-        new(ring.Keyspace.Value, ring.Healthy, ring.Revision.Value, ring.QuietFor, [.. ring.Failures.Select(Of)]);
-
-    private static FailedReader Of(ReaderFailure failure)
+        readers?.CollectedFor ?? TimeSpan.Zero, [.. (readers?.Rings ?? []).Select(Of)])
     {
-        var what = failure.IsSilent ? " has stopped reporting" : $": {failure.Problem}";
-        return new(failure.Age, failure.IsSilent, failure.Name.Length == 0 ? "" : failure.Name + what);
-    }
+        Stranded = readers?.Stranded ?? [],
+    };
+
+    private static RingReaders Of(ReaderCount ring) => new(ring.Keyspace.Value, ring.Applications ?? [AsOne(ring)]);
+
+    /// <summary>Nodes of version 0.3 count all readers of a ring together.</summary>
+    private static ApplicationReaders AsOne(ReaderCount ring) => new(
+        "", "", [], ring.Healthy, ring.Healthy, ring.Healthy > 0 ? ring.Revision.Value : long.MaxValue, ring.QuietFor, null,
+        [.. ring.Failures.GroupBy(failure => failure.IsSilent).Select(all => new ReaderTrouble(
+            all.Key ? TroubleKind.Lost : TroubleKind.Crashed, [all.Key ? ReaderTrouble.Silence : 1], all.Count(),
+            [.. all.Select(failure => failure.Age)], Describe(all.First())))]);
+
+    private static string Describe(ReaderFailure failure) =>
+        failure.Name.Length == 0 ? "" : failure.Name + (failure.IsSilent ? " has stopped reporting" : $": {failure.Problem}");
 }

@@ -17,6 +17,9 @@ internal enum OrderKind
     Push,
 }
 
+/// <summary>What a node can still store before it refuses new data.</summary>
+internal sealed record NodeSpace(string Node, long Bytes);
+
 /// <summary>The row <c>NAME/order</c>: what an operator wants. The hub deletes it, and answers in the <see cref="RolloutState"/>.</summary>
 internal sealed record RolloutOrder(OrderKind Kind)
 {
@@ -33,6 +36,12 @@ internal sealed record RolloutOrder(OrderKind Kind)
 
     /// <summary>Of <see cref="OrderKind.Next"/>: starts a change that is held because of its size.</summary>
     public bool InParts { get; init; }
+
+    /// <summary>Of <see cref="OrderKind.Set"/>: the fullest node that would get the copies, if the sender knows it.</summary>
+    public NodeSpace? Space { get; init; }
+
+    /// <summary>In which it was sent, so that a restored hub does not carry it out again. Version 0.3 sends none.</summary>
+    public string? History { get; init; }
 
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, RolloutJson.Default.RolloutOrder);
 

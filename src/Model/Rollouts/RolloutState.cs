@@ -43,7 +43,7 @@ internal enum RolloutPhase
 /// <summary>How a keyspace is staged.</summary>
 /// <param name="Rings">The regions of each ring: patterns, separated by commas, or <c>-</c> for none.</param>
 /// <param name="Bake">How long the readers of a ring must be healthy with a change.</param>
-/// <param name="ToleratePercent">The share of a region's readers that may fail.</param>
+/// <param name="ToleratePercent">The share of an application's instances in a region that may fail.</param>
 /// <param name="IsTimed">True if a ring without readers advances too.</param>
 internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, int ToleratePercent = 5, bool IsTimed = false)
 {
@@ -52,7 +52,25 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
     /// <summary>Stands for the hub among the regions.</summary>
     public const string Hub = "hub";
 
-    private const int MaxRingLength = 1_000;
+    /// <summary>From this feature level on, all hub members know the lists of a plan, and no order replaces another.</summary>
+    public const int ListsFeatureLevel = 6;
+
+    /// <summary>Stands for the clients that cannot follow their ring, in <see cref="Ignored"/>.</summary>
+    public const string OldClients = "old-clients";
+
+    private const int MaxRingLength = 1_000, MaxListed = 20, MaxListedLength = 100;
+
+    /// <summary>The applications that must report in each ring. In an order, null keeps the present list, as for the next two.</summary>
+    public IReadOnlyList<string>? Required { get; init; }
+
+    /// <summary>Patterns of the applications whose reports do not count.</summary>
+    public IReadOnlyList<string>? Ignored { get; init; }
+
+    /// <summary>Patterns of the principals whose reports count; none for all.</summary>
+    public IReadOnlyList<string>? Reporters { get; init; }
+
+    [JsonIgnore]
+    public IEnumerable<string> Listed => [.. Required ?? [], .. Ignored ?? [], .. Reporters ?? []];
 
     /// <summary>How long writers must be quiet before a rollout starts, so that related writes go together.</summary>
     public TimeSpan Quiet { get; init; } = TimeSpan.FromSeconds(5);
@@ -76,6 +94,12 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
     public static bool Includes(string pattern, string region) =>
         region != NoRegions && (region == Hub ? pattern == Hub : Subscription.Matches(pattern, region));
 
+    /// <summary>Whether the gate counts the reports of an application.</summary>
+    /// <param name="principal">Empty for a caller with all rights, who could also change the plan.</param>
+    public bool Counts(string application, string principal = "") =>
+        Ignored?.Any(pattern => Subscription.Matches(pattern, application)) != true
+        && (principal.Length == 0 || Reporters is null or [] || Reporters.Any(one => Subscription.Matches(one, principal.Split('/')[0])));
+
     /// <summary>Why it cannot be used, or null.</summary>
     public string? Problem()
     {
@@ -94,6 +118,16 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
         if (Bake < TimeSpan.Zero || Bake > TimeSpan.FromDays(7) || Quiet < TimeSpan.Zero || Quiet > TimeSpan.FromMinutes(1))
         {
             return "The bake time must be at most 7 days, and the quiet time at most a minute.";
+        }
+
+        if (Listed.Count() > MaxListed || Listed.Any(one => one is not { Length: > 0 and <= MaxListedLength } || one.Any(char.IsControl)))
+        {
+            return $"Name at most {MaxListed} applications and principals, of 1 to {MaxListedLength} characters each.";
+        }
+
+        if (Required?.FirstOrDefault(application => !Counts(application)) is { } both)
+        {
+            return $"The application '{both}' cannot be both required and ignored.";
         }
 
         return ToleratePercent is < 0 or > 99 ? $"{ToleratePercent} % cannot be tolerated; name 0 to 99." : null;
@@ -135,10 +169,34 @@ internal sealed record RolloutState
     /// <summary>While preparing: how many rings there were before. 0 if the keyspace was not staged.</summary>
     public int FormerRings { get; init; }
 
+    /// <summary>While preparing: the plan to return to if the new rings cannot be filled.</summary>
+    public RolloutPlan? FormerPlan { get; init; }
+
+    /// <summary>The log time, in milliseconds, at which staging began.</summary>
+    public long StagedAt { get; init; }
+
+    /// <summary>Of the applications in the rings that have the change, and of those that an earlier change has broken.</summary>
+    public IReadOnlyList<ApplicationBaseline> Baselines { get; init => field = value ?? []; } = [];
+
+    /// <summary>With the change, or with an earlier attempt of a part of it.</summary>
+    public IReadOnlyList<FailedStart> FailedStarts { get; init => field = value ?? []; } = [];
+
+    /// <summary>The log time until which a new rollout uses the baselines that are kept.</summary>
+    public long KeptUntil { get; init; }
+
+    /// <summary>The applications that read a changed key, and run only in rings that the change has not reached.</summary>
+    public IReadOnlyList<string> Untested { get; init => field = value ?? []; } = [];
+
+    /// <summary>What the gate has taken back. Null for any other hold.</summary>
+    public RejectedChange? Rejected { get; init; }
+
+    /// <summary>How often writers have made the rollout start again; see <see cref="Rewrites"/>.</summary>
+    public Dictionary<string, int>? Restarts { get; init; }
+
     /// <summary>The rings that the running rollout has reached.</summary>
     public IReadOnlyList<RingStep> Steps { get; init => field = value ?? []; } = [];
 
-    /// <summary>The history in which it started. After a restore it is another one.</summary>
+    /// <summary>The history in which it was written. After a restore it is another one.</summary>
     public string? History { get; init; }
 
     /// <summary>True if a change may take several transactions, until the next rollout has ended.</summary>
@@ -153,10 +211,10 @@ internal sealed record RolloutState
     /// <summary>The <see cref="Source"/> of the last rollout that has reached all rings.</summary>
     public long Finished { get; init; }
 
-    /// <summary>The writes that the last discard has dropped.</summary>
+    /// <summary>The writes that were last discarded, or reverted by their writers.</summary>
     public DiscardedWrites? Discarded { get; init; }
 
-    /// <summary>Why the keyspace is held.</summary>
+    /// <summary>Why the keyspace is held. Null while a change that its writers have corrected is taken back.</summary>
     public string? Reason { get; init; }
 
     /// <summary>What keeps the bake from running; null while it runs.</summary>
@@ -175,7 +233,16 @@ internal sealed record RolloutState
     [JsonIgnore]
     public int Ring => Steps.Count;
 
-    /// <summary>False while the hub has work to do before it takes another order.</summary>
+    /// <summary>True if a revert ends the hold. In a state of version 0.3, only the reason shows that.</summary>
+    [JsonIgnore]
+    public bool IsHeldByGate => Reason is not null && (Rejected is not null
+        || Reason.Contains(" failed in region ", StringComparison.Ordinal) || Reason.StartsWith("it has waited", StringComparison.Ordinal));
+
+    /// <summary>True while new copies are filled.</summary>
+    [JsonIgnore]
+    public bool IsGrowing => Phase == RolloutPhase.Preparing && Plan!.Rings.Count > FormerRings;
+
+    /// <summary>False while the hub has work to do.</summary>
     [JsonIgnore]
     public bool IsSettled => Push is null && Phase is RolloutPhase.Off or RolloutPhase.Idle or RolloutPhase.Baking or RolloutPhase.Held;
 

@@ -25,6 +25,8 @@ internal sealed class RolloutPolicy : IRowPolicy<RolloutPolicy>
     /// <summary>The keyspaces that are staged, or have an order.</summary>
     public IEnumerable<string> InUse => Staged.Select(staged => staged.Name).Union(_ordered);
 
+    public bool HasOrder(string name) => _ordered.Contains(name);
+
     /// <summary>The staged keyspace that a name belongs to: its own, that of its writers, or that of a ring. Null for any other.</summary>
     public StagedKeyspace? Find(string name) => _staged.IsEmpty ? null : _staged.GetValueOrDefault(name);
 

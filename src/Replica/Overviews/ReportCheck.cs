@@ -43,17 +43,39 @@ internal static class ReportCheck
 
     private static ReaderSummary Clean(ReaderSummary readers)
     {
-        // Ages are added to, which must not overflow.
-        static TimeSpan Bound(TimeSpan age) => new(Math.Clamp(age.Ticks, 0, TimeSpan.TicksPerDay * 10_000));
         var rings = (readers.Rings ?? []).Where(ring => ring is not null && KeyspaceName.TryParse(ring.Keyspace.Value, out _))
             .DistinctBy(ring => ring.Keyspace).Take(ReaderTally.MaxRings).Select(ring => ring with
             {
                 Healthy = Math.Max(0, ring.Healthy), QuietFor = Bound(ring.QuietFor),
                 Failures = ReaderTally.Bound(
                     (ring.Failures ?? []).Where(one => one is not null).Select(one => one with { Age = Bound(one.Age) })),
+                Applications = ring.Applications?.Where(one => one is not null).Take(ApplicationTally.MaxApplications).Select(Clean)
+                    .ToArray(),
             }).ToArray();
-        return new(rings, Bound(readers.CollectedFor), readers.IsComplete && rings.Length == readers.Rings?.Length);
+        return new(rings, Bound(readers.CollectedFor), readers.IsComplete && rings.Length == readers.Rings?.Length)
+        {
+            Stranded = CleanNames(readers.Stranded ?? [], ReaderTally.MaxRings),
+        };
     }
+
+    private static ApplicationReaders Clean(ApplicationReaders readers) => new(
+        Clean(readers.Name, ReaderReport.MaxNameLength), Clean(readers.Principal, MaxTextLength),
+        ApplicationTally.Bound(readers.Prefixes) ?? [], Bound(readers.Running), Bound(readers.Witnesses), readers.Revision,
+        Bound(readers.QuietFor), readers.StartAge is { } age ? Bound(age) : null,
+        [.. (readers.Troubles ?? []).Where(one => one is { Causes.Length: > 0, Ages.Length: > 0 }).Take(ApplicationTally.MaxTroubles)
+            .Select(Clean)])
+    {
+        StartRevision = readers.StartRevision,
+    };
+
+    private static ReaderTrouble Clean(ReaderTrouble trouble) => new(
+        trouble.Kind, [.. trouble.Causes.Take(ReaderReport.MaxCauses)], Bound(trouble.Instances),
+        [.. trouble.Ages.Take(ReaderTrouble.MaxAges).Select(Bound).Order()], Clean(trouble.Example, MaxTextLength));
+
+    /// <summary>Ages and counts are added to, which must not overflow.</summary>
+    private static TimeSpan Bound(TimeSpan age) => new(Math.Clamp(age.Ticks, 0, TimeSpan.TicksPerDay * 10_000));
+
+    private static int Bound(int readers) => Math.Clamp(readers, 0, 100_000);
 
     /// <summary>Without what only its own region needs to know.</summary>
     private static NodeStatus Clean(NodeStatus node, RegionName region) => node with

@@ -55,12 +55,10 @@ internal sealed class ReaderIntake(NodeContext node, INodeCalls calls)
             return true;
         }
 
-        // A reader of this region does not speak for another ring. It may still sign off from one that it has left.
-        if (isResolved || report.IsShutdown)
-        {
-            var (prefixes, causes) = (StateReport.BoundPrefixes(report.Prefixes), StateReport.BoundCauses(report.Causes));
-            node.Readers.Add(principal ?? "", real, report with { Prefixes = prefixes, Causes = causes });
-        }
+        // A reader of this region does not speak for another ring. It is about to leave that one, and must not seem lost there.
+        report = isResolved ? report : report with { IsShutdown = true, IsCrashed = false };
+        var (prefixes, causes) = (StateReport.BoundPrefixes(report.Prefixes), StateReport.BoundCauses(report.Causes));
+        node.Readers.Add(principal ?? "", real, report with { Prefixes = prefixes, Causes = causes });
 
         return !isResolved;
     }

@@ -1,3 +1,4 @@
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -77,22 +78,42 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
         var record = before with
         {
             Name = ReportCheck.Clean(report.Name, ReaderReport.MaxNameLength), Revision = report.Cursor.Position.Revision,
-            IsShutDown = report.IsShutdown, Age = TimeSpan.Zero,
+            IsShutDown = report is { IsShutdown: true, IsCrashed: false }, Age = TimeSpan.Zero,
+            Application = before.Application ?? ReportCheck.Clean(
+                report.Application.Length > 0 ? report.Application : Reader.ApplicationOf(report.Name), ReaderReport.MaxNameLength),
+            Prefixes = ApplicationTally.Bound(report.Prefixes), StartAge = before.StartAge ?? (report.IsStarting ? TimeSpan.Zero : null),
+            StartRevision = before.StartAge is null ? report.Cursor.Position.Revision : before.StartRevision,
+            IsStarting = report.IsStarting, IsCrashed = report.IsCrashed,
         };
-        if (report.IsShutdown)
+        if (record.IsShutDown)
         {
             return record;
         }
 
-        if (report.IsHealthy)
+        if (report is { IsStarting: true, IsCrashed: false })
         {
-            return record with { HealthyAge = TimeSpan.Zero, HealthyRevision = record.Revision, UnhealthyAges = [], Problem = "" };
+            return record with { Problem = ReportCheck.Clean(report.Problem, ReaderReport.MaxProblemLength) };
         }
+
+        if (report is { IsHealthy: true, IsCrashed: false })
+        {
+            return record with
+            {
+                HealthyAge = TimeSpan.Zero, HealthyRevision = record.Revision, UnhealthyAges = [], Problem = "", Causes = null,
+                CauseDurations = null,
+            };
+        }
+
+        var namesCauses = report is { Causes.Length: > 0, IsCrashed: false };
+        int[] causes = namesCauses ? ProblemCauses.Of(report.Causes) : [ProblemCauses.OfText(report.Problem)];
+        TimeSpan DurationOf(int cause) =>
+            Array.IndexOf(before.Causes ?? [], cause) is >= 0 and var i ? before.CauseDurations![i] + before.Age : TimeSpan.Zero;
 
         var earlier = before.UnhealthyAges is [var first, _, var last] ? [first, last] : before.UnhealthyAges;
         return record with
         {
             UnhealthyAges = [.. earlier, TimeSpan.Zero], Problem = ReportCheck.Clean(report.Problem, ReaderReport.MaxProblemLength),
+            Causes = causes, CauseDurations = Array.ConvertAll(causes, DurationOf), NamesCauses = namesCauses,
         };
     }
 
@@ -170,7 +191,8 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
         var (record, age) = (stored.Record, time.GetElapsedTime(stored.At));
         return record with
         {
-            Age = age, HealthyAge = record.HealthyAge + age, UnhealthyAges = [.. record.UnhealthyAges.Select(earlier => earlier + age)],
+            Age = age, HealthyAge = record.HealthyAge + age, StartAge = record.StartAge + age,
+            UnhealthyAges = record.UnhealthyAges is [] ? [] : [.. record.UnhealthyAges.Select(earlier => earlier + age)],
         };
     }
 }

@@ -19,19 +19,26 @@ internal static class ReaderTally
     /// <param name="records">Of rings, from all nodes.</param>
     public static ReaderSummary Summarize(IReadOnlyList<ReaderTableStatus?> tables, IEnumerable<ReaderRecord> records)
     {
-        var rings = Reader.Merge(records).Where(reader => reader.LastHealthy is not null).GroupBy(reader => reader.Last.Keyspace)
+        var rings = Reader.Merge(records).GroupBy(reader => reader.Last.Keyspace)
             .Select(ring =>
             {
-                var healthy = ring.Where(reader => reader.Health != ReaderHealth.ShutDown && FailureOf(reader) is null)
+                var proven = ring.Where(reader => reader.LastHealthy is not null).ToList();
+                var healthy = proven.Where(reader => reader.Health != ReaderHealth.ShutDown && FailureOf(reader) is null)
                     .Select(reader => reader.LastHealthy!).ToList();
                 return new ReaderCount(
                     ring.Key, healthy.Count, new(healthy.Select(record => record.HealthyRevision.Value).DefaultIfEmpty().Min()),
-                    healthy.Max(record => record.HealthyAge) ?? TimeSpan.Zero, Bound(ring.Select(FailureOf).OfType<ReaderFailure>()));
+                    healthy.Max(record => record.HealthyAge) ?? TimeSpan.Zero, Bound(proven.Select(FailureOf).OfType<ReaderFailure>()))
+                {
+                    Applications = ApplicationTally.Of(ring),
+                };
             })
-            .Where(ring => ring.Healthy > 0 || ring.Failures.Length > 0).ToList();
+            .Where(ring => ring.Applications!.Any(application => application.Running > 0 || application.Troubles.Length > 0)).ToList();
         return new(
             [.. rings.Take(MaxRings)], tables.Min(table => table?.CollectedFor) ?? TimeSpan.Zero,
-            tables.Count > 0 && tables.All(table => table is { IsComplete: true }) && rings.Count <= MaxRings);
+            tables.Count > 0 && tables.All(table => table is { IsComplete: true }) && rings.Count <= MaxRings)
+        {
+            Stranded = [.. tables.SelectMany(table => table?.Stranded ?? []).Distinct()],
+        };
     }
 
     /// <summary>The latest first.</summary>
@@ -49,11 +56,11 @@ internal static class ReaderTally
     {
         if (reader.UnhealthyAges.Length >= 2)
         {
-            // A node may not have the first unhealthy report any more. The failure must not seem to become more recent by that.
-            var atLeast = reader.LastHealthy!.HealthyAge!.Value - ReaderRecord.SilenceLimit;
-            return new(reader.UnhealthyAges.Append(atLeast).Max(), IsSilent: false, reader.Last.Name, reader.Problem);
+            return new(reader.UnhealthyFor, IsSilent: false, reader.Last.Name, reader.Problem);
         }
 
-        return reader.Health == ReaderHealth.Silent ? new(reader.Last.Age, IsSilent: true, reader.Last.Name, reader.Problem) : null;
+        return reader.Health is ReaderHealth.Silent or ReaderHealth.Crashed
+            ? new(reader.Last.Age, reader.Health == ReaderHealth.Silent, reader.Last.Name, reader.Problem)
+            : null;
     }
 }

@@ -25,7 +25,7 @@ internal sealed class RolloutJudge(ApplyBatch batch)
     {
         if (keyspace.Name == RolloutPolicy.Keyspace && batch.FeatureLevel >= RolloutNames.FeatureLevel)
         {
-            return ProblemOfOrders(command) is { } problem ? CommitOutcome.Denied(problem) : null;
+            return JudgeOrders(command);
         }
 
         // The hub still deletes the parts of values that nothing refers to.
@@ -38,7 +38,7 @@ internal sealed class RolloutJudge(ApplyBatch batch)
         {
             return CommitOutcome.Guarded(
                 $"Keyspace '{staged.Name}' is staged: write to '{staged.Next}', and the change reaches one ring after another. "
-                + $"If it cannot wait, run 'qs rollout push {staged.Name} KEY' afterwards");
+                + $"If it cannot wait, give qs the option --now, or run 'qs rollout push {staged.Name} KEY' afterwards");
         }
 
         // These phases are short, and the writer tries again.
@@ -66,7 +66,7 @@ internal sealed class RolloutJudge(ApplyBatch batch)
             : null;
 
     /// <summary>The content of an order is not read here: the leader refuses one that it does not understand.</summary>
-    private string? ProblemOfOrders(in CommandView command)
+    private CommitOutcome? JudgeOrders(in CommandView command)
     {
         var reader = new ByteReader(command.MutationBytes);
         for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
@@ -75,12 +75,19 @@ internal sealed class RolloutJudge(ApplyBatch batch)
             if (mutation.Kind is not (MutationKind.Put or MutationKind.Delete) || mutation.Value.Length > MaxOrderBytes
                 || RolloutPolicy.NameOf(mutation.Key, RolloutNames.OrderSuffix) is not { } name)
             {
-                return $"Only the hub and 'qs rollout' change keyspace '{RolloutPolicy.Keyspace}'.";
+                return CommitOutcome.Denied($"Only the hub and 'qs rollout' change keyspace '{RolloutPolicy.Keyspace}'.");
             }
 
             if (mutation.IsPut && batch.FindKeyspace(KeyspaceName.Parse(name)) is null)
             {
-                return $"Keyspace '{name}' does not exist. Create it first.";
+                return CommitOutcome.Denied($"Keyspace '{name}' does not exist. Create it first.");
+            }
+
+            // The abort of qs 0.3 would replace the order that waits. The hub takes that one soon, and the sender tries again.
+            if (mutation.IsPut && command.ConditionCount == 0
+                && batch.FeatureLevel >= RolloutPlan.ListsFeatureLevel && Current.HasOrder(name))
+            {
+                return CommitOutcome.Overloaded(EntryApplier.RetryAfter);
             }
         }
 

@@ -51,6 +51,14 @@ internal static class DiskGate
     {
         command = command.Kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command;
         using var view = store.AcquireView();
+        if (command.Kind == CommandKind.DeleteKeyspace)
+        {
+            // Copies that did not fit.
+            command.ReadKeyspaceName(out var copy);
+            return store.Rollouts.Of(view).Find(RolloutNames.AsRing(copy.Value)?.Staged ?? copy.Value)?.State.Phase
+                is RolloutPhase.Removing or RolloutPhase.Preparing;
+        }
+
         if (command.Kind != CommandKind.Transaction || view.FindKeyspace(command.Keyspace) is not { Name: var name })
         {
             return false;

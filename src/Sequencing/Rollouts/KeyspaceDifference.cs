@@ -29,6 +29,9 @@ internal sealed class KeyspaceDifference(View view, KeyspaceId source, KeyspaceI
     /// <summary>True if a renewal is a difference too, because the writers' keyspace will not be there to tell of it.</summary>
     public bool WithRenewals { get; init; }
 
+    /// <summary>True if only what means something to readers is a difference.</summary>
+    public bool IgnoresMarks { get; init; }
+
     private LogTime Now => Clock?.Now ?? view.Progress.LogTime;
 
     /// <summary>The next mutations: at least one if there is any, and as many as fit a transaction and these limits.</summary>
@@ -69,6 +72,19 @@ internal sealed class KeyspaceDifference(View view, KeyspaceId source, KeyspaceI
     {
         using var row = view.Get(source, key.Span);
         return row.Found ? PutOf(key, row.Row) : Mutation.Delete(key);
+    }
+
+    /// <summary>Whether one key is part of the difference.</summary>
+    public bool Has(Key key)
+    {
+        using var wanted = view.Get(source, key.Span);
+        using var present = view.Get(target, key.Span);
+        return (wanted.Found, present.Found) switch
+        {
+            (true, true) => !AreEqual(wanted.Row, present.Row) || !EndAlike(key.Span, wanted.Row, present.Row),
+            (true, false) => !IsEnding(key.Span, wanted.Row),
+            (false, var isPresent) => isPresent && !IsEnding(key.Span, present.Row),
+        };
     }
 
     /// <summary>The head and the parts of a large value that the target lacks, in the order in which they must be committed.</summary>
@@ -143,8 +159,10 @@ internal sealed class KeyspaceDifference(View view, KeyspaceId source, KeyspaceI
             && Math.Abs(_lifetimes.EndOf(key, wanted).Value - _lifetimes.EndOf(key, present).Value) <= CopyLifetimes.DriftMilliseconds;
     }
 
-    private static bool AreEqual(in DataRow one, in DataRow other) =>
-        one.IsReference == other.IsReference && one.Metadata.SequenceEqual(other.Metadata) && (one.IsReference
+    private ReadOnlySpan<byte> Compared(ReadOnlySpan<byte> metadata) => IgnoresMarks ? ApplyMarks.Without(metadata) : metadata;
+
+    private bool AreEqual(in DataRow one, in DataRow other) =>
+        one.IsReference == other.IsReference && Compared(one.Metadata).SequenceEqual(Compared(other.Metadata)) && (one.IsReference
             ? ValueReference.Read(one.Value).HasContentOf(ValueReference.Read(other.Value))
             : one.Value.SequenceEqual(other.Value));
 }

@@ -17,6 +17,11 @@ internal sealed partial class RolloutDriver(
     private static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FailurePause = TimeSpan.FromSeconds(10);
 
+    /// <summary>Work that has taken this long gives way to an order. Shorter work ends first, so that the order is not refused.</summary>
+    private static readonly TimeSpan LongWork = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan RecentRestore = TimeSpan.FromMinutes(10);
+
     /// <summary>Steps that could not read their data, after which another member is to lead.</summary>
     private const int MaxUnreadable = 12;
 
@@ -35,6 +40,12 @@ internal sealed partial class RolloutDriver(
 
         /// <summary>Whether the last step has failed.</summary>
         public bool HasFailed { get; set; }
+
+        /// <summary>When that was.</summary>
+        public long FailedAt { get; set; }
+
+        /// <summary>The revision of the order that waited at the last step, or 0.</summary>
+        public long Order { get; set; }
 
         /// <summary>Why the retry of a step has failed too; null after a good step.</summary>
         public ExceptionDispatchInfo? RepeatedFailure { get; set; }
@@ -69,9 +80,12 @@ internal sealed partial class RolloutDriver(
 
         using var view = store.AcquireView();
         var policy = store.Rollouts.Of(view);
-        if (_looking.IsCompleted && Observe is { } observe && policy.Staged.Any(staged => staged.State.Ring > 0))
+        if (_looking.IsCompleted && Observe is { } observe)
         {
-            _looking = LookAsync(observe, stop);
+            var isNeeded = policy.Staged.Any(staged => staged.State.Ring > 0
+                || (staged.State.Phase == RolloutPhase.Idle && SequenceOf(view, staged.Next) != staged.State.NextSequence));
+            _evidence = isNeeded ? _evidence : null;
+            _looking = isNeeded ? LookAsync(observe, stop) : _looking;
         }
 
         foreach (var name in policy.InUse)
@@ -79,7 +93,12 @@ internal sealed partial class RolloutDriver(
             if (_runners.GetValueOrDefault(name) is var runner && runner?.Steps.IsCompleted != false)
             {
                 runner = _runners[name] = runner?.Term == leadership.Term ? runner : new(leadership.Term, new(name));
-                runner.Steps = RunAsync(name, runner, stop);
+                var order = OrderOf(view, name);
+                if (!runner.HasFailed || (order != 0 && order != runner.Order) || time.GetElapsedTime(runner.FailedAt) >= FailurePause)
+                {
+                    // A decision may compare whole keyspaces.
+                    (runner.Order, runner.Steps) = (order, Task.Run(() => RunAsync(name, runner, stop), CancellationToken.None));
+                }
             }
         }
 
@@ -130,7 +149,7 @@ internal sealed partial class RolloutDriver(
                 OnStuck();
             }
 
-            await Task.Delay(FailurePause, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            runner.FailedAt = time.GetTimestamp();
         }
     }
 
@@ -153,11 +172,6 @@ internal sealed partial class RolloutDriver(
             return false;
         }
 
-        if (facts.Order?.Kind == OrderKind.Set && state.Order == facts.OrderRevision && state.Refusal is null)
-        {
-            state = state with { CopiesInherit = store.Progress.FeatureLevel >= RolloutNames.CopiesFeatureLevel };
-        }
-
         List<Mutation> mutations = [Mutation.Put(stateKey, state.ToBytes())];
         mutations.AddRange(facts.OrderRevision != 0 && state.Order == facts.OrderRevision ? [Mutation.Delete(orderKey)] : []);
         Condition[] unchanged = [Condition.RevisionIs(stateKey, read), Condition.RevisionIs(orderKey, new(facts.OrderRevision))];
@@ -167,8 +181,24 @@ internal sealed partial class RolloutDriver(
             return true;
         }
 
-        var (worker, result) = (new RolloutWorker(store, _writer, fence, stop), WorkResult.Done);
-        foreach (var work in machine.WorkOf(state).TakeWhile(_ => result.Problem is null))
+        var (began, comparedAt) = (time.GetTimestamp(), (long?)null);
+        bool IsInterrupted()
+        {
+            using var view = store.AcquireView();
+            if (state.Push is null && ((time.GetElapsedTime(began) >= LongWork && OrderOf(view, name) != 0)
+                || (state.IsGrowing && store.Disk.Room != DiskRoom.Enough)))
+            {
+                return true;
+            }
+
+            var isDue = comparedAt is not { } at || time.GetElapsedTime(at) >= LongWork;
+            var isWithdrawn = isDue && machine.IsWithdrawn(Read(view, name).Facts with { State = state });
+            comparedAt = isDue ? time.GetTimestamp() : comparedAt;
+            return isWithdrawn;
+        }
+
+        var (worker, result) = (new RolloutWorker(store, _writer, fence, IsInterrupted, stop), WorkResult.Done);
+        foreach (var work in RolloutPhases.WorkOf(name, state).TakeWhile(_ => result.Problem is null))
         {
             result = await worker.DoAsync(work).ConfigureAwait(false);
         }
@@ -176,11 +206,11 @@ internal sealed partial class RolloutDriver(
         RolloutState after;
         using (var view = store.AcquireView())
         {
-            after = RolloutStateMachine.After(Read(view, name).Facts with { State = state }, result);
+            after = RolloutPhases.After(Read(view, name).Facts with { State = state }, result);
         }
 
         await _writer.CommitAsync(rows, [fence], [Mutation.Put(stateKey, after.ToBytes())], stop).ConfigureAwait(false);
-        if (state is { Phase: RolloutPhase.Aborting, Push: null })
+        if (state is { Phase: RolloutPhase.Aborting, Push: null, Reason: not null })
         {
             LogHeld(name);
         }
@@ -194,19 +224,41 @@ internal sealed partial class RolloutDriver(
         var rows = view.FindKeyspace(RolloutNames.Keyspace)?.Id ?? throw new RolloutStalledException("its rows are gone", isExpected: true);
         using var stateRow = view.Get(rows, Key.From(name + RolloutNames.StateSuffix).Span);
         using var orderRow = view.Get(rows, Key.From(name + RolloutNames.OrderSuffix).Span);
-        KeyspaceInfo? Find(string keyspace) => KeyspaceName.TryParse(keyspace, out var valid) ? view.FindKeyspace(valid) : null;
+        var history = view.Position.History;
 
         var state = (stateRow.Found ? RolloutState.Read(stateRow.Row.Value) : null) ?? RolloutState.None;
-        var facts = new RolloutFacts(state, clock.Now.Value, view.Position.History.ToString(), view.Position.Revision.Value)
+        var facts = new RolloutFacts(
+            state, clock.Now.Value, history.ToString(), view.Position.Revision.Value, new StoredCopies(view, clock))
         {
+            IsJustRestored = history.IsRestored && time.GetUtcNow() - history.RestoreTime < RecentRestore,
+            FeatureLevel = view.Progress.FeatureLevel,
+            SpareBytes = store.Disk.LastFreeBytes - store.Disk.MinFreeBytes,
             OrderRevision = orderRow.Found ? orderRow.Row.Revision.Value : 0,
             Order = orderRow.Found ? RolloutOrder.Read(orderRow.Row.Value) : null,
-            NextSequence = Find(RolloutNames.Next(name)) is { } next ? view.FindKeyspace(next.Id)!.Sequence.Value : 0,
-            Exists = keyspace => Find(keyspace) is not null,
+            NextSequence = SequenceOf(view, RolloutNames.Next(name)),
+            Exists = keyspace => Find(view, keyspace) is not null,
             Evidence = _evidence,
         };
         return (rows, stateRow.Found ? stateRow.Row.Revision : Revision.None, facts);
     }
+
+    /// <summary>The revision of the order that waits, or 0.</summary>
+    private static long OrderOf(View view, string name)
+    {
+        if (view.FindKeyspace(RolloutNames.Keyspace) is not { } rows)
+        {
+            return 0;
+        }
+
+        using var row = view.Get(rows.Id, Key.From(name + RolloutNames.OrderSuffix).Span);
+        return row.Found ? row.Row.Revision.Value : 0;
+    }
+
+    private static long SequenceOf(View view, string name) =>
+        Find(view, name) is { } keyspace ? view.FindKeyspace(keyspace.Id)!.Sequence.Value : 0;
+
+    private static KeyspaceInfo? Find(View view, string name) =>
+        KeyspaceName.TryParse(name, out var valid) ? view.FindKeyspace(valid) : null;
 
     public async Task StopAsync()
     {

@@ -3,8 +3,16 @@ using Quicksilver.Model;
 namespace Quicksilver.Sequencing;
 
 /// <summary>What the leader knows of one keyspace, from one View. Times are log times in milliseconds.</summary>
-internal sealed record RolloutFacts(RolloutState State, long Now, string History, long Revision)
+internal sealed record RolloutFacts(RolloutState State, long Now, string History, long Revision, IStagedCopies Copies)
 {
+    /// <summary>True if the history began with a restore a few minutes ago. Not every state of version 0.3 names its history.</summary>
+    public bool IsJustRestored { get; init; }
+
+    public int FeatureLevel { get; init; } = RolloutPlan.ListsFeatureLevel;
+
+    /// <summary>What the leader can still store; below 0 while it refuses new data.</summary>
+    public long SpareBytes { get; init; } = long.MaxValue;
+
     /// <summary>Of the order that waits; 0 if none does.</summary>
     public long OrderRevision { get; init; }
 
@@ -28,16 +36,40 @@ internal sealed record RolloutFacts(RolloutState State, long Now, string History
 /// <param name="Revision">The lowest of its nodes.</param>
 /// <param name="CollectedFor">The time since the last start of one of its nodes.</param>
 internal sealed record RegionEvidence(
-    string Region, long AsOf, bool IsComplete, long Revision, TimeSpan CollectedFor, IReadOnlyList<RingReaders> Rings);
+    string Region, long AsOf, bool IsComplete, long Revision, TimeSpan CollectedFor, IReadOnlyList<RingReaders> Rings)
+{
+    /// <summary>After this time, a node has had a report from each reader that runs.</summary>
+    public const long SilenceMilliseconds = 30_000;
 
-/// <param name="Healthy">Readers that have been healthy, and have neither failed nor shut down.</param>
-/// <param name="Revision">The lowest that one of them uses.</param>
-/// <param name="QuietFor">The longest time since one of them said that it is healthy.</param>
-internal sealed record RingReaders(string Keyspace, int Healthy, long Revision, TimeSpan QuietFor, IReadOnlyList<FailedReader> Failures);
+    /// <summary>The staged keyspaces that have a reader which cannot follow its ring.</summary>
+    public IReadOnlyList<string> Stranded { get; init; } = [];
 
-/// <param name="Age">The time since its first unhealthy report, or since its last report if it is silent.</param>
-/// <param name="Text">Its name and its problem; may be empty.</param>
-internal sealed record FailedReader(TimeSpan Age, bool IsSilent, string Text);
+    /// <summary>When one of its nodes last started, and so lost its reports.</summary>
+    public long NodeStartedAt => Before(CollectedFor);
+
+    public long Before(TimeSpan age) => AsOf - (long)age.TotalMilliseconds;
+
+    public IReadOnlyList<ApplicationReaders> ReadersOf(string ring) =>
+        Rings.FirstOrDefault(one => one.Keyspace == ring)?.Applications ?? [];
+}
+
+internal sealed record RingReaders(string Keyspace, IReadOnlyList<ApplicationReaders> Applications);
+
+/// <summary>The content of the copies of a staged keyspace. Valid only during the decision.</summary>
+internal interface IStagedCopies
+{
+    /// <summary>The first keys that mean something else in one copy than in another, in key order.</summary>
+    IReadOnlyList<Key> Compare(string one, string other, int maxCount);
+
+    /// <summary>Whether <see cref="Compare"/> has a key.</summary>
+    bool Differs(string one, string other, Key key) => HashOf(one, key) != HashOf(other, key);
+
+    /// <summary>As <see cref="ContentHash"/>, which leaves out the time to live.</summary>
+    ulong HashOf(string copy, Key key);
+
+    /// <summary>About how many bytes the rows of a copy take on disk.</summary>
+    long SizeOf(string copy);
+}
 
 /// <summary>One piece of the work of a phase. Each can be repeated.</summary>
 internal abstract record RolloutWork
@@ -61,7 +93,8 @@ internal abstract record RolloutWork
     public sealed record Copy(string From, string To, IReadOnlyList<PushedKey>? Keys = null) : RolloutWork;
 
     /// <summary>As <see cref="Copy"/>, for the first ring. A problem if the change or its reversal needs several transactions.</summary>
-    public sealed record Start(string From, string To, string Stable, bool InParts) : RolloutWork;
+    /// <param name="Later">The other rings. They and the stable copy get at once what means nothing to readers.</param>
+    public sealed record Start(string From, string To, string Stable, bool InParts, IReadOnlyList<string> Later) : RolloutWork;
 
     /// <summary>Copies keys, unless that has been done. A problem if they are not as their sender saw them.</summary>
     public sealed record Push(string From, string To, RolloutPush Keys) : RolloutWork;

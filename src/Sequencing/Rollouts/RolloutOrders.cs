@@ -5,6 +5,24 @@ namespace Quicksilver.Sequencing;
 /// <summary>Says why the order of an operator cannot be carried out. It trusts nothing in the order.</summary>
 internal static class RolloutOrders
 {
+    public const string Outdated = "The order is from before a restore of the hub. Send it again if it is still wanted.";
+
+    public const string Corrected = "Writers have changed the keys of the rollout again, so it starts over with what they want now.";
+
+    /// <summary>A copy is stored as rows and in the change log.</summary>
+    private const int StoredTimes = 2;
+
+    /// <summary>The plan of an order to set one, with the present lists for those that it lacks.</summary>
+    public static RolloutPlan PlanOf(RolloutFacts facts)
+    {
+        var (plan, present) = (facts.Order!.Plan!, facts.State.Plan);
+        return plan with
+        {
+            Required = plan.Required ?? present?.Required, Ignored = plan.Ignored ?? present?.Ignored,
+            Reporters = plan.Reporters ?? present?.Reporters,
+        };
+    }
+
     /// <summary>Null if it can.</summary>
     public static string? RefusalOf(string name, RolloutFacts facts)
     {
@@ -12,11 +30,13 @@ internal static class RolloutOrders
         return facts.Order switch
         {
             null => "The hub cannot read the order. Use qs in the version of the hub.",
-            { Kind: OrderKind.Set, Plan: var plan } => plan is null ? "The order has no rings." : plan.Problem() ?? RefusalOfSet(name, plan, facts),
+            { History: { } history } when history != facts.History => Outdated,
+            { Kind: var kind } when !state.IsSettled && RefusalOfBusy(name, state, kind) is { } busy => busy,
+            { Kind: OrderKind.Set, Plan: null } => "The order has no rings.",
+            { Kind: OrderKind.Set } => PlanOf(facts).Problem() ?? RefusalOfSet(name, PlanOf(facts), facts),
             _ when state.Phase == RolloutPhase.Off => $"Keyspace '{name}' is not staged. See 'qs rollout set'.",
             { Kind: OrderKind.Abort } when state.Phase == RolloutPhase.Idle && facts.NextSequence == state.NextSequence =>
-                $"No rollout of '{name}' is running. Undo a change that has passed all rings in '{RolloutNames.Next(name)}', "
-                + $"and run 'qs rollout push {name} KEY' if it cannot wait.",
+                $"No rollout of '{name}' is running. {Undo(name)}",
             { Kind: OrderKind.Off } when state.Ring > 0 => Running(name),
             { Kind: OrderKind.Next, InParts: true } when state.Phase == RolloutPhase.Held => null,
             { Kind: OrderKind.Next } when state.Phase == RolloutPhase.Held => $"Keyspace '{name}' is held. Run 'qs rollout resume {name}' first.",
@@ -26,6 +46,24 @@ internal static class RolloutOrders
             { Kind: var kind } => Enum.IsDefined(kind) ? null : "The hub does not know the order.",
         };
     }
+
+    /// <summary>No order waits for the end of a long copy: it would keep a kill switch waiting too.</summary>
+    private static string? RefusalOfBusy(string name, RolloutState state, OrderKind kind) => (state.Phase, kind) switch
+    {
+        (RolloutPhase.Closing or RolloutPhase.Removing, OrderKind.Off) => null,
+        (RolloutPhase.Removing, _) => $"Staging of '{name}' is ending. Write to '{name}' itself in a moment.",
+        (RolloutPhase.Preparing, OrderKind.Abort) when state.IsGrowing => null,
+        (RolloutPhase.Preparing, OrderKind.Off) when state.FormerRings == 0 => null,
+        (RolloutPhase.Preparing, _) when state.FormerRings == 0 =>
+            $"The rings of '{name}' are being filled. Wait for that, or run 'qs rollout off {name}' and write to '{name}' itself.",
+        (_, OrderKind.Push) => null,
+        (RolloutPhase.Preparing, _) when state.IsGrowing =>
+            $"New rings of '{name}' are being filled. Wait for that, or run 'qs rollout abort {name}' first.",
+        (RolloutPhase.Copying, _) or (RolloutPhase.Aborting, OrderKind.Abort or OrderKind.Discard) when kind != OrderKind.Next => null,
+        (RolloutPhase.Discarding, OrderKind.Discard) => null,
+        (RolloutPhase.Finishing, OrderKind.Abort) => $"The rollout of '{name}' is finishing. {Undo(name)}",
+        _ => $"The hub is copying '{name}'. Try again when 'qs rollout status {name}' shows that it has finished.",
+    };
 
     private static string? RefusalOfSet(string name, RolloutPlan plan, RolloutFacts facts)
     {
@@ -44,7 +82,12 @@ internal static class RolloutOrders
             return $"The name '{name}' would belong to the staged keyspace '{other}'. Stage that one, or choose another name.";
         }
 
-        if (facts.State.Ring > 0)
+        if (facts.FeatureLevel < RolloutPlan.ListsFeatureLevel && plan.Listed.Any())
+        {
+            return "Not all members of the hub may know --require, --ignore and --reporters yet. Run qs hub upgrade.";
+        }
+
+        if (facts.State.Ring > 0 && !plan.Rings.SequenceEqual(facts.State.Plan!.Rings))
         {
             return Running(name);
         }
@@ -57,8 +100,24 @@ internal static class RolloutOrders
             return $"Staging needs the name '{taken}', which a keyspace has. Move its keys elsewhere, and delete it.";
         }
 
-        return facts.Exists(name) ? null : $"Keyspace '{name}' does not exist.";
+        var copies = wanted.Count() + (present == 0 ? 1 : 0);
+        return !facts.Exists(name) ? $"Keyspace '{name}' does not exist." : copies == 0 ? null : RefusalOfSize(name, copies, facts);
     }
+
+    private static string? RefusalOfSize(string name, int copies, RolloutFacts facts)
+    {
+        var needed = facts.Copies.SizeOf(name) * copies * StoredTimes;
+        var (node, spare) = facts.Order!.Space is { } space && space.Bytes < facts.SpareBytes
+            ? (Names.Shown(space.Node), space.Bytes)
+            : ("the leader of the hub", facts.SpareBytes);
+        return needed <= spare ? null
+            : $"{copies} more {(copies == 1 ? "copy" : "copies")} of '{name}' would take about {(needed >> 20) + 1} MiB "
+                + $"with the change log, and {node} can spare {Math.Max(0, spare) >> 20} MiB. "
+                + "Use fewer rings, or larger disks. Nothing was changed.";
+    }
+
+    private static string Undo(string name) => $"Undo a change that has passed all rings in '{RolloutNames.Next(name)}', "
+        + $"and run 'qs rollout push {name} KEY' if it cannot wait.";
 
     private static string Running(string name) =>
         $"A rollout of '{name}' is running. Run 'qs rollout wait {name}' or 'qs rollout abort {name}' first.";

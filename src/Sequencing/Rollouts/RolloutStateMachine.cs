@@ -4,66 +4,141 @@ namespace Quicksilver.Sequencing;
 
 /// <summary>
 /// Decides for one keyspace in one term of a leader. Its driver writes the state that <see cref="Decide"/> returns, on the condition that
-/// state and order are as it read them. If that state is not settled, it does <see cref="WorkOf"/>, and writes <see cref="After"/>.
-/// Invariant: all of these are conditional on the first write, so the work of an earlier attempt or leader has no effect after it.
+/// state and order are as it read them. If that state is not settled, it does the work of <see cref="RolloutPhases"/>, and writes the
+/// state after it. Invariant: all of these are conditional on the first write, so the work of an earlier attempt or leader has no effect
+/// after it. Invariant: apart from pushed keys, a ring only gets states that the copy of the writers has had.
 /// </summary>
 internal sealed class RolloutStateMachine(string name)
 {
-    /// <summary>A rollout starts after this time, also if the writers are never quiet.</summary>
+    /// <summary>A rollout starts or advances after this time, even if writers are never quiet, or a region is not known.</summary>
     private const long MaxDelayMilliseconds = 60_000;
 
     /// <summary>Between two writes that only say what the bake waits for.</summary>
     private const long NoteMilliseconds = 2_000;
 
-    /// <summary>No log has this length, so a rollout starts.</summary>
-    private const long Unseen = -1;
+    /// <summary>Of the baselines that outlast a rollout.</summary>
+    private const int MaxKeptBytes = 256 * 1024;
 
+    private const string Restored = "the hub was restored from a backup";
+
+    private readonly RingCensus _census = new(name);
+    private readonly RolloutHold _hold = new(name);
     private (long Sequence, long First, long Last)? _writes;
+    private RunningChange? _change;
     private RolloutGate? _gate;
+    private long? _correctedAt;
+    private long? _readyAt;
     private long _notedAt;
 
     /// <summary>The state to write, or null. If its <see cref="RolloutState.Order"/> is that of the facts, the order is deleted with it.</summary>
     public RolloutState? Decide(RolloutFacts facts)
     {
+        _census.Observe(facts);
+        return Choose(facts) is { } state ? state with { History = facts.History } : null;
+    }
+
+    /// <summary>True if the change that is being copied must not reach its ring any more.</summary>
+    public bool IsWithdrawn(RolloutFacts facts) =>
+        facts.State is { Phase: RolloutPhase.Copying, Ring: > 1, Push: null } && ChangeOf(facts).IsCorrected(facts, isExact: true);
+
+    private RolloutState? Choose(RolloutFacts facts)
+    {
         var state = facts.State;
-        if (state is { Phase: RolloutPhase.Copying or RolloutPhase.Baking } && state.History != facts.History)
+        if (state.Phase != RolloutPhase.Off && (state.History is null ? facts.IsJustRestored : state.History != facts.History))
         {
-            return Abort(state, "the hub was restored from a backup");
+            return Restore(facts);
         }
 
-        if (facts.OrderRevision != 0 && (state.IsSettled || (state.Phase, facts.Order?.Kind) is (RolloutPhase.Copying, OrderKind.Abort)))
+        if (state.Push is not null)
+        {
+            return state;
+        }
+
+        var isSkipped = (state.Phase, facts.Order?.Kind) is (RolloutPhase.Baking, OrderKind.Next);
+        if (isSkipped && ChangeOf(facts).IsCorrected(facts, isExact: true))
+        {
+            return Restart(facts) with { Order = facts.OrderRevision, Refusal = RolloutOrders.Corrected };
+        }
+
+        if (facts.OrderRevision != 0)
         {
             var taken = state with { Order = facts.OrderRevision, Refusal = RolloutOrders.RefusalOf(name, facts) };
-            return taken.Refusal is null ? Obey(taken, facts.Order!, facts) : taken;
-        }
-
-        if (!state.IsSettled)
-        {
-            // Nobody knows how far an earlier attempt came.
-            return state;
+            return taken.Refusal is null ? Obey(facts with { State = taken }) : taken;
         }
 
         return state.Phase switch
         {
-            RolloutPhase.Idle when AreWritesDue(facts) => Advance(state with { History = facts.History }, facts.Now),
+            RolloutPhase.Off => null,
+            RolloutPhase.Idle => AreWritesDue(facts) && KnowsNextRing(facts) ? Advance(facts) : null,
             RolloutPhase.Baking => Bake(facts),
-            _ => null,
+            RolloutPhase.Held => _hold.Review(facts),
+            RolloutPhase.Copying when IsWithdrawn(facts) => Restart(facts),
+            RolloutPhase.Preparing when state.IsGrowing && facts.SpareBytes < 0 => RolloutPhases.GiveUp(
+                state, "The disk of the hub became full, so the new copies were deleted again. Use fewer rings, or larger disks."),
+
+            // Nobody knows how far an earlier attempt came, so the work is done again.
+            RolloutPhase.Copying or RolloutPhase.Finishing =>
+                state with { Waiting = facts.SpareBytes < 0 ? "free space on the disk of the hub" : null },
+            _ => state,
         };
     }
 
-    private static RolloutState Obey(RolloutState state, RolloutOrder order, RolloutFacts facts) => order.Kind switch
+    /// <summary>The operator may have restored the hub to undo exactly what was about to happen, so nothing goes on by itself.</summary>
+    private RolloutState Restore(RolloutFacts facts)
     {
-        OrderKind.Set => state with { Phase = RolloutPhase.Preparing, Plan = order.Plan, FormerRings = state.Plan?.Rings.Count ?? 0 },
-        OrderKind.Off => state with { Phase = RolloutPhase.Closing },
-        OrderKind.Abort when state.Phase == RolloutPhase.Idle => Abort(state, "it was aborted before any ring had the latest writes"),
-        OrderKind.Abort when state.Phase != RolloutPhase.Held => Abort(state, "it was aborted by an operator"),
-        OrderKind.Next when state.Phase == RolloutPhase.Baking => Advance(state, facts.Now),
-        OrderKind.Next or OrderKind.Resume when state.Phase == RolloutPhase.Held =>
-            state with { Phase = RolloutPhase.Idle, Reason = null, NextSequence = Unseen, InParts = order.InParts },
-        OrderKind.Discard => state with { Phase = RolloutPhase.Discarding, Waiting = null },
-        OrderKind.Push => state with { Push = new(order.Keys!, facts.Revision) },
-        _ => state,
-    };
+        var state = facts.State with { Push = null, Baselines = [] };
+        if (facts.OrderRevision != 0 && facts.Order?.History != facts.History)
+        {
+            state = state with { Order = facts.OrderRevision, Refusal = RolloutOrders.Outdated };
+        }
+
+        var isPending = facts.NextSequence != state.NextSequence || facts.State.Push is not null;
+        return state.Phase switch
+        {
+            RolloutPhase.Preparing when state.FormerRings == 0 => RolloutPhases.GiveUp(state, RolloutOrders.Outdated),
+            RolloutPhase.Preparing =>
+                (state.IsGrowing ? RolloutPhases.GiveUp(state, RolloutOrders.Outdated) : state) with { Reason = Restored, Rejected = null },
+            RolloutPhase.Removing => state,
+            RolloutPhase.Idle when facts.State.Push is null
+                && (!isPending || facts.Copies.Compare(RolloutNames.Next(name), name, 1).Count == 0) => state,
+            RolloutPhase.Held when facts.State.Push is null && !state.IsHeldByGate => state,
+            _ => state with { Phase = RolloutPhase.Aborting, Reason = Restored, Rejected = null, Waiting = null },
+        };
+    }
+
+    private RolloutState Obey(RolloutFacts facts)
+    {
+        var (state, order) = (facts.State, facts.Order!);
+        return order.Kind switch
+        {
+            OrderKind.Set => Set(facts, RolloutOrders.PlanOf(facts)),
+            OrderKind.Off or OrderKind.Abort when state.IsGrowing => RolloutPhases.GiveUp(state, null),
+            OrderKind.Off when state.IsSettled => state with { Phase = RolloutPhase.Closing },
+            OrderKind.Abort when state.Phase == RolloutPhase.Idle =>
+                TakeBack(facts, "it was aborted before any ring had the latest writes"),
+            OrderKind.Abort when state.Phase != RolloutPhase.Held || state.IsHeldByGate => TakeBack(facts, "it was aborted by an operator"),
+            OrderKind.Next when state.Phase == RolloutPhase.Baking => Advance(facts),
+            OrderKind.Next or OrderKind.Resume when state.Phase == RolloutPhase.Held =>
+                RolloutHold.Release(state, facts.Now, isRepeated: false) with
+                {
+                    Phase = RolloutPhase.Idle, InParts = order.InParts, Restarts = null,
+                },
+            OrderKind.Discard => TakeBack(facts, state.Reason) with { Phase = RolloutPhase.Discarding },
+            OrderKind.Push => state with { Push = new(order.Keys!, facts.Revision) },
+            _ => state,
+        };
+    }
+
+    private RolloutState Set(RolloutFacts facts, RolloutPlan plan)
+    {
+        var state = facts.State with { CopiesInherit = facts.FeatureLevel >= RolloutNames.CopiesFeatureLevel };
+        _gate = null;
+        return state.Plan?.Rings.SequenceEqual(plan.Rings) == true ? state with { Plan = plan } : state with
+        {
+            Phase = RolloutPhase.Preparing, Plan = plan, FormerPlan = state.Plan, FormerRings = state.Plan?.Rings.Count ?? 0,
+            StagedAt = state.Plan is null ? facts.Now : state.StagedAt, Baselines = [], FailedStarts = [],
+        };
+    }
 
     private bool AreWritesDue(RolloutFacts facts)
     {
@@ -76,111 +151,108 @@ internal sealed class RolloutStateMachine(string name)
         var writes = _writes is { } known && known.Sequence == facts.NextSequence
             ? known
             : (Sequence: facts.NextSequence, First: _writes?.First ?? facts.Now, Last: facts.Now);
-        var isDue = facts.Now - writes.Last >= facts.State.Plan!.Quiet.TotalMilliseconds || facts.Now - writes.First >= MaxDelayMilliseconds;
-        _writes = isDue ? null : writes;
-        return isDue;
+        _writes = writes;
+        return facts.Now - writes.Last >= facts.State.Plan!.Quiet.TotalMilliseconds || facts.Now - writes.First >= MaxDelayMilliseconds;
+    }
+
+    private bool KnowsNextRing(RolloutFacts facts)
+    {
+        _readyAt ??= facts.Now;
+        return _census.Knows(facts, facts.State.Ring + 1)
+            || facts.Now - _readyAt >= Math.Min(facts.State.Plan!.Bake.TotalMilliseconds, MaxDelayMilliseconds);
     }
 
     private RolloutState? Bake(RolloutFacts facts)
     {
-        var state = facts.State;
-        if (_gate?.Step != state.Steps[^1])
+        var (state, change) = (facts.State, ChangeOf(facts));
+        var (outcome, reason) = GateOf(facts).Judge(facts.Evidence, facts.Now);
+        if (outcome == RolloutGate.Outcome.Abort)
         {
-            (_gate, _notedAt) = (new(name, state.Plan!, state.Steps), facts.Now);
+            return TakeBack(facts, reason) with { Rejected = change.Reject(facts.Copies, _gate!.Keep(ofAll: false)) };
         }
 
-        var (outcome, reason) = _gate!.Judge(facts.Evidence, facts.Now);
-        switch (outcome)
+        if (change.IsCorrected(facts, isExact: outcome == RolloutGate.Outcome.Advance))
         {
-            case RolloutGate.Outcome.Advance:
-                return Advance(state, facts.Now);
-            case RolloutGate.Outcome.Abort:
-                return Abort(state, reason!);
-            case var _ when reason != state.Waiting && facts.Now - _notedAt >= NoteMilliseconds:
-                _notedAt = facts.Now;
-                return state with { Waiting = reason };
-            default:
-                return null;
+            // Not at once: the write may be the first of several, or be pushed.
+            _correctedAt ??= facts.Now;
+            return facts.Now - _correctedAt >= state.Plan!.Quiet.TotalMilliseconds ? Restart(facts) : null;
         }
+
+        _correctedAt = null;
+        if (outcome == RolloutGate.Outcome.Advance && KnowsNextRing(facts))
+        {
+            return Advance(facts);
+        }
+
+        if (facts.Now - _notedAt < NoteMilliseconds)
+        {
+            return null;
+        }
+
+        (_notedAt, var untested, var starts) = (facts.Now, _census.Untested(facts, change.HasKeyWith), _gate!.FailedStarts);
+        return reason == state.Waiting && untested.SequenceEqual(state.Untested) && starts.SequenceEqual(state.FailedStarts)
+            ? null
+            : state with { Waiting = reason, Untested = untested, FailedStarts = starts };
     }
 
-    private static RolloutState Advance(RolloutState state, long now) => state.Ring < state.Plan!.Rings.Count
-        ? state with { Phase = RolloutPhase.Copying, Steps = [.. state.Steps, new(now, 0)], Waiting = null }
-        : state with { Phase = RolloutPhase.Finishing, Waiting = null };
-
-    private static RolloutState Abort(RolloutState state, string reason) =>
-        state with { Phase = RolloutPhase.Aborting, Reason = reason, Waiting = null };
-
-    /// <summary>To be done in this order, up to the first problem.</summary>
-    public IReadOnlyList<RolloutWork> WorkOf(RolloutState state)
+    private RolloutState Advance(RolloutFacts facts)
     {
-        var next = RolloutNames.Next(name);
-        List<string> Rings(int count) => [.. Enumerable.Range(1, count).Select(ring => RolloutNames.Ring(name, ring))];
-        var rings = Rings(state.Plan?.Rings.Count ?? 0);
-        if (state.Push is { } push)
+        var (state, ring) = (facts.State, facts.State.Ring + 1);
+        (_writes, _readyAt, _correctedAt) = (null, null, null);
+        if (ring > state.Plan!.Rings.Count)
         {
-            // The stable copy first: from there no writer can change what the rings get.
-            return [new RolloutWork.Push(next, name, push), .. rings.Select(ring => new RolloutWork.Copy(name, ring, push.Keys))];
+            var restarts = Rewrites.Keep(state, ChangeOf(facts).Rewritten);
+            return state with { Phase = RolloutPhase.Finishing, Waiting = null, Restarts = restarts };
         }
 
-        IEnumerable<RolloutWork> Reset(IEnumerable<string> copies) => copies.Select(copy => new RolloutWork.Copy(name, copy));
-        IEnumerable<RolloutWork> Add(List<string> copies) => copies.Select(copy => new RolloutWork.Create(copy, name)).Concat(Reset(copies));
-        IEnumerable<RolloutWork> Remove(IEnumerable<string> copies) => copies.Select(copy => new RolloutWork.Delete(copy));
-        return state.Phase switch
+        // Before the first ring has it, the change is not known.
+        var kept = ring == 1 && facts.Now > state.KeptUntil ? [] : state.Baselines;
+        var baselines = _census.BaselinesOf(facts, ring, ring == 1 ? static _ => true : ChangeOf(facts).HasKeyWith);
+        return state with
         {
-            RolloutPhase.Preparing when state.FormerRings == 0 => [new RolloutWork.RequireNoExpiry(name), .. Add([next, .. rings])],
-            RolloutPhase.Preparing => [.. Add([.. rings.Skip(state.FormerRings)]), .. Remove(Rings(state.FormerRings).Skip(rings.Count))],
-            RolloutPhase.Copying when state.Ring == 1 => [new RolloutWork.Start(next, rings[0], name, state.InParts)],
-            RolloutPhase.Copying => [new RolloutWork.Copy(rings[state.Ring - 2], rings[state.Ring - 1])],
-            RolloutPhase.Finishing => [new RolloutWork.Copy(rings[^1], name)],
-            RolloutPhase.Aborting => [.. Reset(rings)],
-            RolloutPhase.Discarding => [.. Reset([.. rings, next])],
-            RolloutPhase.Closing =>
-                [new RolloutWork.RequireEqual(next, name), new RolloutWork.RequireNoExpiry(next), new RolloutWork.KeepRenewals(next, name)],
-            RolloutPhase.Removing => [.. Remove([.. rings, next])],
-            _ => [],
+            Phase = RolloutPhase.Copying, Steps = [.. state.Steps, new(facts.Now, 0)], Waiting = null, Untested = [],
+            Baselines = Merge(kept, baselines), FailedStarts = [.. state.FailedStarts.Where(one => one.Ring >= ring)],
         };
     }
 
-    /// <param name="facts">From after the work.</param>
-    /// <param name="result">That of the last piece that was done.</param>
-    public static RolloutState After(RolloutFacts facts, WorkResult result)
+    /// <summary>Takes the change back without a hold. What writers want now then starts in the first ring.</summary>
+    private RolloutState Restart(RolloutFacts facts)
     {
-        var state = facts.State;
-        if (state.Push is not null)
-        {
-            return state with { Push = null, Refusal = result.Problem };
-        }
+        var change = ChangeOf(facts);
+        var state = RolloutHold.Corrected(TakeBack(facts, null, !change.IsAllRewritten), change.Rewritten, change.IsUndone);
 
-        var resting = state with
-        {
-            Phase = state.Reason is null ? RolloutPhase.Idle : RolloutPhase.Held, Steps = [], History = null, InParts = false, FormerRings = 0,
-        };
+        // Writers that are never quiet have delayed it once already.
+        _writes = (facts.NextSequence, facts.Now - MaxDelayMilliseconds + (long)state.Plan!.Quiet.TotalMilliseconds, facts.Now);
+        return RolloutHold.Release(state, facts.Now, !change.IsAllRewritten) with { InParts = state.InParts && !change.IsUndone };
+    }
 
-        var off = RolloutState.None with { Order = state.Order, Refusal = result.Problem };
-        return (state.Phase, result.Problem) switch
+    /// <param name="isRepeated">True if a part of the change starts again before it is known whom it has killed.</param>
+    private RolloutState TakeBack(RolloutFacts facts, string? reason, bool isRepeated = false)
+    {
+        var (state, bytes) = (facts.State, 0);
+        (_writes, _readyAt, _correctedAt) = (null, null, null);
+        var gate = state.Ring > 0 && _gate?.Step == state.Steps[^1] ? _gate : null;
+        var kept = Merge(gate?.Keep(isRepeated) ?? [], state.Baselines.Where(one => one.IsKept));
+        return state with
         {
-            (RolloutPhase.Preparing, not null) or (RolloutPhase.Removing, _) => off,
-            (RolloutPhase.Preparing, _) when state.FormerRings == 0 => resting with { NextSequence = facts.NextSequence },
-
-            // Writers were stopped, but a key may have expired since the copy.
-            (RolloutPhase.Discarding, _) => resting with
-            {
-                Phase = RolloutPhase.Idle, Reason = null, NextSequence = Unseen, Discarded = new(state.Finished + 1, facts.Revision + 1),
-            },
-            (RolloutPhase.Copying, { } problem) => Abort(state, problem),
-            (RolloutPhase.Copying, _) when result.IsUnchanged => WithSource(resting, result) with { Finished = result.Source.Revision },
-            (RolloutPhase.Copying, _) => (state.Ring == 1 ? WithSource(state, result) : state) with
-            {
-                Phase = RolloutPhase.Baking, Steps = [.. state.Steps.SkipLast(1), state.Steps[^1] with { Revision = facts.Revision }],
-            },
-            (RolloutPhase.Finishing, _) => resting with { Finished = state.Source },
-            (RolloutPhase.Closing, null) => state with { Phase = RolloutPhase.Removing },
-            (RolloutPhase.Closing, var problem) => resting with { Refusal = problem },
-            _ => resting,
+            Phase = RolloutPhase.Aborting, Reason = reason, Rejected = null, Waiting = null,
+            Baselines = [.. kept.TakeWhile(one => (bytes += one.SizeBytes()) <= MaxKeptBytes)],
+            FailedStarts = gate?.FailedStarts ?? state.FailedStarts,
         };
     }
 
-    private static RolloutState WithSource(RolloutState state, WorkResult result) =>
-        state with { Source = result.Source.Revision, NextSequence = result.Source.Sequence };
+    private static List<ApplicationBaseline> Merge(IEnumerable<ApplicationBaseline> preferred, IEnumerable<ApplicationBaseline> others) =>
+        [.. preferred.UnionBy(others, one => (one.Ring, one.Name, string.Join('\n', one.Prefixes)))];
+
+    private RunningChange ChangeOf(RolloutFacts facts) => _change?.First == facts.State.Steps[0] ? _change! : _change = new(name, facts);
+
+    private RolloutGate GateOf(RolloutFacts facts)
+    {
+        if (_gate?.Step != facts.State.Steps[^1])
+        {
+            (_gate, _notedAt) = (new(name, facts.State, ChangeOf(facts).HasKeyWith), facts.Now);
+        }
+
+        return _gate!;
+    }
 }

@@ -5,7 +5,9 @@ namespace Quicksilver.Sequencing;
 
 /// <summary>Does the work of one step of a rollout. Throws <see cref="RolloutStalledException"/> and <see cref="StorageException"/>.</summary>
 /// <param name="fence">On the state that began the step.</param>
-internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condition fence, CancellationToken cancellation)
+/// <param name="isInterrupted">Is asked before each transaction.</param>
+internal sealed class RolloutWorker(
+    NodeStore store, RolloutWriter writer, Condition fence, Func<bool> isInterrupted, CancellationToken cancellation)
 {
     /// <summary>Of the transactions of a change that needs several: other writes wait for each.</summary>
     private const int PartMutations = 250, PartBytes = 256 * 1024;
@@ -52,9 +54,10 @@ internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condi
     private async Task<WorkResult> StartAsync(View view, RolloutWork.Start start)
     {
         var (change, reversal) = (Between(view, start.From, start.Stable), Between(view, start.Stable, start.From));
-        var isUnchanged = change.Read(start.InParts ? 1 : Limits.MaxMutations).Count == 0;
+        var isUnchanged = new StoredCopies(view, writer.Clock).Compare(start.From, start.Stable, 1).Count == 0;
         if (!isUnchanged && !start.InParts)
         {
+            change.Read();
             reversal.Read();
             if (!change.IsAtEnd || !reversal.IsAtEnd)
             {
@@ -64,7 +67,12 @@ internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condi
             }
         }
 
-        await CopyAsync(view, start.From, start.To).ConfigureAwait(false);
+        string[] targets = isUnchanged ? [start.To, .. start.Later, start.Stable] : [start.To];
+        foreach (var target in targets)
+        {
+            await CopyAsync(view, start.From, target).ConfigureAwait(false);
+        }
+
         var sequence = view.FindKeyspace(IdOf(view, start.From))!.Sequence;
         return new() { Source = (view.Position.Revision.Value, sequence.Value), IsUnchanged = isUnchanged };
     }
@@ -114,14 +122,18 @@ internal sealed class RolloutWorker(NodeStore store, RolloutWriter writer, Condi
     {
         foreach (var part in mutations.Where(put => put.Kind == MutationKind.PutReference).SelectMany(difference.PartsFor))
         {
-            await writer.CommitAsync(target, [fence], [part], cancellation).ConfigureAwait(false);
+            await CommitAsync(target, [part]).ConfigureAwait(false);
         }
 
         if (mutations.Count > 0)
         {
-            await writer.CommitAsync(target, [fence], mutations, cancellation).ConfigureAwait(false);
+            await CommitAsync(target, mutations).ConfigureAwait(false);
         }
     }
+
+    private Task<Revision> CommitAsync(KeyspaceId target, List<Mutation> mutations) => isInterrupted()
+        ? throw new RolloutStalledException("it was interrupted", isExpected: true)
+        : writer.CommitAsync(target, [fence], mutations, cancellation);
 
     private static List<Mutation> Read(KeyspaceDifference difference, IReadOnlyList<PushedKey> keys) =>
         [.. keys.Select(key => difference.Read(Key.From(key.Key)))];

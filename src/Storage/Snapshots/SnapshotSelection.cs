@@ -59,6 +59,21 @@ public sealed class SnapshotSelection
         return sum;
     }
 
+    /// <summary>About how much room one keyspace takes. It reads as many bytes as cannot be told by keyspace, at most.</summary>
+    internal static long BytesOf(View view, KeyspaceId keyspace)
+    {
+        var (_, blobs, garbage) = view.Database.Blobs(ColumnFamily.Data);
+        var unsorted = Math.Max(0, blobs - garbage) + (long)view.Database.Property(ColumnFamily.Data, "rocksdb.cur-size-all-mem-tables");
+        var bytes = 0L;
+        using var rows = new RowCursor(view, keyspace, default, default, default, fillsCache: false);
+        for (var more = rows.Seek([]); more && bytes <= unsorted; more = rows.Next())
+        {
+            bytes += rows.Key.Length + rows.Row.Metadata.Length + rows.Row.Value.Length;
+        }
+
+        return bytes <= unsorted ? bytes : StoredBytes(view, [keyspace]) + unsorted;
+    }
+
     /// <summary>What cannot be told by keyspace: the memtables and, if all keyspaces are selected, the rows in blob files that are not parts.</summary>
     internal long UnsortedBytes(View view)
     {

@@ -178,10 +178,11 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         var waiting = QsCommand.RunAsync(
             ["rollout", "wait", "two", "--gateway", Cluster.Gateway("hub"), "--timeout", "60"], Stream.Null, errors);
         await errors.Written.WaitAsync(Eventually.Deadline, Stop);
-        await QsAsync("put", "two.next", "a", "second");
+        await QsAsync("put", "two.next", "b", "second");
         await QsAsync("rollout", "next", "two");
         Assert.Equal(ExitCodes.Ok, await waiting.WaitAsync(Eventually.Deadline, Stop));
         Assert.Equal("first\n", await QsAsync("get", "two.stable", "a"));
+        Assert.Equal("create b\n", await QsAsync("rollout", "diff", "two", "--keys-only"));
     }
 
     private sealed class FirstLine : StringWriter

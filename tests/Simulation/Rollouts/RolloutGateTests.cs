@@ -18,7 +18,7 @@ public sealed class RolloutGateTests
         Assert.Equal(Outcome.Bake, Judge(gate, 0, Canary(0)));
         Assert.Equal(Outcome.Bake, Judge(gate, 65, Canary(65, quiet: 6)));
         Assert.Equal(Outcome.Bake, Judge(gate, 66, Canary(66) with { CollectedFor = TimeSpan.FromSeconds(59) }));
-        Assert.Equal(Outcome.Advance, Judge(gate, 67, Canary(67, quiet: 6)));
+        Assert.Equal(Outcome.Advance, Judge(gate, 73, Canary(73, quiet: 6) with { CollectedFor = TimeSpan.FromSeconds(66) }));
     }
 
     [Fact]
@@ -28,8 +28,9 @@ public sealed class RolloutGateTests
         Func<int, RegionEvidence>[] lacks =
         [
             at => Canary(at, healthy: 0), at => Canary(at) with { IsComplete = false }, at => Canary(at - 16),
-            at => Canary(at) with { Revision = Revision - 1 }, at => Canary(at) with { Rings = [new("routes.ring1", 1, Revision - 1, default, [])] },
-            at => Canary(at) with { Rings = [new("other.ring1", 1, Revision, default, [])] },
+            at => Canary(at) with { Revision = Revision - 1 },
+            at => Canary(at) with { Rings = [SimulatedRegion.Healthy("routes.ring1", Revision - 1)] },
+            at => Canary(at) with { Rings = [SimulatedRegion.Healthy("other.ring1", Revision)] },
         ];
         Assert.All(lacks, lack =>
         {
@@ -47,19 +48,19 @@ public sealed class RolloutGateTests
     [InlineData(1, 41, false, true)]
     [InlineData(1, 43, false, false)]
     [InlineData(1, 50, true, true)]
-    [InlineData(1, 53, true, false)]
+    [InlineData(1, 58, true, false)]
     public void Only_more_than_the_tolerated_readers_that_were_healthy_before_the_step_abort_it(int healthy, int age, bool isSilent, bool aborts)
     {
-        var evidence = Canary(40, healthy, failed: new(TimeSpan.FromSeconds(age), isSilent, ""));
+        var evidence = Canary(40, healthy, failed: Failed(age, isSilent));
         Assert.Equal(aborts ? Outcome.Abort : Outcome.Bake, Judge(Gate(), 40, evidence));
     }
 
     [Fact]
     public void A_reader_is_not_silent_while_a_node_of_its_region_is()
     {
-        var evidence = Canary(40, failed: new(TimeSpan.FromSeconds(35), true, ""));
+        var evidence = Canary(40, failed: Failed(35, isSilent: true));
         Assert.Equal(Outcome.Wait, Judge(Gate(), 40, evidence with { IsComplete = false }));
-        Assert.Equal(Outcome.Wait, Judge(Gate(), 40, evidence with { CollectedFor = TimeSpan.FromSeconds(5) }));
+        Assert.Equal(Outcome.Bake, Judge(Gate(), 40, evidence with { CollectedFor = TimeSpan.FromSeconds(5) }));
     }
 
     [Theory]
@@ -67,17 +68,60 @@ public sealed class RolloutGateTests
     [InlineData(2, true)]
     public void A_later_ring_may_lack_a_tenth_of_its_regions(int silent, bool waits)
     {
-        var gate = new RolloutGate("routes", Plan, [new(Began, Revision), new(Began, Revision)]);
-        var others = Enumerable.Range(0, 10).Select(i =>
-            Canary(0) with { Region = $"r{i}", IsComplete = i >= silent, Rings = [new("routes.ring2", 1, Revision, default, [])] });
-        Assert.Equal(waits ? Outcome.Wait : Outcome.Bake, Judge(gate, 0, [Canary(0), .. others]));
+        var gate = Gate(rings: 2);
+        RegionEvidence[] At(int second) =>
+        [
+            Canary(second), .. Enumerable.Range(0, 10).Select(i => Canary(second) with
+            {
+                Region = $"r{i}", IsComplete = i >= silent, Rings = [SimulatedRegion.Healthy("routes.ring2", Revision)],
+            }),
+        ];
+        Judge(gate, 0, At(0));
+        Assert.Equal(waits ? Outcome.Wait : Outcome.Advance, Judge(gate, 60, At(60)));
     }
 
-    private static RolloutGate Gate(RolloutPlan? plan = null) => new("routes", plan ?? Plan, [new(Began, Revision)]);
+    [Fact]
+    public void A_ring_of_many_regions_passes_although_some_node_has_always_just_restarted()
+    {
+        var gate = Gate(Plan with { Rings = ["*"] });
+        RegionEvidence[] At(int second) => [.. Enumerable.Range(0, 100).Select(i => Canary(second) with
+        {
+            Region = $"r{i}", CollectedFor = TimeSpan.FromSeconds(second >= i * 10 ? second - (i * 10) : 1e5),
+        })];
+        Assert.Contains(Outcome.Advance, Enumerable.Range(0, 18).Select(i => Judge(gate, i * 10, At(i * 10))));
+    }
+
+    [Fact]
+    public void The_plan_says_whose_reports_count_and_which_are_required()
+    {
+        var failing = Canary(40, failed: Failed(5, isSilent: false));
+        Assert.Equal(Outcome.Abort, Judge(Gate(Plan with { Reporters = ["w*"] }), 40, failing));
+        Assert.Equal(Outcome.Wait, Judge(Gate(Plan with { Reporters = ["other"] }), 40, failing));
+        Assert.Equal(Outcome.Wait, Judge(Gate(Plan with { Ignored = ["shop"] }), 40, failing));
+        Assert.Equal(Outcome.Wait, Judge(Gate(Plan with { Required = ["errors"], IsTimed = true }), 40, Canary(40)));
+        Assert.Equal(Outcome.Bake, Judge(Gate(Plan with { Required = ["shop"] }), 40, Canary(40)));
+    }
+
+    [Fact]
+    public void Nothing_vouches_for_a_client_that_cannot_follow_its_ring()
+    {
+        var evidence = Canary(0) with { Stranded = ["routes"] };
+        Assert.Equal(Outcome.Wait, Judge(Gate(), 0, evidence));
+        Assert.Equal(Outcome.Bake, Judge(Gate(Plan with { Ignored = [RolloutPlan.OldClients] }), 0, evidence));
+    }
+
+    private static RolloutGate Gate(RolloutPlan? plan = null, int rings = 1) =>
+        new("routes", new() { Plan = plan ?? Plan, Steps = [.. Enumerable.Repeat(new RingStep(Began, Revision), rings)] }, _ => true);
+
+    /// <summary>One reader that has crashed, or two that are silent.</summary>
+    private static ReaderTrouble Failed(int age, bool isSilent) => isSilent
+        ? new(TroubleKind.Lost, [ReaderTrouble.Silence], 2, [TimeSpan.FromSeconds(age), TimeSpan.FromSeconds(age)], "")
+        : new(TroubleKind.Crashed, [1], 1, [TimeSpan.FromSeconds(age)], "");
 
     private static Outcome Judge(RolloutGate gate, int second, params RegionEvidence[] evidence) => gate.Judge(evidence, Began + (1_000 * second)).Outcome;
 
-    private static RegionEvidence Canary(int second, int healthy = 1, int quiet = 0, FailedReader? failed = null) => new(
+    private static RegionEvidence Canary(int second, int healthy = 1, int quiet = 0, ReaderTrouble? failed = null) => new(
         "canary", Began + (1_000 * second), true, Revision, TimeSpan.FromDays(1),
-        [new("routes.ring1", healthy, Revision, TimeSpan.FromSeconds(quiet), failed is null ? [] : [failed])]);
+        [new(
+            "routes.ring1", [new("shop", "web", [], healthy, healthy, Revision, new(0, 0, quiet), null, failed is null ? [] : [failed])])]);
 }

@@ -21,7 +21,7 @@ internal enum RolloutPlant
 /// One history of a staged keyspace, a second at a time. The state machine and its gate are the product's. Leaders stop between any two
 /// actions, and may go on much later, beside their successors.
 /// </summary>
-internal sealed class RolloutSimulation(int seed, RolloutPlant plant, TextWriter? story = null)
+internal sealed class RolloutSimulation(int seed, RolloutPlant plant, TextWriter? story = null) : IStagedCopies
 {
     public const string Name = "routes";
     private const string Next = "routes.next";
@@ -67,13 +67,23 @@ internal sealed class RolloutSimulation(int seed, RolloutPlant plant, TextWriter
                 isWritten = Write(row => (last, row.Switch));
             }
 
-            Order(second < 20 && _state.Row.Phase != RolloutPhase.Idle ? OrderKind.Discard : _isHeld ? OrderKind.Resume : null);
+            var phase = _state.Row.Phase;
+            Order(phase == RolloutPhase.Off ? OrderKind.Set : null);
+            Order(second < 20 && phase != RolloutPhase.Idle ? OrderKind.Discard : phase == RolloutPhase.Held ? OrderKind.Resume : null);
             Tick();
         }
 
         Check(_keyspaces[Name].Value == last, "a good value did not reach all rings");
         return this;
     }
+
+    public IReadOnlyList<Key> Compare(string one, string other, int maxCount) =>
+        [.. new Key[] { "switch", "value" }.Where(key => HashOf(one, key) != HashOf(other, key)).Take(maxCount)];
+
+    public ulong HashOf(string copy, Key key) =>
+        ContentHash.Of(BitConverter.GetBytes(key == "switch" ? _keyspaces[copy].Switch : _keyspaces[copy].Value.Number), default);
+
+    public long SizeOf(string copy) => 2;
 
     private void Tick()
     {
@@ -112,7 +122,7 @@ internal sealed class RolloutSimulation(int seed, RolloutPlant plant, TextWriter
             case < 12:
                 Order(OrderKind.Abort);
                 break;
-            case < 30 when _isHeld:
+            case < 30 when _state.Row.Phase == RolloutPhase.Held:
                 Order(_random.Next(2) == 0 ? OrderKind.Resume : OrderKind.Discard);
                 break;
             case 30 or 31 when _order.Row is null && Write(row => (row.Value, _revision + 1)):
@@ -131,7 +141,7 @@ internal sealed class RolloutSimulation(int seed, RolloutPlant plant, TextWriter
 
     private bool Write(Func<(Value Value, long Switch), (Value, long)> change)
     {
-        if (_state.Row.Phase is RolloutPhase.Off or RolloutPhase.Preparing or RolloutPhase.Discarding)
+        if (_state.Row.Phase is RolloutPhase.Off or RolloutPhase.Preparing or RolloutPhase.Discarding or RolloutPhase.Removing)
         {
             return false;
         }
@@ -140,7 +150,8 @@ internal sealed class RolloutSimulation(int seed, RolloutPlant plant, TextWriter
         return true;
     }
 
-    private void Order(OrderKind? kind) => _order = kind is { } wanted && _order.Row is null ? (new(wanted), ++_revision) : _order;
+    private void Order(OrderKind? kind) =>
+        _order = kind is { } wanted && _order.Row is null ? (new(wanted) { Plan = Plan }, ++_revision) : _order;
 
     /// <summary>As the product's driver. It yields between its reads and its writes, and true between two steps.</summary>
     private IEnumerable<bool> Lead()
@@ -167,7 +178,7 @@ internal sealed class RolloutSimulation(int seed, RolloutPlant plant, TextWriter
             }
 
             var (fence, result) = (Commit(state), WorkResult.Done);
-            foreach (var work in machine.WorkOf(state).TakeWhile(_ => result.Problem is null && Holds(fence)))
+            foreach (var work in RolloutPhases.WorkOf(Name, state).TakeWhile(_ => result.Problem is null && Holds(fence)))
             {
                 (result, var write) = Prepare(work, state);
                 yield return false;
@@ -182,7 +193,7 @@ internal sealed class RolloutSimulation(int seed, RolloutPlant plant, TextWriter
             if (!state.IsSettled && Holds(fence))
             {
                 _pushed = state.Push is { } push && result.Problem is null ? push.Keys[0].Revision : _pushed;
-                Commit(RolloutStateMachine.After(Facts() with { State = state }, result));
+                Commit(RolloutPhases.After(Facts() with { State = state }, result));
             }
         }
     }
@@ -217,11 +228,11 @@ internal sealed class RolloutSimulation(int seed, RolloutPlant plant, TextWriter
     private RolloutFacts Facts()
     {
         RegionEvidence Of(SimulatedRegion region) => plant == RolloutPlant.SilencePromotes && region.IsCutOff
-            ? region.Evidence with { AsOf = _now, Revision = _revision, Rings = [new(region.Keyspace, 1, _revision, default, [])] }
+            ? region.Evidence with { AsOf = _now, Revision = _revision, Rings = [SimulatedRegion.Healthy(region.Keyspace, _revision)] }
             : region.Evidence;
-        return new(_state.Row, _now, $"{_restores}", _revision)
+        return new(_state.Row, _now, $"{_restores}", _revision, this)
         {
-            Order = _order.Row, OrderRevision = _order.Revision, NextSequence = _sequence, Exists = _keyspaces.ContainsKey,
+            Order = _order.Row, OrderRevision = _order.Revision, NextSequence = _sequence, Exists = name => name == Name,
             Evidence = [.. _regions.Select(Of)],
         };
     }
@@ -240,8 +251,8 @@ internal sealed class RolloutSimulation(int seed, RolloutPlant plant, TextWriter
         Seen.Add($"{state.Phase} {state.Ring}");
         Seen.Add(state.Reason?.Contains("restored", StringComparison.Ordinal) == true ? "a restore" : state.Push is null ? "a state" : "a push");
         _state = (state, ++_revision);
-        Check(!_isHeld || state.Phase == RolloutPhase.Held, "a held keyspace has gone on without an order");
-        _isHeld = state.Phase == RolloutPhase.Held;
+        Check(!_isHeld || state.Reason is not null, "a held keyspace has gone on without an order");
+        _isHeld = state is { Phase: RolloutPhase.Held, IsHeldByGate: false };
         if (state is { Phase: RolloutPhase.Idle or RolloutPhase.Held, Push: null })
         {
             Check(_regions.All(region => _keyspaces[region.Keyspace] == _keyspaces[Name]), $"a ring differs from the stable copy in {state.Phase}");

@@ -53,9 +53,15 @@ internal sealed class SimulatedRegion(string name, int ring, Value first)
         var quiet = TimeSpan.FromMilliseconds(now - _healthy.At);
         if (now - _unhealthyAt >= 2_000)
         {
-            return new(Keyspace, 0, 0, default, [new(TimeSpan.FromMilliseconds(now - _unhealthyAt!.Value), false, "")]);
+            return Failed(TroubleKind.Crashed, TimeSpan.FromMilliseconds(now - _unhealthyAt!.Value));
         }
 
-        return quiet.TotalMilliseconds >= Silence ? new(Keyspace, 0, 0, default, [new(quiet, true, "")]) : new(Keyspace, 1, _healthy.Revision, quiet, []);
+        return quiet.TotalMilliseconds >= Silence ? Failed(TroubleKind.Lost, quiet) : Healthy(Keyspace, _healthy.Revision, quiet);
     }
+
+    public static RingReaders Healthy(string ring, long revision, TimeSpan quiet = default) =>
+        new(ring, [new("shop", "", [], 1, 1, revision, quiet, null, [])]);
+
+    private RingReaders Failed(TroubleKind kind, TimeSpan age) =>
+        new(Keyspace, [new("shop", "", [], 0, 0, long.MaxValue, default, null, [new(kind, [1], 1, [age], "")])]);
 }

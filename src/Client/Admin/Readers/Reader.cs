@@ -8,6 +8,8 @@ internal enum ReaderHealth
     Unhealthy,
     Silent,
     ShutDown,
+    Starting,
+    Crashed,
 }
 
 /// <summary>One reader, from the records that the nodes of one region have of it.</summary>
@@ -20,32 +22,83 @@ internal sealed record Reader(ReaderRecord Last, ReaderRecord? LastHealthy, Time
     /// <summary>Nodes answer at slightly different times, so the report just before a shutdown can seem to be later by this much.</summary>
     private static readonly TimeSpan MaxSkew = TimeSpan.FromSeconds(2);
 
+    public string Application => Last.Application ?? ApplicationOf(Last.Name);
+
+    /// <summary>The record with its first report, if it was seen to start.</summary>
+    public ReaderRecord? First { get; private init; }
+
+    /// <inheritdoc cref="ReaderRecord.StartAge"/>
+    public TimeSpan? StartAge => First?.StartAge;
+
+    /// <inheritdoc cref="ReaderRecord.Causes"/>
+    public int[]? Causes { get; private init; }
+
+    /// <summary>The time since the first report of the newest of its causes.</summary>
+    public TimeSpan ProblemAge { get; private init; }
+
+    /// <summary>A node may not have the first unhealthy report any more. The failure must not seem to become more recent by that.</summary>
+    public TimeSpan UnhealthyFor => UnhealthyAges.Append((LastHealthy?.HealthyAge - ReaderRecord.SilenceLimit) ?? TimeSpan.Zero).Max();
+
+    /// <summary>Such as <c>shop</c> for <c>shop@web-1</c>, <c>shop2</c> and <c>shop-7d9f8-xkqzv</c>.</summary>
+    public static string ApplicationOf(string instance)
+    {
+        if (instance.IndexOf('@', StringComparison.Ordinal) is > 0 and var at)
+        {
+            return instance[..at];
+        }
+
+        var digit = instance.AsSpan().IndexOfAnyInRange('0', '9');
+        var end = digit < 0 ? instance.Length : instance.AsSpan(0, digit).LastIndexOfAny("-_. ") is > 0 and var word ? word : digit;
+        return end == 0 || Guid.TryParse(instance, out _) ? "unnamed" : instance[..end];
+    }
+
     public static IEnumerable<Reader> Merge(IEnumerable<ReaderRecord> records) =>
         records.GroupBy(record => (record.Principal, record.Id)).Select(Of);
 
     private static Reader Of(IEnumerable<ReaderRecord> all)
     {
+        // Nearly all readers are healthy and known to one node, and each survey merges all of them.
+        if (all is IList<ReaderRecord> and [{ UnhealthyAges: [] } only])
+        {
+            return new(only, only.HealthyAge is null ? null : only, [], only.Problem, HealthOf(only, only.IsShutDown, isUnhealthy: false))
+            {
+                First = only,
+            };
+        }
+
         var last = all.MinBy(record => record.Age)!;
         var records = all.Where(record => record.Keyspace == last.Keyspace).ToList();
+        last = records.Find(record => record.IsCrashed && record.Age <= last.Age + MaxSkew) ?? last;
         var healthy = records.Where(record => record.HealthyAge is not null).MinBy(record => record.HealthyAge);
-        var since = healthy?.HealthyAge ?? TimeSpan.MaxValue;
+        var since = last.IsCrashed && healthy?.HealthyAge < last.Age ? last.Age : healthy?.HealthyAge ?? TimeSpan.MaxValue;
         TimeSpan[] unhealthy = [.. records.SelectMany(record => record.UnhealthyAges).Where(age => age <= since)];
+        var isShutDown = records.Exists(record => record.IsShutDown && record.Age <= last.Age + MaxSkew);
+        var reader = new Reader(last, healthy, unhealthy, "", HealthOf(last, isShutDown, unhealthy.Length > 0))
+        {
+            First = records.MaxBy(record => record.StartAge),
+        };
         if (unhealthy.Length == 0)
         {
-            return new(last, healthy, [], "", Presence() ?? ReaderHealth.Healthy);
+            return reader;
         }
 
-        var problem = records.Where(record => record.UnhealthyAges.Length > 0).MinBy(record => record.UnhealthyAges[^1])!.Problem;
-        return new(last, healthy, unhealthy, problem, Presence() ?? ReaderHealth.Unhealthy);
-
-        ReaderHealth? Presence()
+        var latest = records.Where(record => record.UnhealthyAges.Length > 0).MinBy(record => record.UnhealthyAges[^1])!;
+        TimeSpan AgeOf(int cause) => records.Max(record => Array.IndexOf(record.Causes ?? [], cause) is >= 0 and var i
+            ? record.UnhealthyAges[^1] + record.CauseDurations![i]
+            : TimeSpan.Zero);
+        return reader with
         {
-            if (records.Exists(record => record.IsShutDown && record.Age <= last.Age + MaxSkew))
-            {
-                return ReaderHealth.ShutDown;
-            }
-
-            return last.Age >= ReaderRecord.SilenceLimit ? ReaderHealth.Silent : null;
-        }
+            Problem = latest.Problem, Causes = latest.Causes,
+            ProblemAge = (latest.Causes ?? []).Select(AgeOf).Append(reader.UnhealthyFor).Min(),
+        };
     }
+
+    private static ReaderHealth HealthOf(ReaderRecord last, bool isShutDown, bool isUnhealthy) => last switch
+    {
+        { IsCrashed: true } => ReaderHealth.Crashed,
+        _ when isShutDown => ReaderHealth.ShutDown,
+        _ when last.Age >= ReaderRecord.SilenceLimit => ReaderHealth.Silent,
+        { IsStarting: true } => ReaderHealth.Starting,
+        _ => isUnhealthy ? ReaderHealth.Unhealthy : ReaderHealth.Healthy,
+    };
 }

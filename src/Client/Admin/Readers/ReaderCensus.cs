@@ -11,7 +11,7 @@ namespace Quicksilver.Client;
 /// <param name="Age">Of its last report.</param>
 internal sealed record ReaderInstance(
     RegionName Region, string Name, string Principal, string Id, KeyspaceName Keyspace, Revision Revision, bool IsCurrent,
-    ReaderHealth Health, string Problem, TimeSpan Age);
+    ReaderHealth Health, string Problem, TimeSpan Age, string Application);
 
 /// <summary>Which instance runs which revision of a keyspace or of its rings, as all nodes that can be reached know it.</summary>
 /// <param name="Instances">By region and name.</param>
@@ -51,7 +51,7 @@ internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IRe
             let isCurrent = latest.TryGetValue(last.Keyspace, out var change) && last.Revision.Value >= change
             select new ReaderInstance(
                 region.Key, last.Name, last.Principal, last.Id, last.Keyspace, last.Revision, isCurrent,
-                reader.Health, reader.Problem, last.Age);
+                reader.Health, reader.Problem, last.Age, reader.Application);
         return new(
             [.. instances.OrderBy(one => one.Region.Value, StringComparer.Ordinal).ThenBy(one => one.Name, StringComparer.Ordinal)],
             notAsked);

@@ -51,7 +51,7 @@ export interface Instance {
     keyspace: string;
     revision: number;
     isCurrent: boolean;
-    health: 'healthy' | 'unhealthy' | 'silent';
+    health: 'healthy' | 'unhealthy' | 'silent' | 'starting' | 'crashed';
     problem: string;
     age: number;
 }

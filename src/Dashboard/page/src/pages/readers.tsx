@@ -6,7 +6,9 @@ import { type Instance, type Readers, useReaders } from '../rollouts';
 import { to } from '../router';
 import { Shown } from '../shown';
 
-const levels: Record<Instance['health'], Level> = { healthy: 'ok', unhealthy: 'failed', silent: 'silent' };
+const levels: Record<Instance['health'], Level> = {
+    healthy: 'ok', unhealthy: 'failed', silent: 'silent', starting: 'unspecified', crashed: 'failed',
+};
 
 export const totalOf = (readers: Readers, what: 'all' | 'healthy' | 'current'): number =>
     readers.counts.reduce((sum, one) => sum + one[what], 0);

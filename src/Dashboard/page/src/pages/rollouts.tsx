@@ -129,7 +129,7 @@ function Rings({ of, readers }: { of: Rollout; readers: Readers | null }) {
             <dl class="facts">
                 <Fact name="Changes go to"><a href={to.keys(nextOf(of.name))}>{nextOf(of.name)}</a></Fact>
                 <Fact name="Each ring bakes for">{duration(of.bakeSeconds)}{of.isTimed && ', also without readers'}</Fact>
-                <Fact name="Readers that may fail">{of.toleratePercent} % in a region</Fact>
+                <Fact name="Readers that may fail">{of.toleratePercent} % of an application in a region</Fact>
             </dl>
             <table>
                 <thead>

@@ -1,0 +1,111 @@
+using System.CommandLine;
+using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Commands;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Rollouts;
+
+/// <summary><c>qs rollout set</c></summary>
+internal static class SetCommand
+{
+    private const string None = "-";
+
+    public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var keyspace = ValueCommands.KeyspaceArgument();
+        var rings = ListOption("--ring", "REGIONS", "The regions of the next ring, such as canary or 'eu-*,us-1'");
+        var bake = TimeOptions.Seconds("--bake", "How long the readers of each ring must be healthy with a change", 600, 0, 7 * 86_400);
+        var quiet = TimeOptions.Seconds("--quiet", "How long writers must pause before a rollout starts", 5, 0, 60);
+        var tolerate = new Option<int>("--tolerate")
+        {
+            Description = "The percentage of an application's instances in a region that may fail", HelpName = "N",
+            DefaultValueFactory = _ => 5, Validators = { Checks.Between(0, 99) },
+        };
+        var timed = new Option<bool>("--timed") { Description = "Let a ring advance although no reader reports; --timed false ends that" };
+        var require = ListOption("--require", "APPLICATION", "An application or probe that must be healthy in each ring");
+        var ignore = ListOption("--ignore", "APPLICATION", "An application whose reports do not count");
+        var reporters = ListOption("--reporters", "PRINCIPAL", "Count the reports of this principal, and not of unnamed ones");
+        var verb = new Verb(
+            "set", "Stages a keyspace, or changes the options that are given", "qs rollout set routes --ring canary --ring '*' --bake 10m")
+        {
+            keyspace, rings, bake, quiet, tolerate, timed, require, ignore, reporters,
+        };
+        return add(verb, async (parsed, run) =>
+        {
+            var (name, rollouts) = (KeyspaceName.Parse(parsed.GetRequiredValue(keyspace)).Value, new RolloutClient(run.Client));
+            var found = await rollouts.FindAsync(name, ReadOptions.Linearizable, run.Cancellation);
+            var before = found?.Name == name ? found.Value.State.Plan : null;
+            bool IsGiven(Option option) => parsed.GetResult(option) is { Implicit: false };
+            T Choose<T>(Option<T> option, T? present) where T : struct =>
+                IsGiven(option) || present is null ? parsed.GetValue(option) : present.Value;
+            List<string>? NamesOf(Option<string[]> option) =>
+                IsGiven(option) ? [.. parsed.GetRequiredValue(option).SelectMany(Split).Where(one => one != None).Distinct()] : null;
+
+            var regions = IsGiven(rings) ? [.. parsed.GetRequiredValue(rings).Select(ring => string.Join(',', Split(ring)))] : before?.Rings
+                ?? throw new ArgumentException($"Option '--ring' is required, because '{name}' is not staged yet.");
+            var plan = new RolloutPlan(
+                regions, TimeSpan.FromSeconds(Choose(bake, before?.Bake.TotalSeconds)), Choose(tolerate, before?.ToleratePercent),
+                Choose(timed, before?.IsTimed))
+            {
+                Quiet = TimeSpan.FromSeconds(Choose(quiet, before?.Quiet.TotalSeconds)), Required = NamesOf(require) ?? before?.Required,
+                Ignored = NamesOf(ignore) ?? before?.Ignored, Reporters = NamesOf(reporters) ?? before?.Reporters,
+            };
+            return await SetAsync(run, rollouts, name, plan);
+        });
+    }
+
+    /// <summary>All options but the rings, in sentences.</summary>
+    public static string Describe(RolloutPlan plan)
+    {
+        static string Listed(string what, IReadOnlyList<string>? names) =>
+            names is null or [] ? "" : $" {what}: {string.Join(", ", names)}.";
+        var bake = plan.Bake == TimeSpan.Zero ? "0s" : Durations.Format(plan.Bake);
+        return $"Each ring bakes for {bake}{(plan.IsTimed ? ", even without readers" : "")}; "
+            + $"{plan.ToleratePercent} % of an application's instances in a region may fail."
+            + Listed("Required", plan.Required) + Listed("Ignored", plan.Ignored)
+            + Listed("Principals whose reports count", plan.Reporters);
+    }
+
+    private static async Task<int> SetAsync(Invocation run, RolloutClient rollouts, string name, RolloutPlan plan)
+    {
+        await StagingCheck.RequireAsync(run, name, plan);
+
+        // To create it takes a right that a change of its rows does not.
+        if (!await rollouts.HasRowsAsync(ReadOptions.Linearizable, run.Cancellation))
+        {
+            await run.Client.Catalog.CreateAsync(RolloutNames.Keyspace.Value, cancellation: run.Cancellation);
+        }
+
+        var order = new RolloutOrder(OrderKind.Set) { Plan = plan, Space = await FindFullestAsync(run) };
+        var code = await RolloutCommands.OrderAsync(run, name, order, $"staged {name}; write to {RolloutNames.Next(name)}");
+        if (code != ExitCodes.Ok)
+        {
+            return code;
+        }
+
+        var stored = (await rollouts.ReadAsync(name, ReadOptions.Linearizable, run.Cancellation)).Plan!;
+        await run.Errors.WriteLineAsync($"qs: {Describe(stored)}");
+        if (plan.Listed.Any() && !stored.Listed.Any())
+        {
+            await run.Errors.WriteLineAsync(
+                "qs: The hub does not know --require, --ignore and --reporters. Upgrade it, and set them again.");
+            return ExitCodes.ConditionFailed;
+        }
+
+        await StagingCheck.WarnOfWritersAsync(run, name);
+        await StrandedReaders.WarnAsync(run, name);
+        return ExitCodes.Ok;
+    }
+
+    /// <summary>Of the nodes that store everything. The hub checks the disk of its leader itself.</summary>
+    private static async Task<NodeSpace?> FindFullestAsync(Invocation run) => run.IsOfPrincipal ? null
+        : (await run.Inspector.StatusAsync(run.Cancellation)).Nodes
+            .Where(node => node is { FreeBytes: not null, Shards: null } && ShardCensus.KeyspacesOf(node).IsAll)
+            .Select(node => new NodeSpace(node.Node.Value, node.FreeBytes!.Value)).MinBy(space => space.Bytes);
+
+    private static string[] Split(string list) => list.Split(',', StringSplitOptions.TrimEntries);
+
+    private static Option<string[]> ListOption(string name, string item, string description) =>
+        new(name) { Description = $"{description}; {None} for none. Repeat it", HelpName = item };
+}

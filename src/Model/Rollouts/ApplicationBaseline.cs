@@ -1,0 +1,27 @@
+using System.Text.Json;
+
+namespace Quicksilver.Model;
+
+/// <summary>Unlike other harm, it does not show again by itself. So it is remembered until an instance starts with the change.</summary>
+/// <param name="At">A log time in milliseconds.</param>
+internal sealed record FailedStart(int Ring, string Region, string Application, long At);
+
+/// <summary>An application as it was before its ring got a change. It is in the state, so it outlasts leaders and nodes.</summary>
+/// <param name="Prefixes">Of the keys that it reads; empty for all.</param>
+/// <param name="Running">Its instances, by region.</param>
+internal sealed record ApplicationBaseline(int Ring, string Name, string[] Prefixes, Dictionary<string, int> Running)
+{
+    /// <summary>Stands for the number of instances if all had a problem, so that new instances may have it too.</summary>
+    public const int All = 1_000_000;
+
+    /// <summary>By region and cause: how many instances had a problem. Null if none had.</summary>
+    public Dictionary<string, Dictionary<int, int>>? Problems { get; init; }
+
+    /// <summary>True if it is from before a change that was taken back. What that change broke must not pass as an old problem.</summary>
+    public bool IsKept { get; init; }
+
+    /// <summary>The log time at which its ring first got a part of the change, if that was in an earlier attempt.</summary>
+    public long? Since { get; init; }
+
+    public int SizeBytes() => JsonSerializer.SerializeToUtf8Bytes(this, RolloutJson.Default.ApplicationBaseline).Length;
+}

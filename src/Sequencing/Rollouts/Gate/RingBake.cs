@@ -1,0 +1,189 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Sequencing;
+
+/// <summary>What the regions of one ring say together. A ring that has passed is still watched, because a fault can show late.</summary>
+/// <param name="isChanged">Says whether the change has a key with one of some prefixes.</param>
+internal sealed class RingBake(string name, RolloutState state, int ring, Func<string[], bool> isChanged)
+{
+    /// <summary>The share of its regions that a ring after the first may lack evidence of.</summary>
+    private const int UndecidedPercent = 10;
+
+    private const int MaxFailedStarts = 20;
+
+    private readonly RolloutPlan _plan = state.Plan!;
+    private readonly RingStep _step = state.Steps[ring - 1];
+    private readonly string _keyspace = RolloutNames.Ring(name, ring);
+    private readonly bool _isCurrent = ring == state.Ring;
+    private readonly SortedDictionary<string, RegionBake> _regions = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, bool> _isMember = [];
+    private readonly Dictionary<string, string[]> _prefixes = [];
+
+    private readonly ILookup<string, ApplicationBaseline> _baselines = state.Baselines
+        .Where(one => one.Ring == ring && state.Plan!.Counts(one.Name) && isChanged(one.Prefixes)).ToLookup(one => one.Name);
+
+    private long? _since;
+    private bool _hasWitness;
+    private string? _strandedIn;
+
+    public List<FailedStart> FailedStarts { get; } =
+        [.. state.FailedStarts.Where(one => one.Ring == ring && state.Plan!.Counts(one.Application))];
+
+    public string? Failure { get; private set; }
+
+    /// <summary>What the ring waits for, or null.</summary>
+    public string? Waiting { get; private set; }
+
+    public bool HasPassed { get; private set; }
+
+    public void Observe(IReadOnlyList<RegionEvidence> evidence, long now)
+    {
+        (_hasWitness, _strandedIn) = (false, null);
+        var observed = evidence.Where(region => Observe(region, now)).Select(region => region.Region).ToHashSet();
+        _regions.Keys.Where(region => !observed.Contains(region)).ToList().ForEach(retired => _regions.Remove(retired));
+
+        var regions = _regions.Values.ToList();
+        var all = regions.SelectMany(region => region.Findings).ToList();
+        var isKnown = regions.TrueForAll(region => region.Lack is null || region.IsDark);
+        var hurt = all.Exists(one => one.Affected > 0) ? all.GroupBy(one => one.Name).ToList() : [];
+        Failure = all.Select(one => one.Failure(ring)).Concat(hurt.Select(one => FailureOf(one, isKnown, now))).FirstOrDefault(IsGiven);
+
+        var mayLack = ring > 1 && regions.Count(region => region.IsDark) <= regions.Count * UndecidedPercent / 100;
+        Waiting = regions.Select(region => region.Doubt ?? ((region.IsDark ? mayLack : region.HasPassed) ? null : region.Lack))
+            .FirstOrDefault(IsGiven);
+        Waiting ??= hurt.Find(IsGone) is { } gone ? Missing(gone.Key) : null;
+        Waiting ??= _isCurrent && FailedStarts is [var start, ..]
+            ? $"an instance of {start.Application} in region {start.Region} to start, after one has failed to"
+            : null;
+        if (_isCurrent && Waiting is null && MissingWitness(regions) is { } witness)
+        {
+            // Time without a reader that could have failed does not count.
+            Waiting = witness;
+            if (isKnown && !regions.Exists(region => region.Expected.Count > 0 && region.HasPassed))
+            {
+                _since = null;
+                regions.ForEach(region => region.BeginAgain());
+            }
+        }
+
+        _since ??= now;
+        HasPassed = Waiting is null && regions.TrueForAll(region => region.HasPassed || region.IsDark)
+            && (!_isCurrent || now - _since >= _plan.Bake.TotalMilliseconds);
+    }
+
+    /// <summary>The baselines with which the next attempt is to compare.</summary>
+    /// <param name="ofAll">False for only the applications that are known to have suffered.</param>
+    public IEnumerable<ApplicationBaseline> Keep(bool ofAll)
+    {
+        var findings = _regions.Values.SelectMany(region => region.Findings).ToLookup(one => one.Name);
+        foreach (var application in findings.Select(all => all.Key).Union(_baselines.Select(all => all.Key)).Where(one => one.Length > 0))
+        {
+            if (!ofAll && findings[application].Any() && !findings[application].Any(one => one.IsTroubled))
+            {
+                continue;
+            }
+
+            var unknown = new ApplicationBaseline(ring, application, _prefixes.GetValueOrDefault(application, []), []);
+            foreach (var baseline in _baselines[application].DefaultIfEmpty(unknown))
+            {
+                // Without the instances that have shut down cleanly.
+                var running = baseline.Running.ToDictionary(
+                    pair => pair.Key,
+                    pair =>
+                        Math.Min(pair.Value, _regions.GetValueOrDefault(pair.Key)?.Expected.GetValueOrDefault(application) ?? pair.Value));
+                if (running.Values.Any(count => count > 0) || findings[application].Any(one => one.IsTroubled || one.IsStarting))
+                {
+                    yield return baseline with { IsKept = true, Since = baseline.Since ?? _step.Began, Running = running };
+                }
+            }
+        }
+    }
+
+    /// <returns>False if the region has nothing to do with the ring.</returns>
+    private bool Observe(RegionEvidence region, long now)
+    {
+        if (!_isMember.TryGetValue(region.Region, out var isMember))
+        {
+            _isMember[region.Region] = isMember = _plan.RingOf(region.Region) == ring;
+        }
+
+        var readers = region.ReadersOf(_keyspace).Where(one => _plan.Counts(one.Name, one.Principal)).ToList();
+        if (!_regions.TryGetValue(region.Region, out var bake))
+        {
+            int CountOf(ApplicationBaseline baseline) => baseline.Running.GetValueOrDefault(region.Region);
+            var before = _baselines.Where(all => all.Sum(CountOf) > 0).ToList();
+            if (!isMember && readers.Count == 0 && before.Count == 0)
+            {
+                return false;
+            }
+
+            var expected = before.ToDictionary(all => all.Key, all => all.Sum(CountOf));
+            _regions[region.Region] = bake = new(_plan, _step, expected, before.Exists(all => all.First().IsKept));
+            bake.HasPassed = !_isCurrent;
+        }
+
+        var concerned = readers.FindAll(one => isChanged(one.Prefixes) || _plan.Required?.Contains(one.Name) == true);
+        concerned.ForEach(one => _prefixes[one.Name] = one.Prefixes);
+        var findings = concerned.GroupBy(one => one.Name)
+            .Select(all => new ApplicationFinding(all.Key, _plan, region, _step).Compare(all, _baselines[all.Key]));
+        bake.Observe(region, [.. findings], now);
+        foreach (var finding in bake.Findings)
+        {
+            bool IsOwn(FailedStart start) => start.Region == region.Region && start.Application == finding.Name;
+            FailedStarts.RemoveAll(start => IsOwn(start) && finding.HasStartedSince(start.At));
+            if (finding.FailedToStartAt is { } at && FailedStarts.Count < MaxFailedStarts && !FailedStarts.Exists(IsOwn))
+            {
+                FailedStarts.Add(new(ring, region.Region, finding.Name, at));
+            }
+        }
+
+        _hasWitness |= !bake.IsDark && readers.Exists(one => one.Witnesses > 0);
+        _strandedIn ??= isMember && region.Stranded.Contains(name) ? region.Region : null;
+        return true;
+    }
+
+    /// <summary>An application with one instance in each region loses only one in each.</summary>
+    private string? FailureOf(IEnumerable<ApplicationFinding> application, bool isKnown, long now)
+    {
+        var (affected, size) = (application.Sum(one => (long)one.Affected), application.Sum(one => (long)one.Size));
+        var isOverdue = IsGone(application) && now - application.Max(one => one.LostAt) >= ApplicationFinding.TimeToReplace(_plan);
+        return isKnown && (isOverdue || (affected > 1 && ApplicationFinding.Exceeds(_plan, affected, size)))
+            && application.MaxBy(one => one.Affected) is { } worst
+                ? $"{worst.Label}{affected} of {size} readers of ring {ring} failed{worst.Example}"
+                : null;
+    }
+
+    private string? MissingWitness(List<RegionBake> regions)
+    {
+        if (_strandedIn is not null && !_plan.IsTimed && _plan.Counts(RolloutPlan.OldClients))
+        {
+            return $"a restart or upgrade of an application in region {_strandedIn}, whose old client does not read its ring";
+        }
+
+        var seen = regions.Where(region => !region.IsDark).SelectMany(region => region.Findings).ToLookup(one => one.Name);
+        if (_plan.Required?.FirstOrDefault(required => !seen[required].Any(one => one.Witnesses > 0)) is { } absent)
+        {
+            return $"a healthy report of {absent} in ring {ring}, which is required";
+        }
+
+        // Nodes of version 0.3 do not say which applications run.
+        foreach (var application in _baselines.Where(_ => !seen.Contains("")))
+        {
+            var isExpected = application.Any(one => one.IsKept) || regions.Exists(region => region.Expected.ContainsKey(application.Key));
+            if (isExpected && !seen[application.Key].Any(one => one.Running > 0))
+            {
+                return Missing(application.Key);
+            }
+        }
+
+        return _hasWitness || _plan.IsTimed ? null : $"a reader in ring {ring} that reports its health";
+    }
+
+    private string Missing(string application) =>
+        $"{(application.Length == 0 ? "a reader" : $"an instance of {application}")} in ring {ring} to report again";
+
+    private static bool IsGone(IEnumerable<ApplicationFinding> application) =>
+        application.All(one => one.Running == 0) && application.Any(one => one.LostAt is not null);
+
+    private static bool IsGiven(string? text) => text is not null;
+}

@@ -1,0 +1,93 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Sequencing;
+
+/// <summary>Remembers which applications run in the rings that a change has not reached, and makes their baselines.</summary>
+internal sealed class RingCensus(string name)
+{
+    /// <summary>A region that nobody looks at reports once a minute.</summary>
+    private const long MaxAge = 180_000;
+
+    /// <summary>Of the baselines of one ring. The state must fit into one row, and is replicated to every node.</summary>
+    private const int MaxBytes = 64 * 1024;
+
+    private const int MaxUntested = 10;
+
+    /// <summary>The last report of each region that had all its readers.</summary>
+    private readonly Dictionary<string, RegionEvidence> _known = [];
+
+    public void Observe(RolloutFacts facts)
+    {
+        foreach (var region in facts.Evidence ?? [])
+        {
+            var hasLostNone = region.NodeStartedAt <= facts.State.StagedAt;
+            if (region.IsComplete && (hasLostNone || region.AsOf - region.NodeStartedAt >= RegionEvidence.SilenceMilliseconds))
+            {
+                _known[region.Region] = region;
+            }
+        }
+    }
+
+    /// <summary>False while a change could kill readers of the ring without anything knowing that they were there.</summary>
+    public bool Knows(RolloutFacts facts, int ring) => facts.Evidence?.All(region =>
+        facts.Now - _known.GetValueOrDefault(region.Region)?.AsOf <= MaxAge || facts.State.Plan!.RingOf(region.Region) != ring) == true;
+
+    /// <summary>The applications that read a changed key only in rings that the change has not reached.</summary>
+    public List<string> Untested(RolloutFacts facts, Func<string[], bool> isChanged)
+    {
+        IEnumerable<string> In(int first, int last) => Enumerable.Range(first, last - first + 1).SelectMany(ring => Of(facts, ring))
+            .Where(one => one.Readers.Running > 0 && isChanged(one.Readers.Prefixes)).Select(one => one.Readers.Name);
+        var state = facts.State;
+        var tested = In(1, state.Ring).Concat(state.Baselines.Where(one => isChanged(one.Prefixes)).Select(one => one.Name));
+        return [.. In(state.Ring + 1, state.Plan!.Rings.Count).Except(tested).Order(StringComparer.Ordinal).Take(MaxUntested)];
+    }
+
+    public IEnumerable<ApplicationBaseline> BaselinesOf(RolloutFacts facts, int ring, Func<string[], bool> isChanged)
+    {
+        var groups = Of(facts, ring).Where(one => isChanged(one.Readers.Prefixes))
+            .GroupBy(one => (one.Readers.Name, string.Join('\n', one.Readers.Prefixes)));
+        var bytes = 0;
+        foreach (var group in groups.OrderBy(group => group.Count()))
+        {
+            var regions = group.GroupBy(one => one.Region, one => one.Readers).ToList();
+            var problems = regions.Select(all => (all.Key, Causes: ProblemsOf(all))).Where(one => one.Causes.Count > 0)
+                .ToDictionary(one => one.Key, one => one.Causes);
+            var running = regions.ToDictionary(all => all.Key, all => all.Sum(one => one.Running));
+            var baseline = new ApplicationBaseline(ring, group.Key.Name, group.First().Readers.Prefixes, running)
+            {
+                Problems = problems.Count == 0 ? null : problems,
+            };
+
+            // Those in the most regions come last: they need it least, because not all regions lose their reports together.
+            if (baseline.SizeBytes() is var size && bytes + size <= MaxBytes)
+            {
+                bytes += size;
+                yield return baseline;
+            }
+        }
+    }
+
+    private IEnumerable<(string Region, ApplicationReaders Readers)> Of(RolloutFacts facts, int ring)
+    {
+        var keyspace = RolloutNames.Ring(name, ring);
+        return
+            from region in _known.Values
+            where facts.Now - region.AsOf <= MaxAge
+            from readers in region.ReadersOf(keyspace)
+            where readers.Name.Length > 0 && facts.State.Plan!.Counts(readers.Name, readers.Principal)
+            select (region.Region, readers);
+    }
+
+    private static Dictionary<int, int> ProblemsOf(IEnumerable<ApplicationReaders> readers)
+    {
+        // An instance that has ended once is not a problem that lasts. A crash loop is.
+        var lasting = readers.SelectMany(one => one.Troubles)
+            .Where(one => !one.HasEnded || one.Ages.Count(age => age <= ReaderTrouble.Recent) > one.Instances);
+        var running = Math.Max(1, readers.Sum(one => one.Running));
+        return lasting.SelectMany(one => one.Causes, (trouble, cause) => (trouble, cause)).GroupBy(one => one.cause, one => one.trouble)
+            .ToDictionary(
+                all => all.Key,
+                all =>
+                    all.Sum(one => one.HasEnded ? 0 : one.Instances) >= running ? ApplicationBaseline.All : all.Sum(one => one.Instances));
+    }
+}

@@ -1,0 +1,62 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Sequencing;
+
+/// <summary>Judges one bake by what readers report, in all rings that have the change.</summary>
+/// <param name="isChanged">Says whether the change has a key with one of some prefixes.</param>
+internal sealed class RolloutGate(string name, RolloutState state, Func<string[], bool> isChanged)
+{
+    /// <summary>How long a bake may wait for the same thing.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(30);
+
+    private readonly List<RingBake> _rings =
+        [.. Enumerable.Range(1, state.Ring).Select(ring => new RingBake(name, state, ring, isChanged))];
+    private (string? Reason, long Since) _waiting;
+    private long? _startedAt;
+
+    public enum Outcome
+    {
+        Bake,
+        Wait,
+        Advance,
+        Abort,
+    }
+
+    /// <summary>The step that it judges.</summary>
+    public RingStep Step => state.Steps[^1];
+
+    /// <summary>For the state, so that the next leader and the next attempt know them.</summary>
+    public List<FailedStart> FailedStarts =>
+        [.. _rings.SelectMany(ring => ring.FailedStarts), .. state.FailedStarts.Where(one => one.Ring > state.Ring)];
+
+    /// <returns>With the reason for <see cref="Outcome.Wait"/> and <see cref="Outcome.Abort"/>.</returns>
+    public (Outcome Outcome, string? Reason) Judge(IReadOnlyList<RegionEvidence>? evidence, long now)
+    {
+        _startedAt ??= now;
+        if (evidence is not null)
+        {
+            _rings.ForEach(ring => ring.Observe(evidence, now));
+        }
+
+        if (_rings.Find(ring => ring.Failure is not null) is { } failed)
+        {
+            return (Outcome.Abort, failed.Failure);
+        }
+
+        var waiting = evidence is null ? "the status of the regions" : _rings.Find(ring => ring.Waiting is not null)?.Waiting;
+        _waiting = waiting == _waiting.Reason ? _waiting : (waiting, now);
+        if (waiting is null)
+        {
+            return (_rings.TrueForAll(ring => ring.HasPassed) ? Outcome.Advance : Outcome.Bake, null);
+        }
+
+        // The second limit is for reasons that take turns.
+        var waited = Math.Max(now - _waiting.Since, now - _startedAt.Value - (3 * state.Plan!.Bake.TotalMilliseconds));
+        return waited > Patience.TotalMilliseconds
+            ? (Outcome.Abort, $"it has waited {Patience.TotalMinutes} minutes for {waiting}")
+            : (Outcome.Wait, waiting);
+    }
+
+    /// <inheritdoc cref="RingBake.Keep"/>
+    public List<ApplicationBaseline> Keep(bool ofAll) => [.. _rings.SelectMany(ring => ring.Keep(ofAll))];
+}
