@@ -96,6 +96,12 @@ public sealed class SerializerTests : IDisposable
         new FetchRequest(Position, Bytes) { IsLocal = true, IsBulk = true }, new FetchAnswer(Position, Bytes, CopyState.Leaving),
         Readers, Readers.Rings[0], Readers.Rings[0].Failures[0], Hub with { Readers = Readers }, Below with { Readers = Readers },
         Application, Application.Troubles[0], Readers.Rings[0] with { Applications = [Application] },
+        Application with { StartRevision = 6 }, Readers with { Stranded = ["routes"] },
+        Reader with
+        {
+            Application = "shop", Prefixes = ["shop/"], Causes = [5], CauseDurations = [TimeSpan.FromSeconds(1)], NamesCauses = true,
+            StartAge = TimeSpan.FromSeconds(9), StartRevision = new(6), IsStarting = true, IsCrashed = true,
+        },
         Reader, new LatestChange(Keyspace.Name, new(3)), new ReadersAnswer([Reader], [new(Keyspace.Name, new(3))]),
         new ReaderTableStatus(1, TimeSpan.FromSeconds(2), true), Status with { Readers = new(1, TimeSpan.FromSeconds(2), true) },
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },

@@ -34,7 +34,7 @@ public sealed class RolloutOutcomeTests : ISequencer, IAsyncDisposable
         _hub.RaiseTo(6);
         _hub.ApplyOne(_hub.Commands.Create(RolloutNames.Keyspace.Value));
         Put("flags", "large", new('x', 1 << 20));
-        var numbers = 0UL;
+        var numbers = 1UL << 40;
         _driver = new(_hub.Store, this, new DirectSequencer.Clock(_hub), () => ++numbers, _time, NullLogger.Instance);
     }
 

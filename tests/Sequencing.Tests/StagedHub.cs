@@ -91,6 +91,7 @@ internal sealed class StagedHub : IAsyncDisposable
         var time = new FakeTimeProvider();
         await using var driver = new RolloutDriver(
             Hub.Store, Sequencer, new DirectSequencer.Clock(Hub), () => ++_numbers, time, NullLogger.Instance);
+        driver.Observe = static _ => Task.FromResult<IReadOnlyList<RegionEvidence>>([]);
         driver.Start();
         await Eventually.TrueAsync(
             () =>
