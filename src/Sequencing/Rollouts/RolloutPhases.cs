@@ -35,7 +35,13 @@ internal static class RolloutPhases
         return state.Phase switch
         {
             RolloutPhase.Preparing when state.FormerRings == 0 => [new RolloutWork.RequireNoExpiry(name), .. Add([next, .. rings])],
-            RolloutPhase.Preparing => [.. Add([.. rings.Skip(state.FormerRings)]), .. Remove(Rings(state.FormerRings).Skip(rings.Count))],
+            RolloutPhase.Preparing =>
+            [
+                .. Add([.. rings.Skip(state.FormerRings)]), .. Remove(Rings(state.FormerRings).Skip(rings.Count)),
+
+                // A restore holds the keyspace, and may have cut a push in two.
+                .. Reset(rings.Take(state.Reason is null ? 0 : state.FormerRings)),
+            ],
             RolloutPhase.Copying when state.Ring == 1 => [new RolloutWork.Start(next, rings[0], name, state.InParts, rings[1..])],
             RolloutPhase.Copying => [new RolloutWork.Copy(rings[state.Ring - 2], rings[state.Ring - 1])],
             RolloutPhase.Finishing => [new RolloutWork.Copy(rings[^1], name)],

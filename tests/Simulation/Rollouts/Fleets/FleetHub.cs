@@ -86,7 +86,8 @@ internal sealed class FleetHub : IStagedCopies
             foreach (var work in RolloutPhases.WorkOf(Name, state).TakeWhile(_ => result.Problem is null))
             {
                 var takesBack = state.Phase is RolloutPhase.Aborting or RolloutPhase.Discarding;
-                if (state.Push is null && (IsSlow || (IsDiskLow && !takesBack && work is RolloutWork.Copy or RolloutWork.Start)))
+                var addsData = work is RolloutWork.Start || (work is RolloutWork.Copy copy && Compare(copy.From, copy.To, 1).Count > 0);
+                if (state.Push is null && (IsSlow || (IsDiskLow && !takesBack && addsData)))
                 {
                     return;
                 }
