@@ -123,6 +123,15 @@ public sealed class ReaderTableTests
     }
 
     [Fact]
+    public void Short_program_that_rejects_a_value_and_ends_cleanly_has_failed_to_start()
+    {
+        var job = new ReaderReport("a", "job", default, IsHealthy: false);
+        ReaderReport[] reports = [job with { IsStarting = true }, job with { Causes = ["price"] }, job with { IsShutdown = true }];
+        Array.ForEach(reports, report => _nodes[0].Add("", KeyspaceName.Parse(Ring), report));
+        Assert.Equal(TroubleKind.FailedStart, Assert.Single(Summary().Rings[0].Applications![0].Troubles).Kind);
+    }
+
+    [Fact]
     public void Shutdown_counts_although_another_node_seems_to_have_a_later_report()
     {
         Report("a", 's');

@@ -7,7 +7,7 @@ namespace Quicksilver.Cli.Rollouts;
 /// <summary>What a command has written to the writers' copy of a staged keyspace. However it ends, it says what happens to that.</summary>
 internal sealed class StagedWrites(Invocation run)
 {
-    private const int MaxKeys = 100;
+    private const int MaxKeys = WriteOutlook.MaxKeys + 1;
 
     private readonly HashSet<Key> _keys = [];
     private string? _keyspace;

@@ -5,7 +5,8 @@ namespace Quicksilver.Client;
 /// <summary>Says what will happen to a write to the writers' copy of a staged keyspace.</summary>
 internal static class WriteOutlook
 {
-    private const int MaxKeys = 1_000;
+    /// <summary>More keys count as unknown ones.</summary>
+    public const int MaxKeys = 1_000;
 
     /// <summary>Whole sentences, or null if the keyspace is not such a copy. To be called after the write.</summary>
     /// <param name="keys">Those that were written, or the first of them; empty if they are not known.</param>

@@ -133,7 +133,8 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
             return (period * 6, period * 6);
         }
 
-        _acceptedBy = delivery == ReportDelivery.Accepted ? node : _acceptedBy;
+        // If only the answer to the first report was lost, the node would take a short program for a start that has failed.
+        _acceptedBy = delivery == ReportDelivery.Accepted || (isFirst && delivery == ReportDelivery.Failed) ? node : _acceptedBy;
         return (period / 10, isFirst && !IsStarting ? period / 10 : hasNewCause ? period / 5 : NextAfter(period, time.GetUtcNow()));
     }
 
@@ -192,7 +193,9 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
 
         // A short program may reject a value, and end before its next report.
         node = source.Target is { } current && current.Name == node.Name ? current : node;
-        if (Describe(state, []) is (var report, true))
+        var hasJustStarted = _isStarting && !IsStarting;
+        _isStarting = IsStarting;
+        if (Describe(state, []) is var (report, hasNewCause) && (hasNewCause || (hasJustStarted && _causes.Count > 0)))
         {
             await SendAsync(node, report).ConfigureAwait(false);
         }

@@ -54,7 +54,8 @@ internal sealed record RejectedKey(byte[] Key, int Hash)
 
 /// <summary>The changed keys that the failed applications read.</summary>
 /// <param name="IsWhole">False if there are more.</param>
-internal sealed record RejectedChange(IReadOnlyList<RejectedKey> Keys, bool IsWhole);
+/// <param name="HasOthers">True if the change also has keys that these applications do not read.</param>
+internal sealed record RejectedChange(IReadOnlyList<RejectedKey> Keys, bool IsWhole, bool HasOthers = false);
 
 /// <summary>
 /// Tells a correction from the work of a generator, which would otherwise stop every rollout. The hub decides by it, and <c>qs</c>

@@ -116,8 +116,8 @@ internal static class ApplicationTally
             ReaderHealth.Silent when wasBetter && age <= last.Age => new(TroubleKind.Crashed, causes, age, reader),
             ReaderHealth.Silent => new(TroubleKind.Lost, Silence, last.Age, reader),
 
-            // Orchestrators stop unhealthy instances cleanly.
-            ReaderHealth.ShutDown => (wasBetter || isStart) && IsConfirmed(reader, age)
+            // Orchestrators stop unhealthy instances cleanly, and a short program has no time for a second report.
+            ReaderHealth.ShutDown => isStart || (wasBetter && IsConfirmed(reader, age))
                 ? new(isStart ? TroubleKind.FailedStart : TroubleKind.Crashed, causes, age, reader)
                 : null,
             _ when reader.LastHealthy is not null => new(TroubleKind.Unhealthy, causes, age, reader),

@@ -57,6 +57,13 @@ internal sealed class ReaderIntake(NodeContext node, INodeCalls calls)
 
         // A reader of this region does not speak for another ring. It is about to leave that one, and must not seem lost there.
         report = isResolved ? report : report with { IsShutdown = true, IsCrashed = false };
+        if (report.Application.Length == 0 && node.Store.Rollouts.Of(view).Find(real.Value)?.State.Plan is { } plan
+            && (plan.Required?.Contains(report.Name) == true || plan.Ignored?.Contains(report.Name) == true))
+        {
+            // Such as http-5xx, whose number is not that of an instance.
+            report = report with { Application = report.Name };
+        }
+
         var (prefixes, causes) = (StateReport.BoundPrefixes(report.Prefixes), StateReport.BoundCauses(report.Causes));
         node.Readers.Add(principal ?? "", real, report with { Prefixes = prefixes, Causes = causes });
 

@@ -79,8 +79,9 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
         {
             Name = ReportCheck.Clean(report.Name, ReaderReport.MaxNameLength), Revision = report.Cursor.Position.Revision,
             IsShutDown = report is { IsShutdown: true, IsCrashed: false }, Age = TimeSpan.Zero,
-            Application = before.Application ?? ReportCheck.Clean(
-                report.Application.Length > 0 ? report.Application : Reader.ApplicationOf(report.Name), ReaderReport.MaxNameLength),
+            Application = ReportCheck.Clean(
+                report.Application.Length > 0 ? report.Application : before.Application ?? Reader.ApplicationOf(report.Name),
+                ReaderReport.MaxNameLength),
             Prefixes = ApplicationTally.Bound(report.Prefixes), StartAge = before.StartAge ?? (report.IsStarting ? TimeSpan.Zero : null),
             StartRevision = before.StartAge is null ? report.Cursor.Position.Revision : before.StartRevision,
             IsStarting = report.IsStarting, IsCrashed = report.IsCrashed,

@@ -37,17 +37,17 @@ internal sealed class RolloutHold(string name)
         }
 
         var isRepeated = !isUndone && (!isWhole || rewrites.Exists(one => one.Kind == RewriteKind.None));
-        var isDropped = isUndone && (!isWhole || copies.Compare(next, name, 1).Count == 0);
-        return Release(isUndone && !isDropped ? state : Corrected(state, rewrites, isDropped), facts.Now, isRepeated) with
-        {
-            Phase = RolloutPhase.Idle,
-        };
+        var isDropped = !isRepeated && (state.Rejected is not { HasOthers: true } || copies.Compare(next, name, 1).Count == 0);
+        return Release(Corrected(state, rewrites, isUndone, isDropped), facts.Now, isRepeated) with { Phase = RolloutPhase.Idle };
     }
 
     /// <summary>Notes that writers have undone the change, or have made it start once more.</summary>
-    public static RolloutState Corrected(RolloutState state, IEnumerable<Rewrite> rewrites, bool isUndone) => isUndone
-        ? state with { Discarded = new(state.Finished + 1, state.Source + 1), Restarts = null }
-        : state with { Restarts = Rewrites.Count(state, rewrites) };
+    /// <param name="isDropped">True if nothing of it will arrive, so that a pipeline which waits for it fails.</param>
+    public static RolloutState Corrected(RolloutState state, IEnumerable<Rewrite> rewrites, bool isUndone, bool isDropped) => state with
+    {
+        Discarded = isDropped ? new(state.Finished + 1, state.Source + 1) : state.Discarded,
+        Restarts = isUndone ? null : Rewrites.Count(state, rewrites),
+    };
 
     /// <summary>Lets the next rollout start when the phase is idle.</summary>
     /// <param name="isRepeated">True if it repeats a part of the last change without an operator having said so.</param>

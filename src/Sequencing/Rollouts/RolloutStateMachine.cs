@@ -13,6 +13,9 @@ internal sealed class RolloutStateMachine(string name)
     /// <summary>A rollout starts or advances after this time, even if writers are never quiet, or a region is not known.</summary>
     private const long MaxDelayMilliseconds = 60_000;
 
+    /// <summary>How long the restart of a part of a change waits for the outcome of an instance's start.</summary>
+    private const long OpenStartMilliseconds = 120_000;
+
     /// <summary>Between two writes that only say what the bake waits for.</summary>
     private const long NoteMilliseconds = 2_000;
 
@@ -132,7 +135,9 @@ internal sealed class RolloutStateMachine(string name)
     private RolloutState Set(RolloutFacts facts, RolloutPlan plan)
     {
         var state = facts.State with { CopiesInherit = facts.FeatureLevel >= RolloutNames.CopiesFeatureLevel };
-        _gate = null;
+
+        // A pipeline may repeat the same plan with each run, which must not begin the bake again.
+        _gate = (state with { Plan = plan }).ToBytes().AsSpan().SequenceEqual(state.ToBytes()) ? _gate : null;
         return state.Plan?.Rings.SequenceEqual(plan.Rings) == true ? state with { Plan = plan } : state with
         {
             Phase = RolloutPhase.Preparing, Plan = plan, FormerPlan = state.Plan, FormerRings = state.Plan?.Rings.Count ?? 0,
@@ -173,9 +178,10 @@ internal sealed class RolloutStateMachine(string name)
 
         if (change.IsCorrected(facts, isExact: outcome == RolloutGate.Outcome.Advance))
         {
-            // Not at once: the write may be the first of several, or be pushed.
+            // Not at once: the write may be the first of several, or be pushed. And the next attempt may see no start of its own.
             _correctedAt ??= facts.Now;
-            return facts.Now - _correctedAt >= state.Plan!.Quiet.TotalMilliseconds ? Restart(facts) : null;
+            var delay = !change.IsAllRewritten && _gate!.HasOpenStart ? OpenStartMilliseconds : state.Plan!.Quiet.TotalMilliseconds;
+            return facts.Now - _correctedAt >= delay ? Restart(facts) : null;
         }
 
         _correctedAt = null;
@@ -219,7 +225,8 @@ internal sealed class RolloutStateMachine(string name)
     private RolloutState Restart(RolloutFacts facts)
     {
         var change = ChangeOf(facts);
-        var state = RolloutHold.Corrected(TakeBack(facts, null, !change.IsAllRewritten), change.Rewritten, change.IsUndone);
+        var state = RolloutHold.Corrected(
+            TakeBack(facts, null, !change.IsAllRewritten), change.Rewritten, change.IsUndone, change.IsAllRewritten);
 
         // Writers that are never quiet have delayed it once already.
         _writes = (facts.NextSequence, facts.Now - MaxDelayMilliseconds + (long)state.Plan!.Quiet.TotalMilliseconds, facts.Now);

@@ -61,7 +61,7 @@ internal sealed class RunningChange
         var listed = read.Where(key => copies.HashOf(ring, key) != copies.HashOf(_name, key))
             .Take(MaxRejectedKeys).TakeWhile(key => (bytes += key.Span.Length) <= MaxRejectedBytes)
             .Select(key => new RejectedKey(key.Span.ToArray(), ContentHash.Shorten(copies.HashOf(ring, key)))).ToList();
-        return new(listed, listed.Count == read.Count && _keys.Count < MaxKeys);
+        return new(listed, listed.Count == read.Count && _keys.Count < MaxKeys, read.Count < changed.Count);
     }
 
     /// <summary>Without the keys that were pushed meanwhile.</summary>

@@ -36,12 +36,13 @@ public sealed class RolloutOutcomeTests(RolloutOutcomeTests.Hub hub) : IClassFix
     public async Task A_value_that_its_writer_has_taken_back_enters_no_later_ring(string wanted, string name)
     {
         await StageAsync(name);
-        await ApplyAsync(name, "wrong");
+        var wrong = await ApplyAsync(name, "wrong");
         await ReachAsync(name, state => state.Phase == RolloutPhase.Baking);
         await ApplyAsync(name, wanted);
         await hub.Cluster.QsAsync("hub", "rollout", "next", name);
         Assert.NotEqual("wrong\n", (await QsAsync($"get {name}.ring2 mode")).Output);
         await Eventually.TrueAsync(async () => (await QsAsync($"get {name} mode")).Output == $"{wanted}\n", "the first ring", Stop);
+        await QsAsync($"rollout wait {name} --revision {wrong}", ExitCodes.ConditionFailed);
     }
 
     [Fact]
@@ -69,10 +70,11 @@ public sealed class RolloutOutcomeTests(RolloutOutcomeTests.Hub hub) : IClassFix
 
     [Theory]
     [InlineData("minority", "billing@1 billing@2", "in application billing, ")]
-    [InlineData("metric", "error-rate", "in application error-rate, 1 of 1")]
+    [InlineData("metric", "http-5xx", "in application http-5xx, 1 of 1")]
     public async Task A_small_application_is_not_outvoted(string name, string failing, string reason)
     {
         await StageAsync(name);
+        await QsAsync($"rollout set {name} --require http-5xx");
         await ReportAsync(name, [.. Enumerable.Range(0, 40).Select(i => $"web@{i}"), .. failing.Split(' ')], true);
         await ApplyAsync(name, "bad");
         await ReachAsync(name, state => state.Phase == RolloutPhase.Baking);

@@ -22,6 +22,9 @@ internal sealed class RegionBake(RolloutPlan plan, RingStep step, Dictionary<str
     /// <summary>The applications in which even one missing instance is more likely to have failed than to have lost its machine.</summary>
     private readonly HashSet<string> _suspected = isRepeated ? [.. expected.Keys] : [];
 
+    /// <summary>The applications that were seen to start an instance, until it is known what has become of it.</summary>
+    private readonly HashSet<string> _starting = [];
+
     private long _countedAt = isRepeated ? step.Began - 1 : step.Began;
     private long _disturbedAt;
     private long? _since;
@@ -41,6 +44,11 @@ internal sealed class RegionBake(RolloutPlan plan, RingStep step, Dictionary<str
     /// <summary>A sign of a failure, which no share of tolerated regions excuses; or null.</summary>
     public string? Doubt { get; private set; }
 
+    /// <summary>An application whose starting instance has not reported again after a restart of its node; or null.</summary>
+    public string? VanishedStart { get; private set; }
+
+    public bool HasOpenStart => _starting.Count > 0;
+
     public bool HasPassed { get; set; }
 
     /// <summary>The time so far does not count.</summary>
@@ -52,7 +60,8 @@ internal sealed class RegionBake(RolloutPlan plan, RingStep step, Dictionary<str
         _lackingSince = Lack is null ? null : _lackingSince ?? now;
         IsDark = now - _lackingSince >= Math.Min(_bake, MaxGap);
         _since = IsDark ? null : _since;
-        _suspected.UnionWith(findings.Where(finding => finding.IsStarting).Select(finding => finding.Name));
+        _starting.UnionWith(findings.Where(finding => finding.IsStarting).Select(finding => finding.Name));
+        VanishedStart = null;
         if (Lack is not null)
         {
             return;
@@ -105,9 +114,11 @@ internal sealed class RegionBake(RolloutPlan plan, RingStep step, Dictionary<str
                 var found = Findings.FirstOrDefault(finding => finding.Name == application);
                 var missing = instances - (found?.Running ?? 0) - (found?.Ended ?? 0);
                 var affected = missing + (found?.Affected ?? 0);
-                var isSign = affected > 1 || missing == instances || _suspected.Contains(application);
+                var isSign = affected > 1 || missing == instances || _suspected.Contains(application) || _starting.Contains(application);
                 if (missing > 0 && isSign && ApplicationFinding.Exceeds(plan, affected, instances))
                 {
+                    var isOverdue = found?.IsStarting != true && region.AsOf - region.NodeStartedAt >= Silence;
+                    VanishedStart = isOverdue && _starting.Contains(application) ? application : null;
                     return $"the instances of {application} in region {region.Region} to report again";
                 }
             }
@@ -123,6 +134,7 @@ internal sealed class RegionBake(RolloutPlan plan, RingStep step, Dictionary<str
         var former = new Dictionary<string, int>(expected);
         expected.Clear();
         _suspected.Clear();
+        _starting.IntersectWith(Findings.Where(finding => finding.IsStarting).Select(finding => finding.Name));
         foreach (var finding in Findings.Where(finding => finding.Name.Length > 0))
         {
             // An instance that is starting in the place of another one is expected too.
@@ -131,7 +143,6 @@ internal sealed class RegionBake(RolloutPlan plan, RingStep step, Dictionary<str
             if (known > 0 || isReplacing)
             {
                 expected[finding.Name] = known + (isReplacing ? 1 : 0);
-                _suspected.UnionWith(isReplacing ? [finding.Name] : []);
             }
         }
 

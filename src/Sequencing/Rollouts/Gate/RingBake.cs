@@ -34,6 +34,8 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
     /// <summary>What the ring waits for, or null.</summary>
     public string? Waiting { get; private set; }
 
+    public bool HasOpenStart => _regions.Values.Any(region => region.HasOpenStart);
+
     public bool HasPassed { get; private set; }
 
     public void Observe(IReadOnlyList<RegionEvidence> evidence, long now)
@@ -129,17 +131,24 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
         bake.Observe(region, [.. findings], now);
         foreach (var finding in bake.Findings)
         {
-            bool IsOwn(FailedStart start) => start.Region == region.Region && start.Application == finding.Name;
-            FailedStarts.RemoveAll(start => IsOwn(start) && finding.HasStartedSince(start.At));
-            if (finding.FailedToStartAt is { } at && FailedStarts.Count < MaxFailedStarts && !FailedStarts.Exists(IsOwn))
-            {
-                FailedStarts.Add(new(ring, region.Region, finding.Name, at));
-            }
+            FailedStarts.RemoveAll(
+                one => (one.Region, one.Application) == (region.Region, finding.Name) && finding.HasStartedSince(one.At));
+            Remember(region.Region, finding.Name, finding.FailedToStartAt);
         }
 
+        Remember(region.Region, bake.VanishedStart, region.NodeStartedAt);
         _hasWitness |= !bake.IsDark && readers.Exists(one => one.Witnesses > 0);
         _strandedIn ??= isMember && region.Stranded.Contains(name) ? region.Region : null;
         return true;
+    }
+
+    private void Remember(string region, string? application, long? failedAt)
+    {
+        if (application is not null && failedAt is { } at && FailedStarts.Count < MaxFailedStarts
+            && !FailedStarts.Exists(one => (one.Region, one.Application) == (region, application)))
+        {
+            FailedStarts.Add(new(ring, region, application, at));
+        }
     }
 
     /// <summary>An application with one instance in each region loses only one in each.</summary>
@@ -170,7 +179,7 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
         foreach (var application in _baselines.Where(_ => !seen.Contains("")))
         {
             var isExpected = application.Any(one => one.IsKept) || regions.Exists(region => region.Expected.ContainsKey(application.Key));
-            if (isExpected && !seen[application.Key].Any(one => one.Running > 0))
+            if (isExpected && !seen[application.Key].Any(one => one.Running > 0 || (one.Ended == 0 && one.HasStartedSince(_step.Began))))
             {
                 return Missing(application.Key);
             }

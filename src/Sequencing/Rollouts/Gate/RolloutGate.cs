@@ -29,6 +29,9 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
     public List<FailedStart> FailedStarts =>
         [.. _rings.SelectMany(ring => ring.FailedStarts), .. state.FailedStarts.Where(one => one.Ring > state.Ring)];
 
+    /// <summary>True while it is not known whether an instance can start with the change.</summary>
+    public bool HasOpenStart => _rings.Exists(ring => ring.HasOpenStart);
+
     /// <returns>With the reason for <see cref="Outcome.Wait"/> and <see cref="Outcome.Abort"/>.</returns>
     public (Outcome Outcome, string? Reason) Judge(IReadOnlyList<RegionEvidence>? evidence, long now)
     {

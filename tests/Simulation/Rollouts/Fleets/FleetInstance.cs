@@ -57,6 +57,7 @@ internal sealed class FleetInstance(FleetApplication application, FleetRegion re
     private long? _badSince;
     private string[]? _unconfirmed;
     private bool _wasHarmed;
+    private bool _isBlind;
 
     public FleetApplication Application => application;
 
@@ -98,7 +99,10 @@ internal sealed class FleetInstance(FleetApplication application, FleetRegion re
         _badSince = harm is Harm.Rejected or Harm.Crashes ? _badSince ?? now : null;
         var isHarmed = now - _badSince >= fault?.Delay * _delayPercent / 100;
         var (isProbe, isWarming) = (application.Kind == ReaderKind.Probe, now - _startedAt < application.WarmUp);
-        SufferedAt ??= isHarmed && !(isProbe && (IsSick || isWarming)) ? now : null;
+
+        // A probe that was failing when the bad value arrived reports the same with it as without it.
+        _isBlind = isProbe && (_badSince is null ? IsSick || isWarming : _isBlind && (IsSick || isWarming || isHarmed));
+        SufferedAt ??= isHarmed && !_isBlind && !(isProbe && (IsSick || isWarming)) ? now : null;
         if (isHarmed && harm == Harm.Crashes && !isProbe)
         {
             Crash(now, fault!.IsSilent, "an unhandled FormatException", isStarting: false);
