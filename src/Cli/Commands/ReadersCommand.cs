@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Client;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
@@ -52,7 +53,12 @@ internal static class ReadersCommand
                 json.WriteString("keyspace", reader.Keyspace.Value);
                 json.WriteNumber("revision", reader.Revision.Value);
                 json.WriteBoolean("current", reader.IsCurrent);
-                json.WriteString("health", TextOf(reader.Health));
+
+                // Scripts know a crash as unhealthy, and then as silent.
+                var isCrashed = reader.Health == ReaderHealth.Crashed;
+                var ended = reader.Age < ReaderRecord.SilenceLimit ? ReaderHealth.Unhealthy : ReaderHealth.Silent;
+                json.WriteString("health", TextOf(isCrashed ? ended : reader.Health));
+                json.WriteBoolean("crashed", isCrashed);
                 json.WriteString("problem", reader.Problem.Length == 0 ? null : reader.Problem);
                 json.WriteNumber("secondsSinceReport", Math.Round(reader.Age.TotalSeconds, 1));
             });

@@ -38,7 +38,7 @@ internal sealed class RolloutJudge(ApplyBatch batch)
         {
             return CommitOutcome.Guarded(
                 $"Keyspace '{staged.Name}' is staged: write to '{staged.Next}', and the change reaches one ring after another. "
-                + $"If it cannot wait, give qs the option --now, or run 'qs rollout push {staged.Name} KEY' afterwards");
+                + $"If it cannot wait, write it with --now, or run 'qs rollout push {staged.Name} KEY' afterwards");
         }
 
         // These phases are short, and the writer tries again.

@@ -57,6 +57,13 @@ internal sealed class RolloutStateMachine(string name)
             return state;
         }
 
+        if ((state.Phase, facts.Order?.Kind) is (RolloutPhase.Baking, null or OrderKind.Off or OrderKind.Set)
+            && ChangeOf(facts).IsEmpty(facts.Copies))
+        {
+            // Nothing is left to bake, and all rings have what was written.
+            return RolloutHold.Release(TakeBack(facts, null), facts.Now, isRepeated: false) with { Finished = state.Source };
+        }
+
         var isSkipped = (state.Phase, facts.Order?.Kind) is (RolloutPhase.Baking, OrderKind.Next);
         if (isSkipped && ChangeOf(facts).IsCorrected(facts, isExact: true))
         {

@@ -35,6 +35,10 @@ internal sealed class RunningChange
     /// <param name="prefixes">None stands for all keys.</param>
     public bool HasKeyWith(string[] prefixes) => prefixes.Length == 0 || _keys.Count == MaxKeys || Array.Exists(prefixes, HasKeyWith);
 
+    /// <summary>True if all its keys were pushed, or have expired.</summary>
+    public bool IsEmpty(IStagedCopies copies) =>
+        _keys.Count < MaxKeys && !_keys.Exists(key => copies.Differs(RolloutNames.Ring(_name, 1), _name, key));
+
     /// <summary>True if writers no longer want the change as it is.</summary>
     /// <param name="isExact">False if a write of the last moments may be missed.</param>
     public bool IsCorrected(RolloutFacts facts, bool isExact)

@@ -96,6 +96,17 @@ public sealed class RolloutOutcomeTests(RolloutOutcomeTests.Hub hub) : IClassFix
     }
 
     [Fact]
+    public async Task A_rollout_ends_when_all_its_keys_are_pushed()
+    {
+        await StageAsync("pushed");
+        var written = await ApplyAsync("pushed", "new");
+        await ReachAsync("pushed", state => state.Phase == RolloutPhase.Baking);
+        await QsAsync("rollout push pushed mode");
+        await QsAsync($"rollout wait pushed --revision {written}");
+        await QsAsync("rollout off pushed");
+    }
+
+    [Fact]
     public async Task Set_keeps_the_options_that_it_is_not_given()
     {
         await QsAsync("keyspace create options");
