@@ -12,6 +12,7 @@ namespace Quicksilver.Replica.Tests;
 internal sealed class PastNode : INodeCalls, ILink, IHubReader
 {
     private readonly NodeContext _context;
+    private readonly ReadHandler _reads;
     private readonly HistoryHandler _history;
     private readonly PastNode? _hub;
     private readonly Func<IReadOnlyList<ReadOnlyMemory<byte>>, CommitOutcome[]>? _apply;
@@ -25,7 +26,8 @@ internal sealed class PastNode : INodeCalls, ILink, IHubReader
     {
         (_hub, _apply) = (hub, apply);
         _context = new(NodeId.Parse("n-0"), hub is null ? NodeRole.Hub : NodeRole.Replica, RegionName.Parse("eu"), "eu:1", [], store, clock ?? new HubLogClock(store, () => true, time));
-        _history = new(_context, new(_context, this, new(), time), options ?? new() { MaxRecords = 3 });
+        _reads = new(_context, this, new(), time);
+        _history = new(_context, _reads, options ?? new() { MaxRecords = 3 });
     }
 
     public bool IsCutOff { get; set; }
@@ -75,7 +77,9 @@ internal sealed class PastNode : INodeCalls, ILink, IHubReader
 
     public ValueTask<AnswerContext> PingAsync() => new(_context.Answer(_context.Store.Progress));
 
-    public ValueTask<ListKeyspacesAnswer> ListKeyspacesAsync(ListKeyspacesRequest request, CancellationToken cancellation) => throw new NotSupportedException();
+    /// <summary>By the list, a client finds out whether a keyspace is staged.</summary>
+    public ValueTask<ListKeyspacesAnswer> ListKeyspacesAsync(ListKeyspacesRequest request, CancellationToken cancellation) =>
+        new NodeCalls(_context, _reads, watches: null!, _history, commits: null!).ListKeyspacesAsync(request, cancellation);
 
     public ValueTask<GetManyAnswer> GetManyAsync(ShardId shard, GetManyRequest request, CancellationToken cancellation)
     {
