@@ -83,7 +83,8 @@ internal static class RolloutReports
                         throw RolloutClient.NotStaged(name);
                     case RolloutPhase.Discarding when state.Finished < written:
                     case var _ when state.Discarded is var (start, end) && start <= awaited && written < end:
-                        await run.Errors.WriteLineAsync($"qs: The change of '{name}' was discarded, or reverted or replaced by its writers.");
+                        await run.Errors.WriteLineAsync(
+                            $"qs: The change of '{name}' was discarded, or reverted or replaced by its writers.");
                         return ExitCodes.ConditionFailed;
                     case var _ when state.Finished >= written:
                     case RolloutPhase.Idle when !await DiffersAsync(state.Finished > 0 ? state.Finished : long.MaxValue):

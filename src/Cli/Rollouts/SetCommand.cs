@@ -2,6 +2,7 @@ using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Client;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Rollouts;
@@ -69,7 +70,7 @@ internal static class SetCommand
 
     private static async Task<int> SetAsync(Invocation run, RolloutClient rollouts, string name, RolloutPlan plan)
     {
-        await StagingCheck.RequireAsync(run, name, plan);
+        var nodes = await StagingCheck.RequireAsync(run, name, plan);
 
         // To create it takes a right that a change of its rows does not.
         if (!await rollouts.HasRowsAsync(ReadOptions.Linearizable, run.Cancellation))
@@ -77,7 +78,7 @@ internal static class SetCommand
             await run.Client.Catalog.CreateAsync(RolloutNames.Keyspace.Value, cancellation: run.Cancellation);
         }
 
-        var order = new RolloutOrder(OrderKind.Set) { Plan = plan, Space = await FindFullestAsync(run) };
+        var order = new RolloutOrder(OrderKind.Set) { Plan = plan, Space = FindFullest(nodes) };
         var code = await RolloutCommands.OrderAsync(run, name, order, $"staged {name}; write to {RolloutNames.Next(name)}");
         if (code != ExitCodes.Ok)
         {
@@ -99,9 +100,8 @@ internal static class SetCommand
     }
 
     /// <summary>Of the nodes that store everything. The hub checks the disk of its leader itself.</summary>
-    private static async Task<NodeSpace?> FindFullestAsync(Invocation run) => run.IsOfPrincipal ? null
-        : (await run.Inspector.StatusAsync(run.Cancellation)).Nodes
-            .Where(node => node is { FreeBytes: not null, Shards: null } && ShardCensus.KeyspacesOf(node).IsAll)
+    private static NodeSpace? FindFullest(IEnumerable<NodeStatus> nodes) =>
+        nodes.Where(node => node is { FreeBytes: not null, Shards: null } && ShardCensus.KeyspacesOf(node).IsAll)
             .Select(node => new NodeSpace(node.Node.Value, node.FreeBytes!.Value)).MinBy(space => space.Bytes);
 
     private static string[] Split(string list) => list.Split(',', StringSplitOptions.TrimEntries);

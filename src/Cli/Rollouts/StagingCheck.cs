@@ -9,7 +9,8 @@ namespace Quicksilver.Cli.Rollouts;
 internal static class StagingCheck
 {
     /// <summary>Throws <see cref="ArgumentException"/> if the plan does not fit the nodes.</summary>
-    public static async Task RequireAsync(Invocation run, string name, RolloutPlan plan)
+    /// <returns>The nodes that it was checked against; none for a principal.</returns>
+    public static async Task<IReadOnlyList<NodeStatus>> RequireAsync(Invocation run, string name, RolloutPlan plan)
     {
         if (plan.Problem() is { } problem)
         {
@@ -24,7 +25,7 @@ internal static class StagingCheck
         if (run.IsOfPrincipal)
         {
             run.Warn("With credentials, it is not checked that the regions exist and that all nodes know rollouts.");
-            return;
+            return [];
         }
 
         var inspection = await run.Inspector.StatusAsync(run.Cancellation);
@@ -50,6 +51,8 @@ internal static class StagingCheck
         {
             run.Warn($"{node.Node} will serve the stable copy, because it does not replicate its ring. {ReplicaNeeds.AdviceFor(name)}");
         }
+
+        return inspection.Nodes;
     }
 
     /// <summary>After <c>set</c>: names the principals whose rights to the writers' keyspace differ from those to the staged one.</summary>

@@ -1,5 +1,3 @@
-using System.IO.Hashing;
-
 namespace Quicksilver.Model;
 
 /// <summary>What writers have done to a key of a change since its rollout started.</summary>
@@ -29,33 +27,6 @@ internal readonly record struct Rewrite(Key Key, RewriteKind Kind)
         next == stable ? stable == ContentHash.Absent ? RewriteKind.Removed : RewriteKind.Reverted
         : isAsChanged ? RewriteKind.None : RewriteKind.Replaced);
 }
-
-/// <summary>Equal for rows that mean the same to readers.</summary>
-internal static class ContentHash
-{
-    public const ulong Absent = 0;
-
-    public static ulong Of(ReadOnlySpan<byte> value, ReadOnlySpan<byte> metadata) => With(XxHash3.HashToUInt64(value), metadata);
-
-    public static ulong Of(ValueReference value, ReadOnlySpan<byte> metadata) => With(value.Hash.Low, metadata);
-
-    /// <summary>For the state, which callers can read who may not read the value: too short to confirm a guessed secret.</summary>
-    public static int Shorten(ulong hash) => hash == Absent ? -1 : (int)(hash >> 48);
-
-    private static ulong With(ulong value, ReadOnlySpan<byte> metadata) =>
-        XxHash3.HashToUInt64(ApplyMarks.Without(metadata), unchecked((long)value)) | 1;
-}
-
-/// <param name="Hash">Of the content that the change gave it, shortened.</param>
-internal sealed record RejectedKey(byte[] Key, int Hash)
-{
-    public Rewrite Compare(ulong stable, ulong next) => Rewrite.Of(Model.Key.From(Key), stable, next, ContentHash.Shorten(next) == Hash);
-}
-
-/// <summary>The changed keys that the failed applications read.</summary>
-/// <param name="IsWhole">False if there are more.</param>
-/// <param name="HasOthers">True if the change also has keys that these applications do not read.</param>
-internal sealed record RejectedChange(IReadOnlyList<RejectedKey> Keys, bool IsWhole, bool HasOthers = false);
 
 /// <summary>
 /// Tells a correction from the work of a generator, which would otherwise stop every rollout. The hub decides by it, and <c>qs</c>
