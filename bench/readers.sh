@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Compares this build with a checkout of version 0.3, each with its own client and its own hub and region: gets of a plain and of a staged
-# keyspace, in turn, and the CPU of a node for 5,000 readers that report, at the same time. It takes 3 minutes after the builds.
-#   bench/readers.sh [--no-build] CHECKOUT     PAIRS: of runs for each keyspace, by default 3
+# keyspace, in turn, and the CPU of a node for 5,000 readers that report, at the same time. It takes 9 minutes after the builds.
+#   bench/readers.sh [--no-build] CHECKOUT     PAIRS: of runs for each keyspace, by default 7
 set -euo pipefail
 build=1
 [[ ${1:-} != --no-build ]] || { build=; shift; }
@@ -43,9 +43,9 @@ for side in this other; do
     gets $side plain 10 0.1 >/dev/null
 done
 
-for _ in $(seq "${PAIRS:-3}"); do
+for _ in $(seq "${PAIRS:-7}"); do
     for keyspace in plain staged; do
-        for side in $(shuf -e this other); do rate[$side]=$(gets "$side" $keyspace 3 3); done
+        for side in $(shuf -e this other); do rate[$side]=$(gets "$side" $keyspace 8 5); done
         echo "${rate[this]} ${rate[other]}" >>"$directory/$keyspace.rates"
     done
 done
