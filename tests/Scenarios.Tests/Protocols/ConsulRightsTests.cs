@@ -130,13 +130,16 @@ public sealed class ConsulRightsTests(AuditedCluster secured) : IAsyncLifetime
         }));
         await CommitAsync(Mutation.Delete("i/gone/b"));
 
+        // The hub commits by itself too, so the end of the log may later be beyond what the next query has checked.
+        var checkedUpTo = secured.Cluster["eu"].Status.Position.Revision;
+
         // However short the wait is.
         Assert.Equal(calm, await eu.GetAsync($"i/calm/?recurse&index={calm.Index}&wait=1ns"));
         Assert.True((await hub.GetAsync($"i/gone/?keys&index={gone.Index}&wait=1ns")).Index > gone.Index + 10_000);
 
         foreach (var node in new[] { secured.Cluster["hub"], secured.Cluster["eu"] })
         {
-            node.Store.CutLog(node.Status.Position.Revision.Next, Stop);
+            node.Store.CutLog(checkedUpTo.Next, Stop);
         }
 
         await PutAsync("busy");
