@@ -25,4 +25,9 @@ public readonly record struct AnswerContext(
     /// the staged name. Only for a caller with <see cref="ReadRequirement.KnowsRings"/>.
     /// </summary>
     [Id(21)] internal KeyspaceInfo? Ring { get; init; }
+
+    /// <summary>In the answer to a get, in place of a <see cref="Ring"/> that is the copy that was read. It costs less to send.</summary>
+    [Id(22)] internal bool IsOwnRing { get; init; }
+
+    internal bool IsOfStaged => IsOwnRing || Ring is not null;
 }

@@ -105,7 +105,7 @@ public sealed class SerializerTests : IDisposable
         Reader, new LatestChange(Keyspace.Name, new(3)), new ReadersAnswer([Reader], [new(Keyspace.Name, new(3))]),
         new ReaderTableStatus(1, TimeSpan.FromSeconds(2), true), Status with { Readers = new(1, TimeSpan.FromSeconds(2), true) },
         Problem, Hub, Below, new Overview(Context, Hub, TimeSpan.FromSeconds(1), [Below], [Problem]), new ReportAnswer(TimeSpan.FromSeconds(2), Hub, TimeSpan.FromSeconds(3), RegionName.Parse("hub")) { WantsNodes = true },
-        Context with { Ring = new(new(3), KeyspaceName.Parse("routes"), KeyspaceSettings.Default, new(2)) },
+        Context with { Ring = new(new(3), KeyspaceName.Parse("routes"), KeyspaceSettings.Default, new(2)), IsOwnRing = true },
         new ReadRequirement { KnowsRings = true }, new WatchRequest(default, Bytes, null, 1, TimeSpan.Zero) { Name = "routes" },
         new ReaderTableStatus(0, TimeSpan.Zero, true) { Stranded = ["routes"] },
         new ReaderReport("id", "Shop@web-1", new(Cluster, new(3), Context.Position), true, "problem", true)

@@ -19,6 +19,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
     /// <summary>The last keyspaces that the name has stood for, the latest first.</summary>
     private volatile KeyspaceInfo[] _former = [];
 
+    private readonly bool _namesRing = RolloutNames.AsRing(name.Value) is not null;
     private bool _isPinned;
     private KeyspaceReports? _reports;
 
@@ -68,16 +69,17 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
             // Rows that did not fit the answer are asked for again. Where the node has moved on meanwhile, everything is read again,
             // so that the result is never of two revisions.
             LogPosition? position = null;
-            KeyspaceId? ring = null;
+            KeyspaceInfo? read = null;
+            KeyspaceId? copy = null;
             long bytes = 0;
             for (var restarts = 0; wanted.Count > 0;)
             {
                 var asked = TakeWithinBudget(keys, wanted);
                 var answer = await ReadAsync(
                     (keyspace, node) => node.GetManyAsync(
-                        ShardOf(keyspace, keys[asked[0]]), new(Require(options, position), ReadBlocks.PackKeys(keys, asked))),
+                        ShardOf(read = keyspace, keys[asked[0]]), new(Require(options, position), ReadBlocks.PackKeys(keys, asked))),
                     options, deadline, cancellation).ConfigureAwait(false);
-                if (position is { } first && (answer.Context.Position != first || answer.Context.Ring?.Id != ring))
+                if (position is { } first && (answer.Context.Position != first || read?.Id != copy))
                 {
                     if (++restarts > MaxRestarts)
                     {
@@ -90,7 +92,7 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
                     continue;
                 }
 
-                (position, ring) = (answer.Context.Position, answer.Context.Ring?.Id);
+                (position, copy) = (answer.Context.Position, read?.Id);
                 bytes += answer.Rows.Length;
                 ThrowIfTooMany(bytes, keys.Count);
 
@@ -319,9 +321,14 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
     }
 
     /// <summary>True if an answer says that the name stands for another copy than the one that was read. Later reads use that.</summary>
-    internal bool Follow(KeyspaceId read, KeyspaceInfo? ring)
+    internal bool Follow(KeyspaceId read, in AnswerContext context)
     {
-        if (ring is null || _isPinned || (ring.Id == read && WasStaged) || ring.Name != name)
+        if (context.IsOwnRing && !WasStaged && !_isPinned && !_namesRing)
+        {
+            WasStaged = true;
+        }
+
+        if (context.Ring is not { } ring || _isPinned || (ring.Id == read && WasStaged) || ring.Name != name)
         {
             return false;
         }

@@ -299,7 +299,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             var answer = await AskAsync(found.Id, client.SessionState.Cluster, null, MaxWait, cancellation).ConfigureAwait(false);
             switch (answer.Status)
             {
-                case ReadStatus.Ok when moves++ < RequestExecutor.MaxMoves && keyspace.Follow(found.Id, answer.Context.Ring):
+                case ReadStatus.Ok when moves++ < RequestExecutor.MaxMoves && keyspace.Follow(found.Id, answer.Context):
                     continue;
                 case ReadStatus.Ok:
                     await OnRead(found.Id, answer).ConfigureAwait(false);

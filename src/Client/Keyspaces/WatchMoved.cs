@@ -27,7 +27,7 @@ internal sealed record WatchMoved(WatchCursor Cursor, WatchCursor To) : WatchEve
         var name = keyspace.Name.Value;
         if (answer.FindMove(name, cursor.Keyspace) is { } ring)
         {
-            keyspace.Follow(cursor.Keyspace, ring);
+            keyspace.Follow(cursor.Keyspace, answer.Context);
             return new(cursor, cursor with { Keyspace = ring.Id, Position = answer.Context.Position });
         }
 

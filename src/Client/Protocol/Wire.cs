@@ -48,13 +48,14 @@ internal static class Wire
     public static Context ToWire(this AnswerContext context) => new()
     {
         Cluster = context.Cluster.ToWire(), Position = context.Position.ToWire(), LogTime = context.LogTime.Value,
-        Dismissed = context.Dismissed?.ToWire() ?? ByteString.Empty, Ring = context.Ring?.ToWire(),
+        Dismissed = context.Dismissed?.ToWire() ?? ByteString.Empty, Ring = context.Ring?.ToWire(), IsOwnRing = context.IsOwnRing,
     };
 
     public static AnswerContext ToContext(this Context? context) =>
         context is null ? default : new(context.Cluster.ToCluster(), context.Position.ToPosition(), new(context.LogTime), null)
         {
             Dismissed = context.Dismissed.IsEmpty ? null : context.Dismissed.ToHistory(), Ring = context.Ring?.ToKeyspace(),
+            IsOwnRing = context.IsOwnRing,
         };
 
     public static Requirement ToWire(this ReadRequirement requirement) => new()

@@ -46,7 +46,7 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
     /// </summary>
     public Task OnRead(KeyspaceId copy, in AnswerContext context)
     {
-        if (_firstReport is { } known && (context.Ring is null || (_isStaged && _copy == copy.Value)))
+        if (_firstReport is { } known && (!context.IsOfStaged || (_isStaged && _copy == copy.Value)))
         {
             return known;
         }
@@ -71,7 +71,7 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
     {
         // Only the reporter ends reports, after its first one.
         (_latest, _copy) = (new(context.Cluster, copy, context.Position), copy.Value);
-        _isStaged = context.Ring is not null || _reporter is { FirstReport.IsCompleted: false };
+        _isStaged = context.IsOfStaged || _reporter is { FirstReport.IsCompleted: false };
         _reporter ??= _isStaged ? reports.StartReporter(this) : null;
     }
 
@@ -118,7 +118,7 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
             }
 
             if (answer.Keyspace is { } found && keyspace.Known is { } known && found.Id != known.Id
-                && !keyspace.Follow(known.Id, answer.Context.Ring))
+                && !keyspace.Follow(known.Id, answer.Context))
             {
                 keyspace.Forget();
             }

@@ -93,7 +93,7 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
                     if (keyspace is not null)
                     {
                         session?.Learn(answer!.Context, answer.Context.Position);
-                        if (moves++ < MaxMoves && keyspace.Follow(found!.Id, answer!.Context.Ring))
+                        if (moves++ < MaxMoves && keyspace.Follow(found!.Id, answer!.Context))
                         {
                             continue;
                         }

@@ -25,6 +25,13 @@ internal sealed class NodeRings(NodeContext node)
     public AnswerContext Answer(View view, KeyspaceId keyspace, in ReadRequirement requirement) =>
         node.Answer(view.Progress) with { Ring = Find(view, keyspace, requirement) };
 
+    /// <summary>As <see cref="Answer"/>, but shorter if the caller reads the right copy.</summary>
+    public AnswerContext AnswerGet(View view, KeyspaceId keyspace, in ReadRequirement requirement)
+    {
+        var context = Answer(view, keyspace, requirement);
+        return context.Ring?.Id == keyspace ? context with { Ring = null, IsOwnRing = true } : context;
+    }
+
     /// <summary>A ring is created before the state says that it is served, so a change of the catalog alone changes no answer.</summary>
     private RingMap Read(View view)
     {

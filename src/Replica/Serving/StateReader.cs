@@ -49,7 +49,7 @@ internal static class StateReader
         return (found == 0 || !view.RowsProveKeyspaces) && keyspace != KeyspaceId.Catalog
             && (view.Progress.Subscription.IsAll ? !view.HasKeyspace(keyspace) : view.FindKeyspace(keyspace) is null)
             ? new(Missing(view), node.Answer(view.Progress), default, MissingProblem(view, request.Requirement))
-            : new(ReadStatus.Ok, node.Rings.Answer(view, keyspace, request.Requirement), new(rows.WrittenMemory), null);
+            : new(ReadStatus.Ok, node.Rings.AnswerGet(view, keyspace, request.Requirement), new(rows.WrittenMemory), null);
     }
 
     private static ReadStatus Missing(View view) => view.Progress.Subscription.IsAll ? ReadStatus.KeyspaceNotFound : ReadStatus.KeyspaceNotHeld;
