@@ -68,7 +68,11 @@ for keyspace in plain staged; do
         END { printf "Gets, %s, this to other: %.3f (%.2f to %.2f; goal: 0.95) of %d/s\n", text, r[int((NR + 1) / 2)], r[1], r[NR], rate / NR }'
 done
 
-reports() { "$load" reports --url "http://${http[$1]}" --pid "${pid[$1]}" --readers 5000 "${@:2}" | sed "s/^/Reports, $1: /"; }
+# In the first round the nodes still compile.
+reports() {
+    "$load" reports --url "http://${http[$1]}" --pid "${pid[$1]}" --readers 5000 --readers 5000 --readers 5000 "${@:2}" |
+        sed "s/^/Reports, $1: /"
+}
 reports other --old-fields &
 reports this
 wait $!

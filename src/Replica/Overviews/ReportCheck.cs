@@ -131,7 +131,9 @@ internal static class ReportCheck
     public static string Clean(string? text, int length)
     {
         var kept = text is null ? "" : text.Length <= length ? text : text[..length];
-        return kept.Any(char.IsControl) ? new([.. kept.Select(letter => char.IsControl(letter) ? ' ' : letter)]) : kept;
+        return kept.AsSpan().ContainsAnyExceptInRange(' ', '~')
+            ? new([.. kept.Select(letter => char.IsControl(letter) ? ' ' : letter)])
+            : kept;
     }
 
     /// <summary>True for a text of another node that can be kept and shown as the address of a gateway.</summary>
