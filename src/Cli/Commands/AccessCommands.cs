@@ -54,6 +54,13 @@ internal static class AccessCommands
 
         private readonly Option<bool> _access = new("--access") { Description = "Read and change access rights" };
 
+        private readonly Dictionary<AccessRight, Option<bool>> _ofCluster = new()
+        {
+            [AccessRight.Maintain] = new("--maintain") { Description = "See and change hub members, replication, nodes and shards" },
+            [AccessRight.Audit] = new("--audit") { Description = "See who changed which key, in all keyspaces" },
+            [AccessRight.Backup] = new("--backup") { Description = "Take backups, which have all data" },
+        };
+
         private static Option<string[]> Scope(string name, string what) =>
             new(name) { Description = $"{what}: KEYSPACE or KEYSPACE/PREFIX, where '*' in the keyspace stands for any characters; repeat it for more", HelpName = "SCOPE" };
 
@@ -65,6 +72,7 @@ internal static class AccessCommands
             command.Options.Add(_manage);
             command.Options.Add(_operate);
             command.Options.Add(_access);
+            _ofCluster.Values.ToList().ForEach(command.Options.Add);
         }
 
         /// <summary>What only somebody who sends requests has.</summary>
@@ -97,6 +105,7 @@ internal static class AccessCommands
                 }
             }
 
+            grants.AddRange(from right in _ofCluster where parsed.GetValue(right.Value) select new AccessGrant(right.Key, "", default));
             grants.AddRange(parsed.GetValue(_operate) ? [new AccessGrant(AccessRight.Operate, "", default)] : []);
             grants.AddRange(parsed.GetValue(_access) ? [new AccessGrant(AccessRight.Access, "", default)] : []);
             return grants;

@@ -26,6 +26,15 @@ internal enum AccessRight
 
     /// <summary>Evaluate flags, without reading their definitions. From feature level 4 on.</summary>
     Evaluate = 6,
+
+    /// <summary>See and change the cluster: hub members, replication, nodes and shards. From feature level 6 on.</summary>
+    Maintain = 7,
+
+    /// <summary>See who changed which key, in all keyspaces. From feature level 6 on.</summary>
+    Audit = 8,
+
+    /// <summary>Take a backup, which has all data. From feature level 6 on.</summary>
+    Backup = 9,
 }
 
 /// <summary>A right for some keyspaces and keys.</summary>
@@ -179,6 +188,9 @@ internal sealed record AccessRule
                 case "operate" when value.Length == 0:
                     grants.Add(new(AccessRight.Operate, "", default));
                     continue;
+                case "maintain" or "audit" or "backup" when value.Length == 0:
+                    grants.Add(new(Enum.Parse<AccessRight>(word, ignoreCase: true), "", default));
+                    continue;
                 case "access" when value.Length == 0:
                     grants.Add(new(AccessRight.Access, "", default));
                     continue;
@@ -241,13 +253,16 @@ internal sealed record AccessRule
         return text.ToString();
     }
 
-    private static string WordOf(AccessRight right) => right switch
+    public static string WordOf(AccessRight right) => right switch
     {
         AccessRight.Read => "read",
         AccessRight.Write => "write",
         AccessRight.Manage => "manage",
         AccessRight.Operate => "operate",
         AccessRight.Evaluate => "evaluate",
+        AccessRight.Maintain => "maintain",
+        AccessRight.Audit => "audit",
+        AccessRight.Backup => "backup",
         _ => "access",
     };
 }

@@ -1,0 +1,32 @@
+using Quicksilver.Model;
+using Quicksilver.Policies;
+
+namespace Quicksilver.Grains;
+
+/// <summary>Judges administration by <see cref="AdminRights"/>, with the policies by which the node judges reads.</summary>
+internal sealed class AdminGate(NodeContext node)
+{
+    private readonly AccessGate _access = new(node);
+
+    /// <summary>
+    /// Returns the caller's name for logs, with the principal that permits the operation. Throws <see cref="QuicksilverException"/>:
+    /// CredentialsNeeded, AccessDenied, or NotYet if the node cannot judge.
+    /// </summary>
+    public string Require(CallerIdentity caller, AdminOperation operation)
+    {
+        using var view = node.Store.AcquireView();
+        if (_access.Admit(view, caller.Principal, out var who) is { } refusal)
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.NotYet, $"{refusal.Problem}.");
+        }
+
+        if (_access.RefusesCredential(view, new() { OnBehalf = caller.Principal, Credential = caller.Credential }))
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, $"{CredentialId.Refusal}.");
+        }
+
+        return AdminRights.Permits(who, operation)
+            ? caller.Writer ?? caller.Principal
+            : throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, AdminRights.RefusalOf(caller.Principal, operation));
+    }
+}
