@@ -67,17 +67,6 @@ internal sealed record Identity(string? Certificate, string? Credentials)
             : null;
     }
 
-    /// <summary>
-    /// True for a command with a blob storage or an issuer, and for one that starts a program, which inherits the environment.
-    /// </summary>
-    public static bool NeedsSystemAuthorities(ParseResult parsed) => NameOf(parsed.CommandResult.Command).Split(' ')[0] switch
-    {
-        "backup" or "restore" => parsed.Tokens.Any(token => token.Value.Contains("://", StringComparison.Ordinal)),
-        "rollout" => parsed.CommandResult.Command.Name == "probe",
-        "access" => parsed.CommandResult.Command.Name is "explain" || NameOf(parsed.CommandResult.Command) == "access issuer add",
-        var name => name == "dashboard",
-    };
-
     private static string NameOf(Command command) =>
         command.Parents.OfType<Command>().FirstOrDefault() is { } parent and not RootCommand ? $"{NameOf(parent)} {command.Name}" : command.Name;
 }

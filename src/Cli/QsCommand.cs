@@ -160,7 +160,8 @@ public static class QsCommand
             return ExitCodes.Usage;
         }
 
-        if (around.OwnsProcess && (identity.Certificate ?? identity.Credentials) is not null && !Identity.NeedsSystemAuthorities(parsed))
+        if (around.OwnsProcess && (identity.Certificate ?? identity.Credentials) is not null
+            && !Needs.Of(parsed).SystemAuthorities(parsed))
         {
             SystemAuthorities.Skip(identity.Certificate is { } certificate ? CertificateFiles.Of(certificate) : null);
         }

@@ -26,7 +26,7 @@ public sealed class SystemAuthoritiesTests : IDisposable
     public void Only_blob_storages_and_browsers_need_them(string line, bool areNeeded)
     {
         var parsed = QsCommand.Parse(QsCommand.Build(Stream.Null, TextWriter.Null), line.Split(' '));
-        Assert.Equal(areNeeded, Identity.NeedsSystemAuthorities(parsed));
+        Assert.Equal(areNeeded, CommandLine.Needs.Of(parsed).SystemAuthorities(parsed));
     }
 
     [Fact]

@@ -16,7 +16,7 @@ internal static class ApplyCommands
     public static Command Plan(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var verb = new Verb(
-            "plan", "Shows what apply would change, and changes nothing",
+            "plan", Needs.Read, "Shows what apply would change, and changes nothing",
             "qs plan flags flags/ --flags", "qs plan shop appsettings.json --format appsettings --into prod/");
         var read = AddOptions(verb);
         var check = Switch(verb, "--check", "Exit with 8 if anything differs");
@@ -26,7 +26,7 @@ internal static class ApplyCommands
     public static Command Apply(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var verb = new Verb(
-            "apply", "Makes keys what files say, in one transaction. Stops at keys that were changed by hand",
+            "apply", Needs.Write, "Makes keys what files say, in one transaction. Stops at keys that were changed by hand",
             "qs apply flags flags/ --owner shop-repo --note v1.4", "qs apply shop appsettings.json --format appsettings --into prod/");
         var read = AddOptions(verb);
         var id = new Option<string?>("--plan") { Description = "Only if the plan still has this id", HelpName = "ID" };

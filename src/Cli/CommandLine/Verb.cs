@@ -5,8 +5,10 @@ using System.CommandLine.Invocation;
 namespace Quicksilver.Cli.CommandLine;
 
 /// <summary>A command with lines that show how it is used.</summary>
-internal sealed class Verb(string name, string description, params string[] examples) : Command(name, description)
+internal sealed class Verb(string name, Needs needs, string description, params string[] examples) : Command(name, description)
 {
+    public Needs Needs { get; } = needs;
+
     public IReadOnlyList<string> Examples { get; } = examples;
 }
 

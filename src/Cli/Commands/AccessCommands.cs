@@ -123,7 +123,9 @@ internal static class AccessCommands
     private static Command Add(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var (principal, rights, roles, expires) = (PrincipalArgument(), new Rights(), RoleOption(), ExpiresOption());
-        var verb = new Verb("add", "Adds an application or person, and prints its credentials. Keep them secret", "qs access add checkout --read flags --write flags/shop/ > checkout.key") { principal, roles, expires };
+        var verb = new Verb(
+            "add", Needs.ChangeAccess, "Adds an application or person, and prints its credentials. Keep them secret",
+            "qs access add checkout --read flags --write flags/shop/ > checkout.key") { principal, roles, expires };
         rights.AddTo(verb);
         rights.AddLimitsTo(verb);
         return add(verb, async (parsed, run) =>
@@ -150,7 +152,9 @@ internal static class AccessCommands
     private static Command Set(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var (principal, rights, roles, expires) = (PrincipalArgument(), new Rights(), RoleOption(), ExpiresOption());
-        var verb = new Verb("set", "Replaces the rights of an application or person. They count at once", "qs access set checkout --read flags") { principal, roles, expires };
+        var verb = new Verb(
+            "set", Needs.ChangeAccess, "Replaces the rights of an application or person. They count at once",
+            "qs access set checkout --read flags") { principal, roles, expires };
         rights.AddTo(verb);
         rights.AddLimitsTo(verb);
         return add(verb, async (parsed, run) =>
@@ -165,7 +169,9 @@ internal static class AccessCommands
     private static Command Grant(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var (principal, rights, roles) = (PrincipalArgument(), new Rights(), RoleOption());
-        var verb = new Verb("grant", "Adds rights or changes limits, and keeps all else", "qs access grant checkout --evaluate flags") { principal, roles };
+        var verb = new Verb(
+            "grant", Needs.ChangeAccess, "Adds rights or changes limits, and keeps all else",
+            "qs access grant checkout --evaluate flags") { principal, roles };
         rights.AddTo(verb);
         rights.AddLimitsTo(verb);
         return add(verb, async (parsed, run) =>
@@ -187,7 +193,9 @@ internal static class AccessCommands
         var principal = PrincipalArgument();
         var only = new Option<bool>("--only") { Description = "Removes all other keys, whose credentials are refused from then on" };
         return add(
-            new Verb("key", "Gives an application or person another key, and prints the new credentials", "qs access key checkout > checkout.key", "qs access key checkout --only > checkout.key") { principal, only },
+            new Verb(
+                "key", Needs.ChangeAccess, "Gives an application or person another key, and prints the new credentials",
+                "qs access key checkout > checkout.key", "qs access key checkout --only > checkout.key") { principal, only },
             async (parsed, run) =>
             {
                 var name = Check(parsed.GetRequiredValue(principal));
@@ -225,7 +233,9 @@ internal static class AccessCommands
     {
         var name = new Argument<string>("name") { Description = "Name of the role" };
         var rights = new Rights();
-        var verb = new Verb("role", "Sets the rights of a role, which others can have with --role", "qs access role readers --read '*'") { name };
+        var verb = new Verb(
+            "role", Needs.ChangeAccess, "Sets the rights of a role, which others can have with --role",
+            "qs access role readers --read '*'") { name };
         rights.AddTo(verb);
         return add(verb, async (parsed, run) =>
         {
@@ -242,7 +252,9 @@ internal static class AccessCommands
         var principal = PrincipalArgument();
         var isRole = new Option<bool>("--role") { Description = "The name is that of a role" };
         return add(
-            new Verb("remove", "Removes an application or person, or with --role a role", "qs access remove checkout") { principal, isRole },
+            new Verb(
+                "remove", Needs.ChangeAccess, "Removes an application or person, or with --role a role",
+                "qs access remove checkout") { principal, isRole },
             async (parsed, run) =>
             {
                 var name = Check(parsed.GetRequiredValue(principal));
@@ -255,7 +267,7 @@ internal static class AccessCommands
     }
 
     private static Command List(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
-        new Verb("list", "Lists who may do what", "qs access list"),
+        new Verb("list", Needs.ReadAccess, "Lists who may do what", "qs access list"),
         async (parsed, run) =>
         {
             run.EndWithReader();
@@ -310,7 +322,9 @@ internal static class AccessCommands
     {
         var file = new Argument<string>("file") { Description = "The credentials, as qs access add printed them" };
         return add(
-            new Verb("token", "Prints a token for the header Authorization, good for 15 minutes. Needs no gateway", "qs access token checkout.key") { file },
+            new Verb(
+                "token", Needs.Local, "Prints a token for the header Authorization, good for 15 minutes. Needs no gateway",
+                "qs access token checkout.key") { file },
             (parsed, run) =>
             {
                 using var credentials = Credentials.Read(parsed.GetRequiredValue(file));

@@ -13,7 +13,9 @@ internal static class AccessKeyCommands
     {
         var principal = PrincipalArgument();
         return add(
-            new Verb("keys", "Lists the IDs of the keys of an application or person, oldest first", "qs access keys checkout") { principal },
+            new Verb(
+                "keys", Needs.ReadAccess, "Lists the IDs of the keys of an application or person, oldest first",
+                "qs access keys checkout") { principal },
             (parsed, run) => PrincipalKeys.ListAsync(run, parsed.GetRequiredValue(principal), PrincipalKeys.KeyIds, "key"));
     }
 
@@ -22,7 +24,9 @@ internal static class AccessKeyCommands
         var principal = PrincipalArgument();
         var key = new Argument<string>("key") { Description = "ID of the key, as qs access keys lists it, or the file with its credentials" };
         return add(
-            new Verb("remove-key", "Removes one key of an application or person. Its other keys stay valid", "qs access remove-key checkout checkout.key") { principal, key },
+            new Verb(
+                "remove-key", Needs.ChangeAccess, "Removes one key of an application or person. Its other keys stay valid",
+                "qs access remove-key checkout checkout.key") { principal, key },
             async (parsed, run) =>
             {
                 var (name, id) = (parsed.GetRequiredValue(principal), IdOf(parsed.GetRequiredValue(key)));

@@ -17,7 +17,9 @@ internal static class AuditCommand
         var principal = new Option<string?>("--principal") { Description = "Only changes by this application or person" };
         var since = Moment.Option("--since", "Only changes from then on");
         return add(
-            new Verb("audit", "Prints who changed a keyspace, and when", "qs audit flags --principal checkout --since 12h") { keyspace, prefix, principal, since },
+            new Verb(
+                "audit", Needs.Read, "Prints who changed a keyspace, and when",
+                "qs audit flags --principal checkout --since 12h") { keyspace, prefix, principal, since },
             async (parsed, run) =>
             {
                 run.EndWithReader();

@@ -29,7 +29,10 @@ internal static class BackupCommands
         var keep = DurationOption("--keep", "After the backup, delete the files that no restore within this time needs, such as 30d");
         var follow = new Option<bool>("--follow-restore") { Description = "If the hub was restored, start a new backup in a folder restored-TIME, instead of failing" };
         var backup = add(
-            new Verb("backup", "Backs up all keyspaces while writes continue: the first run writes the whole state, later ones what has changed since", "qs backup /backups/prod", "qs backup https://ACCOUNT.blob.core.windows.net/CONTAINER/prod --full-every 7d --keep 30d")
+            new Verb(
+                "backup", Needs.Backup.WithUrls,
+                "Backs up all keyspaces while writes continue: the first run writes the whole state, later ones what has changed since",
+                "qs backup /backups/prod", "qs backup https://ACCOUNT.blob.core.windows.net/CONTAINER/prod --full-every 7d --keep 30d")
             { directory, full, fullEvery, keep, follow },
             BackupPlaces.With(directory, async (parsed, run, place) =>
             {
@@ -101,7 +104,9 @@ internal static class BackupCommands
         var directory = PlaceArgument("directory");
         var exact = ExactOption();
         return add(
-            new Verb("verify", "Reads a backup and checks every block and record. Needs no node", "qs backup verify /backups/prod") { directory, exact },
+            new Verb(
+                "verify", Needs.Local.WithUrls, "Reads a backup and checks every block and record. Needs no node",
+                "qs backup verify /backups/prod") { directory, exact },
             WithNewest(directory, exact, (parsed, run, place) =>
             {
                 var code = ExitCodes.NotFound;
@@ -151,7 +156,8 @@ internal static class BackupCommands
         var exact = ExactOption();
         return add(
             new Verb(
-                "restore", "Copies a backup into an empty data directory. The hub node that starts with it becomes a new hub",
+                "restore", Needs.Local.WithUrls,
+                "Copies a backup into an empty data directory. The hub node that starts with it becomes a new hub",
                 "qs restore /backups/prod /var/lib/quicksilver/staging-0 --copy",
                 "qs restore /backups/prod /var/lib/quicksilver/hub-0", "qs restore /backups/prod /var/lib/quicksilver/hub-0 --at 2026-12-24T08:00:00Z")
             { backup, data, copy, at, ignore, exact },

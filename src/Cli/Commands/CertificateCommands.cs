@@ -21,7 +21,10 @@ internal static class CertificateCommands
         var cluster = new Argument<string>("cluster") { Description = "Name of the cluster, for example prod" };
         var from = new Option<string?>("--from") { Description = "Directory of the authority that this one replaces: makes its certificates again, with new keys", HelpName = "PATH" };
         certificates.Subcommands.Add(add(
-            new Verb("init", "Makes the certificate authority of a cluster. Whoever has its ca.key can make valid certificates: keep it away from the nodes", "qs certificates init prod") { cluster, from, directory },
+            new Verb(
+                "init", Needs.Local,
+                "Makes the certificate authority of a cluster. Whoever has its ca.key can make valid certificates: keep it away from the nodes",
+                "qs certificates init prod") { cluster, from, directory },
             (parsed, run) =>
             {
                 var replaced = parsed.GetValue(from) is { } old ? FilesToReplace(old, parsed.GetRequiredValue(cluster)) : [];
@@ -48,7 +51,9 @@ internal static class CertificateCommands
         var region = new Option<string>("--region") { Description = "The node's region; hub for a hub node", Required = true };
         var hosts = new Option<string[]>("--host") { Description = "Address or name by which browsers and monitoring reach it; repeat it for more", HelpName = "HOST" };
         certificates.Subcommands.Add(add(
-            new Verb("node", "Makes the certificate of a node", "qs certificates node hub-0 --region hub", "qs certificates node eu-0 --region eu --host 10.0.1.5") { name, region, hosts, days, directory },
+            new Verb(
+                "node", Needs.Local, "Makes the certificate of a node", "qs certificates node hub-0 --region hub",
+                "qs certificates node eu-0 --region eu --host 10.0.1.5") { name, region, hosts, days, directory },
             (parsed, run) =>
             {
                 using var made = Open(parsed, directory).IssueNode(
@@ -58,7 +63,9 @@ internal static class CertificateCommands
 
         var application = new Argument<string>("name") { Description = "Name of the application, for example checkout" };
         certificates.Subcommands.Add(add(
-            new Verb("application", "Makes the certificate of an application or person. It has the access of a node: everything", "qs certificates application checkout") { application, hosts, days, directory },
+            new Verb(
+                "application", Needs.Local, "Makes the certificate of an application or person. It has the access of a node: everything",
+                "qs certificates application checkout") { application, hosts, days, directory },
             (parsed, run) =>
             {
                 using var made = Open(parsed, directory).IssueApplication(parsed.GetRequiredValue(application), parsed.GetValue(hosts) ?? [], TimeSpan.FromDays(parsed.GetValue(days)));
@@ -68,14 +75,18 @@ internal static class CertificateCommands
         var names = new Argument<string[]>("names") { Description = "What to renew; ca for the authority. Default: everything in the directory", Arity = ArgumentArity.ZeroOrMore };
         var newKey = new Option<bool>("--new-key") { Description = "Makes new keys, and archives the old certificates so that they can be revoked" };
         certificates.Subcommands.Add(add(
-            new Verb("renew", "Renews certificates, also expired ones, with the same keys and names. Nodes use replaced files without a restart", "qs certificates renew", "qs certificates renew eu-0 --days 90") { names, newKey, days, directory },
+            new Verb(
+                "renew", Needs.Local,
+                "Renews certificates, also expired ones, with the same keys and names. Nodes use replaced files without a restart",
+                "qs certificates renew", "qs certificates renew eu-0 --days 90") { names, newKey, days, directory },
             (parsed, run) =>
             {
                 var (place, chosen, life) = (parsed.GetRequiredValue(directory), parsed.GetValue(names) ?? [], TimeSpan.FromDays(parsed.GetValue(days)));
                 return Task.FromResult(parsed.GetValue(newKey) ? ReplaceKeys(place, chosen, life, run) : Renew(place, chosen, life, run));
             }));
         certificates.Subcommands.Add(add(
-            new Verb("show", "Lists the certificates in a directory, and when they expire", "qs certificates show") { directory },
+            new Verb(
+                "show", Needs.Local, "Lists the certificates in a directory, and when they expire", "qs certificates show") { directory },
             (parsed, run) =>
             {
                 foreach (var file in Files(parsed.GetRequiredValue(directory)))

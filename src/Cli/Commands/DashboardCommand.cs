@@ -26,7 +26,9 @@ internal static class DashboardCommand
         var signIn = new SignInOptions();
         return add(
             new Verb(
-                "dashboard", "Shows the cluster in a browser until it is interrupted. Starts even if no node can be reached", "qs dashboard", "qs dashboard --write",
+                "dashboard", Needs.Read.WithOtherServers,
+                "Shows the cluster in a browser until it is interrupted. Starts even if no node can be reached", "qs dashboard",
+                "qs dashboard --write",
                 "qs dashboard --listen 0.0.0.0 --port 8443 --users users --certificate dashboard.pem")
             {
                 write, writeGuards, writeAccess, port, browser, listen, users,

@@ -26,7 +26,8 @@ internal static class DeleteCommand
         var now = WriteTarget.NowOption();
         return add(
             new Verb(
-                "delete", "Deletes a key, or all keys with a prefix", "qs delete flags checkout", "qs delete flags --prefix shop/ --yes")
+                "delete", Needs.Write, "Deletes a key, or all keys with a prefix", "qs delete flags checkout",
+                "qs delete flags --prefix shop/ --yes")
             {
                 keyspace, key, prefix, yes, keyBase64, ifRevision, overrideGuard, operationId, now,
             },

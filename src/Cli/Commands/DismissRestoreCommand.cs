@@ -24,7 +24,7 @@ internal static class DismissRestoreCommand
         };
         return add(
             new Verb(
-                "dismiss-restore", "Declares a restore a mistake, so that the hub from before it takes writes again",
+                "dismiss-restore", Needs.Change, "Declares a restore a mistake, so that the hub from before it takes writes again",
                 "qs hub dismiss-restore ffffffff6b2c1d009f3a5c7e1b2d4f60") { history },
             (parsed, run) => parsed.GetValue(history) is { } text ? DismissAsync(run, Parse(text)) : ListAsync(run));
     }

@@ -20,7 +20,9 @@ internal static class ExportCommand
         var prefix = new Option<string>("--prefix") { Description = "Only keys with this prefix", DefaultValueFactory = _ => "" };
         var consistency = ValueCommands.ConsistencyOption();
         return add(
-            new Verb("export", "Writes all rows in key order, in the format that import reads", "qs export flags flags.ndjson", "qs export flags --prefix shop/ | gzip > shop.ndjson.gz")
+            new Verb(
+                "export", Needs.Read, "Writes all rows in key order, in the format that import reads", "qs export flags flags.ndjson",
+                "qs export flags --prefix shop/ | gzip > shop.ndjson.gz")
             {
                 keyspace, file, prefix, consistency,
             },

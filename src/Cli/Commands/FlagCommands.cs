@@ -54,7 +54,8 @@ internal static class FlagCommands
     {
         var keyspace = ValueCommands.KeyspaceArgument();
         var prefix = new Option<string?>("--prefix") { Description = "Only flags whose names begin with this" };
-        return add(new Verb("list", "Lists the flags of a keyspace", "qs flag list flags") { keyspace, prefix }, async (parsed, run) =>
+        return add(new Verb(
+            "list", Needs.Read, "Lists the flags of a keyspace", "qs flag list flags") { keyspace, prefix }, async (parsed, run) =>
         {
             run.EndWithReader();
 
@@ -94,7 +95,9 @@ internal static class FlagCommands
     private static Command Show(Register add)
     {
         var place = new Place();
-        return add(new Verb("show", "Prints the definition of a flag", "qs flag show flags checkout") { place.Keyspace, place.Flag }, async (parsed, run) =>
+        return add(new Verb(
+            "show", Needs.Read, "Prints the definition of a flag",
+            "qs flag show flags checkout") { place.Keyspace, place.Flag }, async (parsed, run) =>
         {
             var named = place.Of(parsed, run);
             if (await named.FindAsync([]) is not { } stored)
@@ -120,7 +123,8 @@ internal static class FlagCommands
         var (place, word) = (new Place(), isOn ? "on" : "off");
         var what = isOn ? "Turns a flag on, for those whom its filters select" : "Turns a flag off for all, and keeps its filters and variants";
         return add(
-            new Verb(word, what, $"qs flag {word} flags checkout") { place.Keyspace, place.Flag, place.OverrideGuard, place.Now },
+            new Verb(
+                word, Needs.Write, what, $"qs flag {word} flags checkout") { place.Keyspace, place.Flag, place.OverrideGuard, place.Now },
             (parsed, run) => place.EditAsync(parsed, run, new FlagEdit.Switch(isOn)));
     }
 
@@ -129,7 +133,9 @@ internal static class FlagCommands
         var place = new Place();
         var percent = new Argument<string>("percent") { Description = "Share of the users, 0 to 100" };
         var verb =
-            new Verb("percent", "Rolls a flag out to a share of the users, always the same ones", "qs flag percent flags checkout 25")
+            new Verb(
+                "percent", Needs.Write, "Rolls a flag out to a share of the users, always the same ones",
+                "qs flag percent flags checkout 25")
         {
             place.Keyspace, place.Flag, percent, place.OverrideGuard, place.Now,
         };
@@ -146,7 +152,8 @@ internal static class FlagCommands
         var percent = new Option<string?>("--percent") { Description = "Share of the members of each group. Default 100" };
         var exclude = new Option<bool>("--exclude") { Description = "The flag is off for them, whatever else targets them" };
         var remove = new Option<bool>("--remove") { Description = "They are neither targeted nor excluded any more" };
-        var verb = new Verb("target", "Turns a flag on or off for users and groups", "qs flag target flags checkout --user ada --group staff")
+        var verb = new Verb(
+            "target", Needs.Write, "Turns a flag on or off for users and groups", "qs flag target flags checkout --user ada --group staff")
         {
             place.Keyspace, place.Flag, users, groups, percent, exclude, remove, place.OverrideGuard, place.Now,
         };
@@ -170,7 +177,8 @@ internal static class FlagCommands
         var from = new Option<string?>("--from") { Description = "The start, such as 2027-01-04T09:00+01:00", HelpName = "TIME" };
         var until = new Option<string?>("--until") { Description = "The end", HelpName = "TIME" };
         var remove = new Option<bool>("--remove") { Description = "The flag has no time limit any more" };
-        var verb = new Verb("schedule", "Limits a flag to a time window", "qs flag schedule flags sale --from 2027-01-04T09:00+01:00")
+        var verb = new Verb(
+            "schedule", Needs.Write, "Limits a flag to a time window", "qs flag schedule flags sale --from 2027-01-04T09:00+01:00")
         {
             place.Keyspace, place.Flag, from, until, remove, place.OverrideGuard, place.Now,
         };
@@ -192,7 +200,9 @@ internal static class FlagCommands
         var isDefault = new Option<bool>("--default") { Description = "Users without another variant get it, if the flag is on for them" };
         var whenOff = new Option<bool>("--when-off") { Description = "Users get it if the flag is off for them" };
         var remove = new Option<bool>("--remove") { Description = "Removes the variant and its allocations" };
-        var verb = new Verb("variant", "Adds, changes or removes a variant of a flag", "qs flag variant flags button green --value green --range 0-50")
+        var verb = new Verb(
+            "variant", Needs.Write, "Adds, changes or removes a variant of a flag",
+            "qs flag variant flags button green --value green --range 0-50")
         {
             place.Keyspace, place.Flag, name, value, range, users, groups, isDefault, whenOff, remove, place.OverrideGuard, place.Now,
         };
@@ -221,7 +231,7 @@ internal static class FlagCommands
         {
             Description = "A prefix that the application reads with; repeat it for more, in the same order", HelpName = "PREFIX",
         };
-        var verb = new Verb("eval", "Prints what a flag is for a user", "qs flag eval flags checkout --user ada --group staff")
+        var verb = new Verb("eval", Needs.Read, "Prints what a flag is for a user", "qs flag eval flags checkout --user ada --group staff")
         {
             place.Keyspace, place.Flag, user, groups, prefixes,
         };

@@ -31,7 +31,9 @@ internal static class GuardCommands
         var schema = new Option<string?>("--schema") { Description = "Refuse values that do not match this JSON schema", HelpName = "FILE" };
         var yes = new Option<bool>("--yes") { Description = "Confirm; without it only the keys are shown that break the guards" };
         return add(
-            new Verb("set", "Replaces the guards of a keyspace", "qs guard set flags --not-empty --deletes 100 --yes", "qs guard set flags --schema flags.schema.json") { keyspace, notEmpty, sizeChange, deletes, isJson, schema, yes },
+            new Verb(
+                "set", Needs.Write, "Replaces the guards of a keyspace", "qs guard set flags --not-empty --deletes 100 --yes",
+                "qs guard set flags --schema flags.schema.json") { keyspace, notEmpty, sizeChange, deletes, isJson, schema, yes },
             async (parsed, run) =>
             {
                 var name = KeyspaceName.Parse(parsed.GetRequiredValue(keyspace));
@@ -115,7 +117,7 @@ internal static class GuardCommands
     }
 
     private static Command List(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
-        new Verb("list", "Lists the guards of all keyspaces", "qs guard list"),
+        new Verb("list", Needs.Read, "Lists the guards of all keyspaces", "qs guard list"),
         async (_, run) =>
         {
             run.EndWithReader();
@@ -162,7 +164,7 @@ internal static class GuardCommands
     {
         var keyspace = ValueCommands.KeyspaceArgument();
         return add(
-            new Verb("remove", "Removes all guards of a keyspace", "qs guard remove flags") { keyspace },
+            new Verb("remove", Needs.Write, "Removes all guards of a keyspace", "qs guard remove flags") { keyspace },
             async (parsed, run) =>
             {
                 var name = parsed.GetRequiredValue(keyspace);

@@ -17,7 +17,9 @@ internal static class HistoryCommand
         var keyBase64 = ValueCommands.KeyIsBase64();
         var limit = new Option<long?>("--limit") { Description = "Maximum number of versions", Validators = { Checks.AtLeast(1) } };
         return add(
-            new Verb("history", "Prints the values that a key has had, the newest first", "qs history flags checkout --limit 5") { keyspace, key, keyBase64, limit },
+            new Verb(
+                "history", Needs.Read, "Prints the values that a key has had, the newest first",
+                "qs history flags checkout --limit 5") { keyspace, key, keyBase64, limit },
             async (parsed, run) =>
             {
                 run.EndWithReader();

@@ -24,7 +24,7 @@ internal static class HubCommands
     }
 
     private static Command List(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
-        new Verb("list", "Lists the voting members, and as 'invited' the nodes that are approved to join", "qs hub list"),
+        new Verb("list", Needs.See, "Lists the voting members, and as 'invited' the nodes that are approved to join", "qs hub list"),
         async (_, run) =>
         {
             await using var administrator = run.HubAdministrator;
@@ -57,7 +57,9 @@ internal static class HubCommands
         var endpoint = new Option<string>("--endpoint") { Description = "HOST:PORT of its Raft port, as in its own Hub:Members", Required = true };
         var wait = WaitOption("Seconds to wait until the node has joined", 300);
         return add(
-            new Verb("add", "Adds a voting member: approves the node and waits until it has joined. A hub has at most five", "qs hub add hub-3 --endpoint 10.0.0.4:32000")
+            new Verb(
+                "add", Needs.Change, "Adds a voting member: approves the node and waits until it has joined. A hub has at most five",
+                "qs hub add hub-3 --endpoint 10.0.0.4:32000")
             { name, endpoint, wait },
             async (parsed, run) =>
             {
@@ -86,7 +88,9 @@ internal static class HubCommands
         var name = NodeArgument("The member to remove, or the invited node to cancel");
         var force = new Option<bool>("--force") { Description = "Even if the member is healthy" };
         return add(
-            new Verb("remove", "Removes a member permanently. A hub of two cannot be reduced", "qs hub remove hub-2") { name, force },
+            new Verb(
+                "remove", Needs.Steer, "Removes a member permanently. A hub of two cannot be reduced",
+                "qs hub remove hub-2") { name, force },
             async (parsed, run) =>
             {
                 var node = Parse(parsed.GetRequiredValue(name));
@@ -107,7 +111,9 @@ internal static class HubCommands
         var force = new Option<bool>("--force") { Description = "Even if the member is healthy" };
         var wait = WaitOption("Seconds to wait until the node has joined again", 300);
         return add(
-            new Verb("repair", "Rebuilds a member that lost its data: it copies them from another member", "qs hub repair hub-2") { name, force, wait },
+            new Verb(
+                "repair", Needs.Steer, "Rebuilds a member that lost its data: it copies them from another member",
+                "qs hub repair hub-2") { name, force, wait },
             async (parsed, run) =>
             {
                 var node = Parse(parsed.GetRequiredValue(name));
@@ -127,7 +133,9 @@ internal static class HubCommands
         var to = new Option<string?>("--to") { Description = "The new leader; any other member by default" };
         var wait = WaitOption("Seconds to wait until it leads", 30);
         return add(
-            new Verb("transfer", "Transfers leadership and waits until the new leader is elected", "qs hub transfer --to hub-1") { to, wait },
+            new Verb(
+                "transfer", Needs.Steer, "Transfers leadership and waits until the new leader is elected",
+                "qs hub transfer --to hub-1") { to, wait },
             async (parsed, run) =>
             {
                 NodeId? node = parsed.GetValue(to) is { } text ? Parse(text) : null;
@@ -144,7 +152,10 @@ internal static class HubCommands
     }
 
     private static Command Upgrade(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
-        new Verb("upgrade", "Turns on features that all members must know, such as access rights, guards, large values and a hub of five. Older versions cannot be used afterwards", "qs hub upgrade"),
+        new Verb(
+            "upgrade", Needs.Change,
+            "Turns on features that all members must know, such as access rights, guards, large values and a hub of five. Older versions cannot be used afterwards",
+            "qs hub upgrade"),
         async (_, run) =>
         {
             await using var administrator = run.HubAdministrator;

@@ -38,7 +38,7 @@ internal static class ImportCommand
         var overrideGuard = ValueCommands.OverrideGuard();
         return add(
             new Verb(
-                "import", "Sets the keys of a file. Safe to repeat: a batch that changes nothing takes no revision",
+                "import", Needs.Write, "Sets the keys of a file. Safe to repeat: a batch that changes nothing takes no revision",
                 "qs import flags flags.ndjson", "qs import flags shop.ndjson --prefix shop/ --delete-missing")
             {
                 keyspace, file, format, batch, rate, prefix, into, deleteMissing, yes, overrideGuard,

@@ -17,7 +17,9 @@ internal static class KeyspaceCommands
         var skip = new Option<bool>("--skip-unchanged") { Description = "Writes that change nothing take no revision" };
 
         keyspace.Subcommands.Add(add(
-            new Verb("create", "Creates a keyspace; does nothing if it exists with the same settings", "qs keyspace create flags") { name, shards, skip },
+            new Verb(
+                "create", Needs.Write, "Creates a keyspace; does nothing if it exists with the same settings",
+                "qs keyspace create flags") { name, shards, skip },
             async (parsed, run) => run.Report(
                 await run.Client.Catalog.CreateAsync(
                     parsed.GetRequiredValue(name),
@@ -25,21 +27,26 @@ internal static class KeyspaceCommands
                 $"created keyspace {parsed.GetRequiredValue(name)}",
                 $"keyspace {parsed.GetRequiredValue(name)} exists already")));
         keyspace.Subcommands.Add(add(
-            new Verb("update", "Changes the settings of a keyspace; what is not given stays", "qs keyspace update flags --skip-unchanged false") { name, newShards, skip },
+            new Verb(
+                "update", Needs.Write, "Changes the settings of a keyspace; what is not given stays",
+                "qs keyspace update flags --skip-unchanged false") { name, newShards, skip },
             async (parsed, run) => run.Report(
                 await run.Client.Catalog.UpdateAsync(parsed.GetRequiredValue(name), await ChangedAsync(parsed, run, parsed.GetRequiredValue(name), newShards, skip), run.Cancellation),
                 $"changed keyspace {parsed.GetRequiredValue(name)}",
                 $"keyspace {parsed.GetRequiredValue(name)} has these settings already")));
         keyspace.Subcommands.Add(add(
-            new Verb("delete", "Deletes a keyspace and all its keys, without asking", "qs keyspace delete flags") { name },
+            new Verb("delete", Needs.Write, "Deletes a keyspace and all its keys, without asking", "qs keyspace delete flags") { name },
             async (parsed, run) => run.Report(
                 await run.Client.Catalog.DeleteAsync(parsed.GetRequiredValue(name), run.Cancellation),
                 $"deleted keyspace {parsed.GetRequiredValue(name)}")));
         var into = new Option<string?>("--into") { Description = "The keyspace that gets the keys; by default one of the same name" };
         keyspace.Subcommands.Add(add(
-            new Verb("undelete", "Brings back a keyspace that was deleted within the retention; overwrites no key", "qs keyspace undelete flags") { name, into },
+            new Verb(
+                "undelete", Needs.Write, "Brings back a keyspace that was deleted within the retention; overwrites no key",
+                "qs keyspace undelete flags") { name, into },
             (parsed, run) => UndeleteAsync(run, parsed.GetRequiredValue(name), parsed.GetValue(into))));
-        keyspace.Subcommands.Add(add(new Verb("list", "Lists all keyspaces in name order", "qs keyspace list"), (_, run) => ListAsync(run)));
+        keyspace.Subcommands.Add(add(new Verb(
+            "list", Needs.Read, "Lists all keyspaces in name order", "qs keyspace list"), (_, run) => ListAsync(run)));
         return keyspace;
     }
 

@@ -15,7 +15,9 @@ internal static class LagCommand
         var watch = new Option<bool>("--watch") { Description = "Repeat until interrupted" };
         var every = TimeOptions.Seconds("--every", "Refresh interval: seconds, or 500ms or 2m", 1, 0.2, 3_600);
         return add(
-            new Verb("lag", "Shows how far each replica lags behind its upstream and the hub", "qs lag", "qs lag --watch --every 5") { watch, every },
+            new Verb(
+                "lag", Needs.See, "Shows how far each replica lags behind its upstream and the hub", "qs lag",
+                "qs lag --watch --every 5") { watch, every },
             async (parsed, run) =>
             {
                 run.EndWithReader();

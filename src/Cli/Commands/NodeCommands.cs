@@ -13,7 +13,9 @@ internal static class NodeCommands
     {
         var name = new Argument<string>("node") { Description = "The node of a region that is gone, for example eu-1" };
         var retire = add(
-            new Verb("retire", "Stops reporting a node that is gone for good as missing. It is expected again if it is started", "qs node retire eu-1") { name },
+            new Verb(
+                "retire", Needs.Change, "Stops reporting a node that is gone for good as missing. It is expected again if it is started",
+                "qs node retire eu-1") { name },
             async (parsed, run) =>
             {
                 var node = HubCommands.Parse(parsed.GetRequiredValue(name));

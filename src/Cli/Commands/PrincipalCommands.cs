@@ -14,7 +14,9 @@ internal static class PrincipalCommands
     private const int MaxAnswerBytes = 1 << 20;
 
     public static Command WhoAmI(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
-        new Verb("whoami", "Prints the name and the rights of the credentials", "qs access whoami --credentials ada.key --gateway 10.0.0.1:8080"),
+        new Verb(
+            "whoami", Needs.Read, "Prints the name and the rights of the credentials",
+            "qs access whoami --credentials ada.key --gateway 10.0.0.1:8080"),
         async (_, run) =>
         {
             foreach (var answer in await AskAllAsync(run, "/access"))

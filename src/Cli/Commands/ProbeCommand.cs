@@ -36,7 +36,7 @@ internal sealed class ProbeCommand(Invocation run, ReportSender sender, Uri[] no
         var url = new Option<string?>("--url") { Description = "HTTP port of the program's node. Default with --credentials: --gateway" };
         var prefix = new Option<string?>("--prefix") { Description = "A prefix that the credentials may read, if not all keys" };
         var verb = new Verb(
-            "probe", "Runs a command repeatedly, and reports its exit code as the health of a reader",
+            "probe", Needs.Read.WithOtherServers, "Runs a command repeatedly, and reports its exit code as the health of a reader",
             "qs rollout probe routes --url http://127.0.0.1:8081 -- curl -fsS http://127.0.0.1/health")
         {
             keyspace, command, name, every, url, prefix,

@@ -14,7 +14,7 @@ internal static class ReadersCommand
     {
         var keyspace = new Argument<string>("keyspace") { Description = "The keyspace; the readers of its rings are included" };
         return add(
-            new Verb("readers", "Shows which instance uses which revision of a keyspace", "qs readers routes") { keyspace },
+            new Verb("readers", Needs.See, "Shows which instance uses which revision of a keyspace", "qs readers routes") { keyspace },
             async (parsed, run) =>
             {
                 run.EndWithReader();

@@ -36,10 +36,14 @@ internal static class ReplicationCommands
         }
 
         var status = add(
-            new Verb("status", "Shows the upstream of replicas, and their pauses and pins", "qs replication status", "qs replication status --region eu") { node, region },
+            new Verb(
+                "status", Needs.See, "Shows the upstream of replicas, and their pauses and pins", "qs replication status",
+                "qs replication status --region eu") { node, region },
             (parsed, run) => RunAsync(parsed, run, SteeringVerb.Status, ShowStatus));
         var pause = add(
-            new Verb("pause", "Pauses replication for a time, or until the node restarts. Reads and writes continue", "qs replication pause --region eu --for 30m")
+            new Verb(
+                "pause", Needs.Steer, "Pauses replication for a time, or until the node restarts. Reads and writes continue",
+                "qs replication pause --region eu --for 30m")
             {
                 node, region, duration,
             },
@@ -47,11 +51,13 @@ internal static class ReplicationCommands
                 ? $"is paused until {SteeringText.Time(set.Until)}, or until it restarts"
                 : "is not paused any more")));
         var resume = add(
-            new Verb("resume", "Ends a pause", "qs replication resume --region eu") { node, region },
+            new Verb("resume", Needs.Steer, "Ends a pause", "qs replication resume --region eu") { node, region },
             (parsed, run) => RunAsync(parsed, run, SteeringVerb.Resume, Say(_ => "is not paused")));
         var pin = add(
             new Verb(
-                "source", "Lists the upstreams that replicas can use, or pins one for a time, or until the node restarts", "qs replication source --node eu-0",
+                "source", Needs.See with { Changes = true },
+                "Lists the upstreams that replicas can use, or pins one for a time, or until the node restarts",
+                "qs replication source --node eu-0",
                 "qs replication source hub-1:30000 --node eu-0 --for 1h", "qs replication source --auto --node eu-0") { source, node, region, duration, auto },
             (parsed, run) => (parsed.GetValue(source), parsed.GetValue(auto), parsed.GetValue(duration)) switch
             {

@@ -15,7 +15,9 @@ internal static class RevocationCommands
         var file = new Argument<string>("file") { Description = "The certificate, in PEM" };
         var undo = new Option<bool>("--undo") { Description = "Accepts the certificate again, after a revocation by mistake" };
         return add(
-            new Verb("revoke", "Makes all nodes reject a certificate and its renewals, and close its connections", "qs certificates revoke certificates/checkout.pem") { file, undo },
+            new Verb(
+                "revoke", Needs.ChangeAccess, "Makes all nodes reject a certificate and its renewals, and close its connections",
+                "qs certificates revoke certificates/checkout.pem") { file, undo },
             async (parsed, run) =>
             {
                 var (name, id) = Read(run, parsed.GetRequiredValue(file), parsed.GetValue(undo));
@@ -77,7 +79,7 @@ internal static class RevocationCommands
     }
 
     public static Command List(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
-        new Verb("revoked", "Lists the revoked certificates", "qs certificates revoked"),
+        new Verb("revoked", Needs.ReadAccess, "Lists the revoked certificates", "qs certificates revoked"),
         async (_, run) =>
         {
             run.EndWithReader();

@@ -31,7 +31,7 @@ internal static class RolloutCommands
     private static Command Plain(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add, OrderKind kind, string word, string description)
     {
         var keyspace = ValueCommands.KeyspaceArgument();
-        return add(new Verb(word, description, $"qs rollout {word} routes") { keyspace }, async (parsed, run) =>
+        return add(new Verb(word, Needs.Write, description, $"qs rollout {word} routes") { keyspace }, async (parsed, run) =>
         {
             var name = parsed.GetRequiredValue(keyspace);
             await ReadAsync(run, name);
@@ -70,7 +70,8 @@ internal static class RolloutCommands
     {
         var keyspace = ValueCommands.KeyspaceArgument();
         var inParts = new Option<bool>("--in-parts") { Description = "Start a change that is held because it exceeds one transaction" };
-        var verb = new Verb("next", "Lets the ring that has the change pass without its bake", "qs rollout next routes") { keyspace, inParts };
+        var verb = new Verb(
+            "next", Needs.Write, "Lets the ring that has the change pass without its bake", "qs rollout next routes") { keyspace, inParts };
         return add(verb, async (parsed, run) =>
         {
             var name = parsed.GetRequiredValue(keyspace);

@@ -24,7 +24,9 @@ internal static class ScanCommand
         var consistency = ValueCommands.ConsistencyOption();
         var at = Moment.Option("--at", "As the keyspace was then");
         return add(
-            new Verb("scan", "Lists rows in key order", "qs scan flags --prefix shop/", "qs scan flags --at 12h", "qs scan flags --json")
+            new Verb(
+                "scan", Needs.Read, "Lists rows in key order", "qs scan flags --prefix shop/", "qs scan flags --at 12h",
+                "qs scan flags --json")
             { keyspace, prefix, start, end, limit, pageSize, keysOnly, metadata, reverse, consistency, at },
             async (parsed, run) =>
             {

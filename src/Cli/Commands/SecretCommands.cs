@@ -23,7 +23,9 @@ internal static class SecretCommands
     {
         var principal = PrincipalArgument();
         return add(
-            new Verb("add", "Gives an application another secret for the header 'Authorization: Bearer', and prints it", "qs access secret add prometheus > prometheus.secret") { principal },
+            new Verb(
+                "add", Needs.ChangeAccess, "Gives an application another secret for the header 'Authorization: Bearer', and prints it",
+                "qs access secret add prometheus > prometheus.secret") { principal },
             async (parsed, run) =>
             {
                 var (name, secret) = (parsed.GetRequiredValue(principal), StaticSecret.Create());
@@ -46,7 +48,9 @@ internal static class SecretCommands
     {
         var principal = PrincipalArgument();
         return add(
-            new Verb("list", "Prints the ids of the secrets of an application, the oldest first", "qs access secret list prometheus") { principal },
+            new Verb(
+                "list", Needs.ReadAccess, "Prints the ids of the secrets of an application, the oldest first",
+                "qs access secret list prometheus") { principal },
             (parsed, run) => PrincipalKeys.ListAsync(run, parsed.GetRequiredValue(principal), PrincipalKeys.SecretIds, "id"));
     }
 
@@ -55,7 +59,7 @@ internal static class SecretCommands
         var principal = PrincipalArgument();
         var id = new Argument<string>("id") { Description = "The 8 characters after qss_ in the secret" };
         return add(
-            new Verb("remove", "Revokes one secret", "qs access secret remove prometheus 3f9a1c07") { principal, id },
+            new Verb("remove", Needs.ChangeAccess, "Revokes one secret", "qs access secret remove prometheus 3f9a1c07") { principal, id },
             async (parsed, run) =>
             {
                 var (name, wanted) = (parsed.GetRequiredValue(principal), parsed.GetRequiredValue(id));

@@ -45,7 +45,9 @@ internal static class ShardCommands
         var shard = new Command("shard", "Divides the values of a region among its nodes")
         {
             Changing(
-                new("set", "Shards a region, or replaces all its settings, and waits for the move", "qs region shard set eu --owners eu-0,eu-1,eu-2")
+                new(
+                    "set", Needs.Change, "Shards a region, or replaces all its settings, and waits for the move",
+                    "qs region shard set eu --owners eu-0,eu-1,eu-2")
                 {
                     owners, copies, shards, keyspaces, cacheOnly, isNew,
                 },
@@ -56,17 +58,27 @@ internal static class ShardCommands
                         : throw new FormatException($"--keyspaces: {problem}."),
                     parsed.GetValue(cacheOnly)) { IsNewRegion = parsed.GetValue(isNew) }),
             Changing(
-                new("join", "Makes running nodes owners, and waits for the move", "qs region shard join eu eu-3") { nodes },
+                new("join", Needs.Change, "Makes running nodes owners, and waits for the move", "qs region shard join eu eu-3") { nodes },
                 parsed => new ShardRequest.Join(ParseNodes(parsed.GetRequiredValue(nodes)))),
             Changing(
-                new("leave", "Moves the shards of owners to the others, and waits for the move", "qs region shard leave eu eu-3") { nodes },
+                new(
+                    "leave", Needs.Change, "Moves the shards of owners to the others, and waits for the move",
+                    "qs region shard leave eu eu-3") { nodes },
                 parsed => new ShardRequest.Leave(ParseNodes(parsed.GetRequiredValue(nodes)))),
             Changing(
-                new("replace", "Moves the shards of an owner to another node, and waits for the move", "qs region shard replace eu eu-1 eu-3") { old, replacement },
+                new(
+                    "replace", Needs.Change, "Moves the shards of an owner to another node, and waits for the move",
+                    "qs region shard replace eu eu-1 eu-3") { old, replacement },
                 parsed => new ShardRequest.Replace(HubCommands.Parse(parsed.GetRequiredValue(old)), HubCommands.Parse(parsed.GetRequiredValue(replacement)))),
-            Changing(new("resume", "Finishes a move whose command was interrupted", "qs region shard resume eu"), _ => new ShardRequest.Resume(), begins: false),
-            Changing(new("cancel", "Ends an unfinished move: the owners remain as before it", "qs region shard cancel eu"), _ => new ShardRequest.Cancel(), begins: false),
-            Changing(new("off", "Gives every node of a region all values again", "qs region shard off eu"), _ => new ShardRequest.Off()),
+            Changing(new(
+                "resume", Needs.Change, "Finishes a move whose command was interrupted",
+                "qs region shard resume eu"), _ => new ShardRequest.Resume(), begins: false),
+            Changing(new(
+                "cancel", Needs.Change, "Ends an unfinished move: the owners remain as before it",
+                "qs region shard cancel eu"), _ => new ShardRequest.Cancel(), begins: false),
+            Changing(new(
+                "off", Needs.Change, "Gives every node of a region all values again",
+                "qs region shard off eu"), _ => new ShardRequest.Off()),
             ShardStatusCommand.Build(add),
         };
         return new("region", "Changes how a region stores its data") { shard };

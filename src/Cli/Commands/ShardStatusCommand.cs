@@ -16,7 +16,9 @@ internal static class ShardStatusCommand
     {
         var region = new Argument<string?>("region") { Description = "Default: all sharded regions", Arity = ArgumentArity.ZeroOrOne };
         return add(
-            new Verb("status", "Shows owners and edges: copies, where their values come from, cache and disk", "qs region shard status", "qs region shard status eu") { region },
+            new Verb(
+                "status", Needs.See, "Shows owners and edges: copies, where their values come from, cache and disk",
+                "qs region shard status", "qs region shard status eu") { region },
             (parsed, run) => RunAsync(run, parsed.GetValue(region) is { } name ? ReplicationCommands.ParseRegion(name) : null));
     }
 

@@ -14,7 +14,9 @@ internal static class StatusCommand
     {
         var disk = new Option<bool>("--disk") { Description = "Shows what uses the disk of each node, and why its change log is not shorter" };
         return add(
-            new Verb("status", "Shows every node that can be reached: role, leader, revision, upstream, lag, state", "qs status", "qs status --disk", "qs status --json") { disk },
+            new Verb(
+                "status", Needs.See, "Shows every node that can be reached: role, leader, revision, upstream, lag, state", "qs status",
+                "qs status --disk", "qs status --json") { disk },
             (parsed, run) => RunAsync(run, parsed.GetValue(disk)));
     }
 

@@ -27,7 +27,7 @@ internal static class UndoCommand
         var now = WriteTarget.NowOption();
         return add(
             new Verb(
-                "undo", "Sets all keys with a prefix back to an earlier state",
+                "undo", Needs.Write, "Sets all keys with a prefix back to an earlier state",
                 "qs undo flags shop/ --to 15m", "qs undo flags shop/ --to 15m --yes")
             {
                 keyspace, prefix, to, yes, unchangedSince, inParts, overrideGuard, now,

@@ -50,7 +50,7 @@ internal static class ValueCommands
         var overrideGuard = OverrideGuard();
         var operationId = OperationIdOption();
         var now = WriteTarget.NowOption();
-        var put = new Verb("put", "Sets a key", "qs put flags checkout on", "qs put certs shop.p12 --file shop.p12")
+        var put = new Verb("put", Needs.Write, "Sets a key", "qs put flags checkout on", "qs put certs shop.p12 --file shop.p12")
         {
             keyspace, key, value, file, keyBase64, valueBase64, metadata, timeToLive, ifRevision, ifAbsent, skipUnchanged, overrideGuard, operationId,
             now,
@@ -119,7 +119,9 @@ internal static class ValueCommands
         var atLeast = new Option<long?>("--at-least") { Description = "Not older than this revision; waits for it up to 2 s", Validators = { Checks.AtLeast(0) } };
         var at = Moment.Option("--at", "Read the key at an earlier time");
         return add(
-            new Verb("get", "Reads a key", "qs get flags checkout", "qs get flags checkout --at 12h", "qs get certs shop.p12 --raw > shop.p12") { keyspace, key, keyBase64, raw, range, consistency, atLeast, at },
+            new Verb(
+                "get", Needs.Read, "Reads a key", "qs get flags checkout", "qs get flags checkout --at 12h",
+                "qs get certs shop.p12 --raw > shop.p12") { keyspace, key, keyBase64, raw, range, consistency, atLeast, at },
             async (parsed, run) =>
             {
                 var bytes = Decode(parsed.GetRequiredValue(key), parsed.GetValue(keyBase64), "the key");

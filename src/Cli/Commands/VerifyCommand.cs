@@ -9,7 +9,8 @@ namespace Quicksilver.Cli.Commands;
 internal static class VerifyCommand
 {
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
-        new Verb("verify", "Compares the data of all nodes that can be reached, at one revision, while writes continue", "qs verify"),
+        new Verb(
+            "verify", Needs.See, "Compares the data of all nodes that can be reached, at one revision, while writes continue", "qs verify"),
         async (_, run) =>
         {
             var result = await run.Inspector.VerifyAsync(run.Cancellation);

@@ -19,7 +19,9 @@ internal static class WatchCommand
         var limit = new Option<long?>("--limit") { Description = "End after this many changes, with the transaction they are in", Validators = { Checks.AtLeast(1) } };
         var progress = new Option<bool>("--progress") { Description = "Also print progress events" };
         return add(
-            new Verb("watch", "Prints every change as it happens, until interrupted", "qs watch flags --prefix shop/", "qs watch flags --json") { keyspace, prefix, from, limit, progress },
+            new Verb(
+                "watch", Needs.Read, "Prints every change as it happens, until interrupted", "qs watch flags --prefix shop/",
+                "qs watch flags --json") { keyspace, prefix, from, limit, progress },
             async (parsed, run) =>
             {
                 run.EndWithReader();

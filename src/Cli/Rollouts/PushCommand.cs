@@ -13,7 +13,7 @@ internal static class PushCommand
     {
         var keyspace = ValueCommands.KeyspaceArgument();
         var keys = new Argument<string[]>("key") { Description = "Keys of KEYSPACE.next", Arity = new(1, RolloutOrder.MaxPushedKeys) };
-        var verb = new Verb("push", "Copies keys to all rings at once, as for a kill switch", "qs rollout push flags checkout")
+        var verb = new Verb("push", Needs.Write, "Copies keys to all rings at once, as for a kill switch", "qs rollout push flags checkout")
         {
             keyspace, keys,
         };

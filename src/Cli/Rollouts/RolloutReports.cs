@@ -13,7 +13,8 @@ internal static class RolloutReports
     public static Command Status(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var keyspace = new Argument<string?>("keyspace") { Description = "By default all that are staged", Arity = ArgumentArity.ZeroOrOne };
-        return add(new Verb("status", "Shows which rings have the change", "qs rollout status routes") { keyspace }, async (parsed, run) =>
+        return add(new Verb(
+            "status", Needs.Read, "Shows which rings have the change", "qs rollout status routes") { keyspace }, async (parsed, run) =>
         {
             run.EndWithReader();
             var rollouts = new RolloutClient(run.Client);
@@ -45,7 +46,8 @@ internal static class RolloutReports
         {
             Description = "Of your write. Fails also if it was discarded before this command started", HelpName = "N",
         };
-        var verb = new Verb("wait", "Waits until all that is written has passed all rings; fails at a hold", "qs rollout wait routes")
+        var verb = new Verb(
+            "wait", Needs.Read, "Waits until all that is written has passed all rings; fails at a hold", "qs rollout wait routes")
         {
             keyspace, revision,
         };

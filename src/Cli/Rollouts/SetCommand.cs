@@ -28,7 +28,8 @@ internal static class SetCommand
         var ignore = ListOption("--ignore", "APPLICATION", "An application whose reports do not count");
         var reporters = ListOption("--reporters", "PRINCIPAL", "Count the reports of this principal, and not of unnamed ones");
         var verb = new Verb(
-            "set", "Stages a keyspace, or changes the options that are given", "qs rollout set routes --ring canary --ring '*' --bake 10m")
+            "set", Needs.Write, "Stages a keyspace, or changes the options that are given",
+            "qs rollout set routes --ring canary --ring '*' --bake 10m")
         {
             keyspace, rings, bake, quiet, tolerate, timed, require, ignore, reporters,
         };

@@ -16,7 +16,9 @@ internal sealed class ExplainCommand(string token, TokenClaims claims, AccessPol
     {
         var file = new Argument<string>("file") { Description = "With the token of an outside issuer" };
         var region = new Option<string?>("--region") { Description = "Of the node that gets the token. Default: any", HelpName = "REGION" };
-        var verb = new Verb("explain", "Shows whom a token stands for, or which claim or rule fails", "qs access explain token")
+        var verb = new Verb(
+            "explain", Needs.ReadAccess.WithOtherServers, "Shows whom a token stands for, or which claim or rule fails",
+            "qs access explain token")
         {
             file, region,
         };

@@ -31,7 +31,7 @@ internal static class IssuerCommands
         var authorities = Text("--ca", "FILE", "The authorities of its server's certificate. Default: those of the system");
         var claim = Text("--name-claim", "CLAIM", "That names the user in the audit. Default: sub");
         var verb = new Verb(
-            "add", "Adds an issuer, or replaces its options. Its tokens need a trust rule",
+            "add", Needs.ChangeAccess.WithOtherServers, "Adds an issuer, or replaces its options. Its tokens need a trust rule",
             "qs access issuer add github https://token.actions.githubusercontent.com --audience quicksilver")
         {
             name, url, audiences, regions, keys, authorities, claim,
@@ -104,7 +104,8 @@ internal static class IssuerCommands
     private static Command Remove(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var argument = NameArgument();
-        var verb = new Verb("remove", "Removes an issuer and all trust rules for it", "qs access issuer remove github") { argument };
+        var verb = new Verb(
+            "remove", Needs.ChangeAccess, "Removes an issuer and all trust rules for it", "qs access issuer remove github") { argument };
         return add(verb, async (parsed, run) =>
         {
             var name = AccessCommands.Check(parsed.GetRequiredValue(argument));

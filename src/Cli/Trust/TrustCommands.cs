@@ -17,7 +17,7 @@ internal static class TrustCommands
         var (principal, issuer, claims) = (AccessCommands.PrincipalArgument(), IssuerOption(), ClaimOption());
         claims.Required = true;
         var verb = new Verb(
-            "trust", "Lets tokens with some claims stand for a principal, which is added if it does not exist",
+            "trust", Needs.ChangeAccess, "Lets tokens with some claims stand for a principal, which is added if it does not exist",
             "qs access trust checkout --issuer k8s-eu --claim sub=system:serviceaccount:shop:checkout") { principal, issuer, claims };
         return add(verb, async (parsed, run) =>
         {
@@ -52,7 +52,7 @@ internal static class TrustCommands
     {
         var (principal, issuer, claims) = (AccessCommands.PrincipalArgument(), IssuerOption(), ClaimOption());
         var verb = new Verb(
-            "distrust", "Removes the trust rules of a principal that have these claims, or all for the issuer",
+            "distrust", Needs.ChangeAccess, "Removes the trust rules of a principal that have these claims, or all for the issuer",
             "qs access distrust checkout --issuer k8s-eu") { principal, issuer, claims };
         return add(verb, async (parsed, run) =>
         {
