@@ -26,12 +26,9 @@ public static class DashboardEndpoints
         services.TryAddSingleton(TimeProvider.System);
         services.AddLogging();
         services.AddSingleton(options);
-        services.AddSingleton<SignIn>();
         services.AddSingleton<PersonCookie>();
-        services.AddSingleton<PersonSignIn>();
         services.AddSingleton<PersonGate>();
         services.AddSingleton<AccessView>();
-        services.AddSingleton<RightsList>();
         services.AddSingleton<AuditLog>();
         services.AddSingleton<RefusalLog>();
         services.AddSingleton<Page>();
@@ -39,16 +36,9 @@ public static class DashboardEndpoints
         services.TryAddSingleton<IClusterView, ClusterView>();
         services.AddSingleton<OverviewFeed>();
         services.AddSingleton<RegionNodes>();
-        services.AddSingleton<Everywhere>();
-        services.AddSingleton<Comparison>();
-        services.AddSingleton<HubChanges>();
-        services.AddSingleton<ReplicationChanges>();
-        services.AddSingleton<FlagRoutes>();
-        services.AddSingleton<RolloutRoutes>();
-        services.AddSingleton<RolloutChanges>();
-        services.AddSingleton<ReaderLists>();
         services.AddSingleton<ClusterClients>();
         services.AddHttpApi<ClusterClients>();
+        RouteTable.AddTo(services);
         services.AddSingleton<DashboardSite>();
         return services;
     }

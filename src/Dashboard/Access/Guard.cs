@@ -40,22 +40,20 @@ internal static class Guard
         : keyspace == RolloutNames.Keyspace.Value ? "These rows cannot be edited. Use the page Rollouts, or qs rollout."
         : null;
 
-    /// <summary>Why a change is refused, with the status; null where it may be made.</summary>
-    /// <param name="isOfKey">Whether it puts or deletes one key.</param>
-    public static (int Status, string Why)? ProblemOfChange(HttpRequest request, bool mayWrite, bool isOfKey)
+    /// <summary>Why a change is refused; null if it may be made.</summary>
+    public static string? ProblemOfChange(HttpRequest request, bool mayWrite) =>
+        !mayWrite ? "This dashboard only reads. Start it with --write to change anything."
+        : request.Headers[Header] != "1" ? $"A change needs the header '{Header}: 1'."
+        : null;
+
+    /// <summary>For a request that puts or deletes one key.</summary>
+    public static void ThrowIfUnconditional(HttpRequest request)
     {
-        if (!mayWrite)
+        if (!request.Headers.ContainsKey("If-Match") && !request.Headers.ContainsKey("If-None-Match"))
         {
-            return (StatusCodes.Status403Forbidden, "This dashboard only reads. Start it with --write to change anything.");
+            throw new BadRequestException(
+                "A change of a key needs the revision that you have read, in the header If-Match, or 'If-None-Match: *' for a new key.",
+                StatusCodes.Status428PreconditionRequired);
         }
-
-        if (request.Headers[Header] != "1")
-        {
-            return (StatusCodes.Status403Forbidden, $"A change needs the header '{Header}: 1'.");
-        }
-
-        return isOfKey && !request.Headers.ContainsKey("If-Match") && !request.Headers.ContainsKey("If-None-Match")
-            ? (StatusCodes.Status428PreconditionRequired, "A change of a key needs the revision that you have read, in the header If-Match, or 'If-None-Match: *' for a new key.")
-            : null;
     }
 }

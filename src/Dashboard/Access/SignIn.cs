@@ -3,6 +3,8 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using Quicksilver.Api;
+using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
@@ -10,7 +12,7 @@ namespace Quicksilver.Dashboard;
 /// Exchanges the key of a user for a cookie, and knows him by that. Needs no node, and keeps nothing: a cookie is good until it expires, also after a restart
 /// with the same keys.
 /// </summary>
-internal sealed class SignIn(DashboardOptions options, TimeProvider time)
+internal sealed class SignIn(DashboardOptions options, RefusalLog refusals, TimeProvider time) : IRoutes
 {
     /// <summary>How long somebody stays signed in.</summary>
     private static readonly TimeSpan Life = TimeSpan.FromHours(12);
@@ -19,6 +21,8 @@ internal sealed class SignIn(DashboardOptions options, TimeProvider time)
     private static readonly TimeSpan TicketLife = TimeSpan.FromMinutes(1);
 
     private readonly ConcurrentDictionary<string, (DashboardUser User, long At)> _tickets = new();
+
+    public IEnumerable<Route> Routes => [Route.Public("POST", "/signin", EnterAsync)];
 
     /// <summary>
     /// A ticket that is good once, and soon: for the command line of a browser, which others on the machine can read. Throws where there is nobody of that name.
@@ -30,12 +34,14 @@ internal sealed class SignIn(DashboardOptions options, TimeProvider time)
         return ticket;
     }
 
-    /// <summary>Sets the cookie for whoever has a key or a ticket; false for others.</summary>
-    public bool TryEnter(HttpContext context, string ticket)
+    /// <summary>Sets the cookie for whoever has a key or a ticket.</summary>
+    private async Task EnterAsync(HttpContext context)
     {
-        if (FindUser(ticket) is not { } user)
+        var ticket = await JsonBody.ReadAsync(context, fields => fields.Text("ticket")).ConfigureAwait(false);
+        if (ticket is null || FindUser(ticket) is not { } user)
         {
-            return false;
+            Log(context, "A sign-in to the dashboard has a wrong key.");
+            throw Refuse("This address is not good any more");
         }
 
         var content = $"{user.Name}.{(time.GetUtcNow() + Life).ToUnixTimeSeconds()}";
@@ -43,7 +49,7 @@ internal sealed class SignIn(DashboardOptions options, TimeProvider time)
         {
             HttpOnly = true, SameSite = SameSiteMode.Strict, Secure = context.Request.IsHttps, IsEssential = true,
         });
-        return true;
+        context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 
     private DashboardUser? FindUser(string ticket)
@@ -75,8 +81,24 @@ internal sealed class SignIn(DashboardOptions options, TimeProvider time)
                 : null;
     }
 
-    /// <summary>Whether a request claims to be signed in.</summary>
-    public static bool HasCookie(HttpRequest request) => request.Cookies.ContainsKey(CookieOf(request));
+    /// <summary>The answer to a request without a valid sign-in.</summary>
+    public QuicksilverException RefuseStranger(HttpContext context)
+    {
+        // A page that asks before its user has signed in is not worth a line.
+        if (context.Request.Cookies.ContainsKey(CookieOf(context.Request)))
+        {
+            Log(context, "A request to the dashboard has a cookie that has expired, or was made with a wrong key.");
+        }
+
+        return options.SignIn is null
+            ? Refuse("You are not signed in")
+            : new(QuicksilverErrorCode.CredentialsNeeded, "You are not signed in. Load the page again.");
+    }
+
+    private void Log(HttpContext context, string why) => refusals.Refused(context.Connection.RemoteIpAddress, context.Request.Method, why);
+
+    private static QuicksilverException Refuse(string why) =>
+        new(QuicksilverErrorCode.CredentialsNeeded, $"{why}. Open the dashboard with the address that it has printed.");
 
     /// <summary>Browsers send the cookies of one port to all others of the same host.</summary>
     public static string CookieOf(HttpRequest request) => $"quicksilver-{request.Host.Port ?? (request.IsHttps ? 443 : 80)}";

@@ -12,9 +12,9 @@ namespace Quicksilver.Dashboard;
 /// Gives the page the model of a flag: <c>POST /api/flags/KEYSPACE/list</c>, <c>/preview</c>, <c>/describe</c> and <c>/try</c>.
 /// None of them writes. The page saves the value of a preview below <c>/v1</c>, as any other change.
 /// </summary>
-internal sealed class FlagRoutes(TimeProvider time)
+internal sealed class FlagRoutes(ClusterClients clients, TimeProvider time) : IRoutes
 {
-    public const string Root = "/api/flags";
+    public IEnumerable<Route> Routes => [Route.Query("/api/flags", clients, AnswerAsync)];
 
     /// <summary>Bounds the values that are in memory at once.</summary>
     private const int MaxReadsAtOnce = 8;

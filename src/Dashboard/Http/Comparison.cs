@@ -2,13 +2,16 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
 /// <summary>Compares the data of all nodes, as <c>qs verify</c>. Each node reads all that it has, so there is one comparison at a time.</summary>
-internal sealed class Comparison(DashboardOptions options, KnownGateways known, TimeProvider time, ILoggerFactory loggers)
+internal sealed class Comparison(DashboardOptions options, KnownGateways known, TimeProvider time, ILoggerFactory loggers) : IRoutes
 {
     private int _running;
+
+    public IEnumerable<Route> Routes => [Route.Events("/api/compare", AdminOperation.SeeCluster, call => RunAsync(call.Context))];
 
     /// <summary>Sends one event for each node when all have been compared.</summary>
     public async Task RunAsync(HttpContext context)

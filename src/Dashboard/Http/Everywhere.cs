@@ -5,9 +5,9 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>Asks every region which revision of a key it serves now: is a change everywhere?</summary>
-internal sealed class Everywhere(OverviewFeed feed, IClusterView view, TimeProvider time)
+internal sealed class Everywhere(OverviewFeed feed, IClusterView view, ClusterClients clients, TimeProvider time) : IRoutes
 {
-    public const string Root = "/api/everywhere";
+    public IEnumerable<Route> Routes => [Route.Events("/api/everywhere/{keyspace}/{key}", AdminOperation.SeeCluster, AnswerAsync)];
 
     private const int MaxAtOnce = 10;
 
@@ -20,8 +20,22 @@ internal sealed class Everywhere(OverviewFeed feed, IClusterView view, TimeProvi
     /// <param name="Revision">That last changed the key; null where it does not exist, or did not answer.</param>
     private sealed record Answer(Revision? Revision, string? Problem);
 
+    private async Task AnswerAsync(RouteCall call)
+    {
+        var key = call.Target.Key is { Length: > 0 } bytes ? Key.From(bytes) : throw RouteCall.NotFound();
+        if (call.Context.Features.Get<CallerIdentity>() is not null)
+        {
+            // The answer tells whether the key exists, and since when, so a node must let the person read it.
+            var client = await clients.OpenAsync(call.Context, null, writes: 0).ConfigureAwait(false);
+            var options = ReadOptions.Eventual with { WithLargeValues = false };
+            await client.Keyspace(call.First).GetAsync(key, options, call.Cancellation).ConfigureAwait(false);
+        }
+
+        await RunAsync(call.Context, call.First, key).ConfigureAwait(false);
+    }
+
     /// <summary>Sends one event for each region as it answers, the hub's first.</summary>
-    public async Task RunAsync(HttpContext context, string keyspace, Key key)
+    private async Task RunAsync(HttpContext context, string keyspace, Key key)
     {
         // A name that cannot be is the caller's to hear of, before anybody is asked.
         _ = KeyspaceName.Parse(keyspace);

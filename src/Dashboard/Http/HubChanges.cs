@@ -9,9 +9,13 @@ namespace Quicksilver.Dashboard;
 
 /// <summary>Changes the members of the hub as <c>qs hub</c>: who asks for it has typed the name of the node again.</summary>
 internal sealed class HubChanges(DashboardOptions options, KnownGateways known, AuditLog log, TimeProvider time, ILoggerFactory loggers)
+    : IRoutes
 {
     /// <summary>A leader that is to be removed hands over first, which takes an election.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
+
+    public IEnumerable<Route> Routes =>
+        [Route.Change("/api/hub/{change}", AdminOperation.SteerCluster, call => RunAsync(call.Context, call.First, call.By))];
 
     /// <param name="what">transfer, remove or repair.</param>
     public async Task RunAsync(HttpContext context, string what, string by)

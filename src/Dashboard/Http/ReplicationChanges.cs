@@ -6,8 +6,11 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>Steers the replication of a node, or of all nodes of a region, as <c>qs replication</c>.</summary>
-internal sealed class ReplicationChanges(IClusterView view, AuditLog log)
+internal sealed class ReplicationChanges(IClusterView view, AuditLog log) : IRoutes
 {
+    public IEnumerable<Route> Routes =>
+        [Route.Change("/api/replication/{change}", AdminOperation.SteerCluster, call => RunAsync(call.Context, call.First, call.By))];
+
     /// <param name="what">pause, resume, pin or unpin.</param>
     public async Task RunAsync(HttpContext context, string what, string by)
     {

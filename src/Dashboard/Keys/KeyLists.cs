@@ -6,9 +6,9 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>For lists of keys: <c>POST /api/keys/KEYSPACE/find</c> and <c>/summaries</c>. Both only read.</summary>
-internal static class KeyLists
+internal sealed class KeyLists(ClusterClients clients) : IRoutes
 {
-    public const string Root = "/api/keys";
+    public IEnumerable<Route> Routes => [Route.Query("/api/keys", clients, AnswerAsync)];
 
     private const int StartBytes = 200;
 

@@ -7,36 +7,30 @@ namespace Quicksilver.Dashboard;
 
 /// <summary>Answers the routes below <c>/signin/</c>, by which people sign in at the issuer, choose a principal, and sign out.</summary>
 internal sealed class PersonSignIn(DashboardOptions options, AccessView view, PersonCookie cookie, RefusalLog refusals, TimeProvider time)
-    : IDisposable
+    : IDisposable, IRoutes
 {
-    public const string Root = "/signin/";
-
     private readonly Lock _gate = new();
     private CodeFlow? _flow;
 
-    public static string MethodOf(string path) => path is "/signin/as" or "/signin/out" ? "POST" : "GET";
+    public IEnumerable<Route> Routes =>
+    [
+        Route.Public(
+            "GET", "/signin/issuer",
+            context => HttpApi.WriteJsonAsync(context, HttpApi.Json, json => json.WriteString("issuer", options.SignIn?.Issuer))),
+        FlowRoute("/signin/start"),
+        FlowRoute(CodeFlow.CallbackPath) with { IsForOtherSites = true },
+        Route.Public("POST", "/signin/as", ChooseAsync),
+        Route.Public("POST", "/signin/out", SignOutAsync),
+    ];
 
-    public async Task AnswerAsync(HttpContext context, string path)
+    private Route FlowRoute(string path) =>
+        Route.Public("GET", path, context => RunFlowAsync(context, path, options.SignIn ?? throw RouteCall.NotFound()));
+
+    private Task SignOutAsync(HttpContext context)
     {
-        switch (path)
-        {
-            case "/signin/issuer":
-                await HttpApi.WriteJsonAsync(context, HttpApi.Json, json => json.WriteString("issuer", options.SignIn?.Issuer))
-                    .ConfigureAwait(false);
-                break;
-            case "/signin/start" or CodeFlow.CallbackPath when options.SignIn is { } signIn:
-                await RunFlowAsync(context, path, signIn).ConfigureAwait(false);
-                break;
-            case "/signin/as":
-                await ChooseAsync(context).ConfigureAwait(false);
-                break;
-            case "/signin/out":
-                cookie.Remove(context);
-                context.Response.StatusCode = StatusCodes.Status204NoContent;
-                break;
-            default:
-                throw new BadRequestException("There is nothing here.", StatusCodes.Status404NotFound);
-        }
+        cookie.Remove(context);
+        context.Response.StatusCode = StatusCodes.Status204NoContent;
+        return Task.CompletedTask;
     }
 
     private async Task ChooseAsync(HttpContext context)

@@ -4,9 +4,9 @@ using Quicksilver.Policies;
 namespace Quicksilver.Dashboard;
 
 /// <summary>Who has which rights: <c>GET /api/access</c>. It has no key and no hash of a secret.</summary>
-internal sealed class RightsList(AccessView view)
+internal sealed class RightsList(AccessView view) : IRoutes
 {
-    public const string Root = "/api/access";
+    public IEnumerable<Route> Routes => [Route.Json("/api/access", AdminOperation.ManageAccess, call => GetAsync(call.Cancellation))];
 
     public async Task<object> GetAsync(CancellationToken cancellation)
     {

@@ -8,9 +8,10 @@ namespace Quicksilver.Dashboard;
 /// Which instance uses which revision, as <c>qs readers</c>: <c>GET /api/readers/KEYSPACE</c>. A census asks every node, so there is one
 /// at a time, and its viewers share it. Safe for concurrent use.
 /// </summary>
-internal sealed class ReaderLists(ClusterClients clients, TimeProvider time) : IDisposable
+internal sealed class ReaderLists(ClusterClients clients, TimeProvider time) : IDisposable, IRoutes
 {
-    public const string Root = "/api/readers";
+    public IEnumerable<Route> Routes =>
+        [Route.Json("/api/readers/{keyspace}", AdminOperation.SeeCluster, c => GetAsync(KeyspaceName.Parse(c.First), c.Cancellation))];
 
     private const int MaxInstances = 500;
     private const int MaxNotAsked = 20;

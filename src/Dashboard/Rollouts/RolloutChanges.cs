@@ -6,9 +6,10 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>Steers a rollout as <c>qs rollout</c>: <c>POST /api/orders/KEYSPACE/abort</c>, <c>/resume</c> and <c>/next</c>.</summary>
-internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeProvider time)
+internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeProvider time) : IRoutes
 {
-    public const string Root = "/api/orders";
+    public IEnumerable<Route> Routes =>
+        [Route.Change("/api/orders/{keyspace}/{order}", AdminOperation.Connect, c => RunAsync(c.Context, c.First, c.Rest!, c.By))];
 
     /// <summary>An abort has to copy every ring.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(45);

@@ -6,9 +6,10 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>Shows rollouts: <c>GET /api/rollouts</c>, <c>/KEYSPACE</c>, <c>/KEYSPACE/difference</c> and <c>/KEYSPACE/staging</c>.</summary>
-internal sealed class RolloutRoutes(ClusterClients clients)
+internal sealed class RolloutRoutes(ClusterClients clients) : IRoutes
 {
-    public const string Root = "/api/rollouts";
+    public IEnumerable<Route> Routes =>
+        [Route.Json("/api/rollouts/*", AdminOperation.Connect, call => AnswerAsync(call.Context, call.Target.Keyspace, call.Rest))];
 
     private const int MaxDifferences = 100;
     private const int MaxShownBytes = 32 * 1024;
