@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 using Quicksilver.Policies;
@@ -21,19 +22,27 @@ internal sealed class SigningKeys
 
     public string Json { get; }
 
-    /// <summary>Null if the text has no key for signatures with RSA or an elliptic curve.</summary>
+    /// <summary>True if the issuer has withdrawn all keys for signatures with RSA or an elliptic curve.</summary>
+    public bool IsEmpty => _keys.Length == 0;
+
+    /// <summary>Null if the text is not a key set.</summary>
     public static SigningKeys? Read(string json)
     {
         try
         {
             JsonWebKey[] keys = [.. new JsonWebKeySet(json).Keys.Where(key => key is { Kty: "RSA" or "EC", Use: null or "" or "sig" })];
-            return keys.Length is > 0 and <= MaxKeys ? new(json, keys) : null;
+            return keys.Length <= MaxKeys && (keys.Length > 0 || IsKeySet(json)) ? new(json, keys) : null;
         }
-        catch (Exception e) when (e is ArgumentException or InvalidOperationException or System.Text.Json.JsonException)
+        catch (Exception e) when (e is ArgumentException or InvalidOperationException or JsonException)
         {
             return null;
         }
     }
+
+    /// <summary>The library takes any object for a key set, but the error page of a proxy must not end the keys.</summary>
+    private static bool IsKeySet(string json) =>
+        JsonElement.Parse(json).TryGetProperty("keys", out var keys) && keys.ValueKind == JsonValueKind.Array
+        && keys.EnumerateArray().All(key => key.ValueKind == JsonValueKind.Object);
 
     /// <param name="id">Null, as for a token that names no key, stands for any.</param>
     public bool Has(string? id) => id is null || Array.Exists(_keys, key => key.Kid == id);

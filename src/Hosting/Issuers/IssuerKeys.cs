@@ -22,6 +22,8 @@ internal sealed partial class IssuerKeys(
     /// <summary>The same while there are no keys at all.</summary>
     private static readonly TimeSpan s_firstRetryPeriod = TimeSpan.FromSeconds(5);
 
+    private const string Withdrawn = "Its key set has no RSA or EC keys.";
+
     private readonly Lock _gate = new();
     private volatile SigningKeys? _keys;
     private Task _fetching = Task.CompletedTask;
@@ -82,14 +84,19 @@ internal sealed partial class IssuerKeys(
         try
         {
             var keys = await fetch(issuer).ConfigureAwait(false);
-            if (keys.Json != _keys?.Json || _problem is not null)
+            if (keys.Json != _keys?.Json || _problem is not (null or Withdrawn))
             {
                 _keys = keys.Json == _keys?.Json ? _keys : keys;
                 Directory.CreateDirectory(Path.GetDirectoryName(file)!);
                 DurableFile.Replace(file, Encoding.UTF8.GetBytes($"{source}\n{keys.Json}"));
             }
 
-            _problem = null;
+            if (keys.IsEmpty && _problem != Withdrawn)
+            {
+                LogWithdrawn(logger, Path.GetFileName(file));
+            }
+
+            _problem = keys.IsEmpty ? Withdrawn : null;
         }
         catch (OperationCanceledException)
         {
@@ -106,4 +113,7 @@ internal sealed partial class IssuerKeys(
 
     [LoggerMessage(1, LogLevel.Warning, "Cannot refresh the keys of issuer '{Issuer}'; any earlier ones stay in use. {Cause}")]
     private static partial void LogFailure(ILogger logger, string issuer, string cause);
+
+    [LoggerMessage(2, LogLevel.Warning, "Issuer '{Issuer}' publishes no RSA or EC keys, so all of its tokens are rejected")]
+    private static partial void LogWithdrawn(ILogger logger, string issuer);
 }
