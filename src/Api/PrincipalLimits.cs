@@ -8,15 +8,6 @@ namespace Quicksilver.Api;
 /// <param name="place">What messages call this process.</param>
 internal sealed class PrincipalLimits(TimeProvider time, string place = "node")
 {
-    /// <summary>Requests of one principal at a time.</summary>
-    private const int DefaultMaxCalls = 1_024;
-
-    /// <summary>
-    /// Watches of one principal beside its requests: all instances of an application share a principal. Fewer than can wait at a node, so that one principal does not
-    /// fill that queue.
-    /// </summary>
-    private const int DefaultMaxWatches = 8_192;
-
     /// <summary>Shortest pause that is asked for, so that the next call can take several writes.</summary>
     private const double MinPauseSeconds = 0.1;
 
@@ -57,9 +48,11 @@ internal sealed class PrincipalLimits(TimeProvider time, string place = "node")
 
             lock (counted)
             {
-                if (counted.Watches >= DefaultMaxWatches)
+                if (counted.Watches >= AccessRule.DefaultMaxWatches)
                 {
-                    throw Refuse($"A principal may have {DefaultMaxWatches} watches at a time at this {place}", TimeSpan.FromSeconds(1), writes: 0);
+                    throw Refuse(
+                        $"A principal may have {AccessRule.DefaultMaxWatches} watches at a time at this {place}",
+                        TimeSpan.FromSeconds(1), writes: 0);
                 }
 
                 counted.Calls--;
@@ -86,7 +79,7 @@ internal sealed class PrincipalLimits(TimeProvider time, string place = "node")
     /// <param name="writes">How many writes it has.</param>
     public Admission Take(string principal, AccessRule? rule, int writes)
     {
-        var maxCalls = rule?.MaxCalls ?? DefaultMaxCalls;
+        var maxCalls = rule?.MaxCalls ?? AccessRule.DefaultMaxCalls;
         var usage = _usage.GetOrAdd(principal, static _ => new());
         lock (usage)
         {
@@ -104,7 +97,7 @@ internal sealed class PrincipalLimits(TimeProvider time, string place = "node")
     /// <summary>As <see cref="Take"/>, until the request ends.</summary>
     public Admission Admit(HttpContext request, string principal, AccessRule? rule, int writes)
     {
-        var admission = Take(principal, rule, writes);
+        var admission = Take(PrincipalSet.Shown(principal), rule, writes);
         request.Response.RegisterForDispose(admission);
         request.Features.Set(admission);
         return admission;

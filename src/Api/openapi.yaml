@@ -353,7 +353,8 @@ paths:
         - name: history
           in: query
           description: |
-            Returns who changed what, the newest first. Use it with `keyspace`, `principal`, `before` and `limit` only. Not for callers with credentials.
+            Returns who changed what, the newest first. Use it with `keyspace`, `principal`, `before` and `limit` only.
+            Without the right to audit, a principal gets only what it may change.
           schema: { type: boolean }
         - name: keyspace
           in: query
@@ -427,7 +428,8 @@ paths:
               schema:
                 type: object
                 properties:
-                  principal: { type: string, description: Missing for a caller who may do everything }
+                  principal: { type: string, description: Missing for a caller who may do everything. Several are joined by + }
+                  principals: { type: array, items: { type: string }, example: [all-staff, shop] }
                   rights: { type: array, items: { type: string }, example: [read flags/shop/] }
         default: { $ref: "#/components/responses/Problem" }
 components:

@@ -61,7 +61,7 @@ internal sealed record Identity(string? Certificate, string? Credentials)
 
         // What the API does not offer to principals.
         var name = NameOf(command);
-        return name is "audit" or "backup" or "dashboard" or "lag" or "readers" or "verify"
+        return name is "backup" or "dashboard" or "lag" or "readers" or "verify"
             || name.Split(' ')[0] is "hub" or "replication" or "node" or "region"
             ? $"'qs {name}' needs a certificate of the cluster, not credentials. Use --certificate, and a gateway port in --gateway."
             : null;

@@ -6,7 +6,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Cli;
 
 /// <summary>The token of an outside issuer that <c>qs</c> connects with, from a file or from a command.</summary>
-/// <param name="Principal">That it is to stand for; null for the only one.</param>
+/// <param name="Principal">That it is to stand for; null for all that it matches.</param>
 /// <param name="Authorities">The file of the cluster's; null for those of the system.</param>
 internal sealed record OutsideIdentity(string? File, string? Command, string? Principal, string? Authorities)
 {

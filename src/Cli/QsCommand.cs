@@ -321,7 +321,7 @@ internal sealed class CommonOptions
         "--token-command", "COMMAND", $"Shell command that prints such a token. Default: ${OutsideIdentity.CommandVariable}");
 
     public Option<string?> Principal { get; } = Text(
-        "--as", "PRINCIPAL", $"If that token may stand for several principals. Default: ${OutsideIdentity.PrincipalVariable}");
+        "--as", "PRINCIPAL", $"Use only this principal of that token. Default: ${OutsideIdentity.PrincipalVariable}");
 
     public Option<string?> Authorities { get; } = Text(
         "--authorities", "FILE", $"With such a token: the cluster's ca.pem. Default: ${OutsideIdentity.AuthoritiesVariable}");

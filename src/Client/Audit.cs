@@ -17,6 +17,9 @@ public sealed record AuditFilter
 
     /// <summary>Maximum number of revisions, 1 to 10,000. Default 100.</summary>
     public int Limit { get; init; } = 100;
+
+    /// <inheritdoc cref="AuditRequest.WithAllKeys"/>
+    internal bool WithAllKeys { get; init; }
 }
 
 /// <summary>One revision: who made it, when, and what it changed.</summary>

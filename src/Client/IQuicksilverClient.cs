@@ -151,7 +151,8 @@ public interface ICatalog
 
     /// <summary>
     /// Reads who changed what, in all keyspaces, the newest first, as far back as the change log reaches. A page takes bounded time: it can be empty and still not
-    /// be the last. Fails with AccessDenied for a client with credentials, and with InvalidRequest if the node has a version that does not know it.
+    /// be the last. A principal without the right to audit gets only what it may change, and AccessDenied if that is nothing.
+    /// Fails with InvalidRequest if the node has a version that does not know it.
     /// </summary>
     ValueTask<AuditPage> ReadAuditPageAsync(AuditFilter? filter = null, CancellationToken cancellation = default) =>
         throw new NotSupportedException("This catalog was written for an earlier version.");

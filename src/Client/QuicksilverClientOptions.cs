@@ -79,7 +79,7 @@ public sealed class QuicksilverClientOptions
     /// </summary>
     public Func<CancellationToken, ValueTask<string>>? TokenCallback { get; set; }
 
-    /// <summary>The principal to act as, if the token may stand for several. Default: the only one.</summary>
+    /// <summary>Narrows the token to one of its principals. Default: it has the rights of all that it matches.</summary>
     public string? Principal { get; set; }
 
     internal bool HasToken => TokenFile is not null || TokenCallback is not null;

@@ -92,7 +92,7 @@ public sealed class OutsideTokenReaderTests : IAsyncLifetime
         Put("trust/other", "idp sub=web\n");
         Assert.Equal("web/web", await AskAsync(token));
         Put("principal/other", "");
-        Assert.Contains("stands for other, web", await AskAsync(token), StringComparison.Ordinal);
+        Assert.Equal("other+web", PrincipalSet.Shown((await _reader.AuthenticateAsync(token, null, _policy, isTls: true))!.Principal));
         Assert.Contains("stands for other, web", await AskAsync(token, "admin"), StringComparison.Ordinal);
         Assert.Equal("other/web", await AskAsync(token, "other"));
         Put("issuer/idp", _issuer.Row + "region us*\n");
@@ -109,6 +109,24 @@ public sealed class OutsideTokenReaderTests : IAsyncLifetime
         Assert.Equal("other/web", await AskAsync(token, "other"));
         _time.Advance(TimeSpan.FromMinutes(70));
         Assert.Contains("has expired", await AskAsync(token, "other"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{"keys":[]}""", "not signed")]
+    [InlineData("""{"error":"busy"}""", "web/web")]
+    public async Task Only_an_empty_key_set_ends_the_keys_also_after_a_restart(string published, string expected)
+    {
+        var token = _issuer.Sign("web");
+        Assert.Equal("web/web", await AskAsync(token));
+        _issuer.Fault = context => context.Request.Path == "/keys" ? context.Response.WriteAsync(published) : null;
+        await AskAsync(_issuer.Sign("web", keyId: "unknown"));
+        Assert.Contains(expected, await AskAsync(token), StringComparison.Ordinal);
+
+        await _issuer.StopAsync();
+        await _ring.DisposeAsync();
+        _ring = new(_directory.Path, "eu", () => _policy, null, _time, new LoggerFactory([_log]));
+        _reader = new(_ring, _time);
+        Assert.Contains(expected, await AskAsync(token), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -181,7 +181,7 @@ public sealed class GuardJudgeTests : IDisposable
     {
         var tables = ShardTable.Keyspace.Value;
         Assert.Equal("dd", Apply(_hub.Allow("all", "write *\nmanage *\n"), _hub.Allow("named", $"manage {tables}\nwrite {tables}\n")));
-        Assert.Contains("Run qs hub upgrade", FeatureGate.Judge([Commands.Create(tables)], level: 3)?[0]?.Problem, StringComparison.Ordinal);
+        Assert.Contains("Run qs hub upgrade", FeatureGate.Judge([Commands.Create(tables)], level: 3, _hub.Store)?[0]?.Problem, StringComparison.Ordinal);
         _hub.RaiseTo(Principal.GuardsByNameFeatureLevel);
         Assert.Equal("-d-", Apply(Commands.As("all", Commands.Create(tables)), Commands.As("named", Commands.Create(tables)), Commands.As("all", Commands.Drop(tables))));
         ReadOnlyMemory<byte> Put(string principal) => Commands.As(principal, Commands.Put(new(Guards.Value + 1), "eu", "{}"));
@@ -190,7 +190,7 @@ public sealed class GuardJudgeTests : IDisposable
 
     [Fact]
     public void Rollouts_need_level_5() => Assert.Contains(
-        "Run qs hub upgrade", FeatureGate.Judge([Commands.Create(RolloutNames.Keyspace.Value)], level: 4)?[0]?.Problem, StringComparison.Ordinal);
+        "Run qs hub upgrade", FeatureGate.Judge([Commands.Create(RolloutNames.Keyspace.Value)], level: 4, _hub.Store)?[0]?.Problem, StringComparison.Ordinal);
 
     [Fact]
     public void Guards_that_cannot_be_read_are_refused()

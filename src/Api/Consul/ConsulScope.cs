@@ -53,7 +53,8 @@ internal sealed class ConsulScope
         if (parts.Length > Limits.MaxWatchPrefixes)
         {
             throw new BadRequestException(
-                $"'{rights.Principal}' may read {parts.Length} separate prefixes of this list; the limit is {Limits.MaxWatchPrefixes}. "
+                $"'{PrincipalSet.Shown(rights.Principal)}' may read {parts.Length} separate prefixes of this list; "
+                + $"the limit is {Limits.MaxWatchPrefixes}. "
                 + "Use a longer prefix, or give the right to a prefix that they have in common.",
                 StatusCodes.Status422UnprocessableEntity);
         }

@@ -224,6 +224,6 @@ internal sealed partial class GrpcService(IApiNode node, AnswerMemory memory, IH
     public override async Task<V1.AccessResponse> Access(V1.AccessRequest request, ServerCallContext context)
     {
         var caller = await node.FindCallerAsync(context.GetHttpContext()).ConfigureAwait(false);
-        return new() { Principal = caller?.Principal ?? "", Rights = { caller?.Rights ?? ["everything"] } };
+        return new() { Principal = PrincipalSet.Shown(caller?.Principal ?? ""), Rights = { caller?.Rights ?? ["everything"] } };
     }
 }

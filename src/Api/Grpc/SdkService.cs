@@ -31,7 +31,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         : (uint)status;
 
     /// <summary>A refusal is an answer here, and none of the errors that the node hears of.</summary>
-    private void Audit(ServerCallContext context, bool isDenied, string? why)
+    private void NoteRefusal(ServerCallContext context, bool isDenied, string? why)
     {
         if (isDenied)
         {
@@ -103,7 +103,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             ShardOf(request.Keyspace, request.Shard),
             new(Require(request.Requirement, caller), request.Keys.ToPayload()) { MayDefer = request.MayDefer },
             context.CancellationToken).ConfigureAwait(false);
-        Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
+        NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
         NoteRead(context, caller, request.Requirement, request.Keyspace, answer.Status);
         return new()
         {
@@ -129,7 +129,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
                 Flags = (ScanFlags)(byte)request.Flags,
             },
             context.CancellationToken).ConfigureAwait(false);
-        Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
+        NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
         NoteRead(context, caller, request.Requirement, request.Keyspace, answer.Status);
         return new()
         {
@@ -151,10 +151,10 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
                 Require(request.Requirement, caller), request.Prefix.ToPayload(), request.After is null ? null : request.After.ToPosition(), request.MaxBytes,
                 TimeSpan.FromMilliseconds(Math.Clamp(request.MaxWaitMs, 0, 60_000)))
             {
-                MorePrefixes = request.MorePrefixes.ToPayload(), Name = request.Name,
+                MorePrefixes = request.MorePrefixes.ToPayload(), Name = request.Name, WithAuthors = request.WithAuthors,
             },
             context.CancellationToken).ConfigureAwait(false);
-        Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
+        NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
         NoteRead(context, caller, request.Requirement, request.Keyspace, answer.Status);
         return new()
         {
@@ -165,6 +165,8 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             Oldest = answer.Oldest.Value,
             Problem = answer.Problem ?? "",
             HasMorePrefixes = answer.HasMorePrefixes,
+            Authors = answer.Authors.ToBytes(),
+            Guards = answer.Guards.ToBytes(),
         };
     }
 
@@ -180,7 +182,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
                 Time = request.HasTime ? new LogTime(request.Time) : null, Start = request.Start.ToPayload(),
             },
             context.CancellationToken).ConfigureAwait(false);
-        Audit(context, answer.Status == ReadStatus.Denied, answer.Problem);
+        NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
         var response = new HistoryResponse
         {
             Status = StatusOf(answer.Status),
@@ -196,6 +198,15 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         }
 
         return response;
+    }
+
+    public override async Task<AuditResponse> Audit(AuditQuery request, ServerCallContext context)
+    {
+        var caller = await FindAsync(context).ConfigureAwait(false);
+        var answer = await caller.Node.AuditAsync(request.ToRequest(Require(request.Requirement, caller)), context.CancellationToken)
+            .ConfigureAwait(false);
+        NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
+        return answer.ToWire(StatusOf(answer.Status));
     }
 
     public override async Task<ReportResponse> Report(ReportRequest request, ServerCallContext context)
@@ -222,7 +233,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         foreach (var outcome in answer.Outcomes)
         {
             var refusal = outcome.IsGuarded ? RefusedOverride.Find(outcome.Problem) : outcome.Problem;
-            Audit(context, outcome.Kind == CommitKind.Denied && refusal is not null, refusal);
+            NoteRefusal(context, outcome.Kind == CommitKind.Denied && refusal is not null, refusal);
         }
 
         return new() { Outcomes = { answer.Outcomes.Concat(over).Select(Wire.ToWire) }, Context = answer.Context.ToWire() };

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Quicksilver.Model;
 
 namespace Quicksilver.Api;
 
@@ -32,7 +33,10 @@ internal sealed class NodeAnswers(IApiNode node, HttpApi http)
         {
             if (caller is { } known)
             {
-                json.WriteString("principal", known.Principal);
+                json.WriteString("principal", PrincipalSet.Shown(known.Principal));
+                json.WriteStartArray("principals");
+                Array.ForEach(PrincipalSet.NamesOf(known.Principal), json.WriteStringValue);
+                json.WriteEndArray();
             }
 
             json.WriteStartArray("rights");

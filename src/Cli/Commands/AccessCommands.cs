@@ -181,7 +181,7 @@ internal static class AccessCommands
             await WarnOfMissingAsync(run, more);
             return await ChangeAsync(run, parsed.GetRequiredValue(principal), rule => rule with
             {
-                Grants = [.. rule.Grants.Concat(more.Grants).DistinctBy(grant => new AccessRule { Grants = [grant] }.ToString())],
+                Grants = [.. rule.Grants.Concat(more.Grants).DistinctBy(grant => grant.Line)],
                 Roles = [.. rule.Roles.Union(more.Roles)],
                 MaxCalls = more.MaxCalls ?? rule.MaxCalls, MaxWrites = more.MaxWrites ?? rule.MaxWrites, Fresh = more.Fresh ?? rule.Fresh,
             });
@@ -314,7 +314,7 @@ internal static class AccessCommands
         });
 
     /// <summary>Keys say nothing to people.</summary>
-    private static IEnumerable<string> Lines(AccessRule rule) => (rule with { Keys = [], Expires = default }).ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries)
+    private static IEnumerable<string> Lines(AccessRule rule) => (rule with { Keys = [], Expires = default }).Describe()
         .Concat(rule.Keys.Select(StaticSecret.IdOf).OfType<string>().Select(id => $"secret {id}"))
         .Concat(rule.Expires == LogTime.None ? [] : [$"until {DateTimeOffset.FromUnixTimeMilliseconds(rule.Expires.Value):u}"]);
 
@@ -334,8 +334,9 @@ internal static class AccessCommands
     }
 
     /// <summary>Whoever has credentials checks with it who answers.</summary>
-    private static X509Certificate2Collection AuthoritiesOf(Invocation run) =>
-        (run.Certificate is { } certificate ? CertificateFiles.Of(certificate).Authorities : run.Credentials) is { } file ? TextFile.Parse(file, isStrict: false, Pem.ReadCertificates) : [];
+    public static X509Certificate2Collection AuthoritiesOf(Invocation run) =>
+        (run.Certificate is { } certificate ? CertificateFiles.Of(certificate).Authorities : run.Credentials ?? run.Token?.Authorities)
+            is { } file ? TextFile.Parse(file, isStrict: false, Pem.ReadCertificates) : [];
 
     /// <summary>Not an error: a role or keyspace may be created after the right for it.</summary>
     private static async Task WarnOfMissingAsync(Invocation run, AccessRule rule)
@@ -410,6 +411,11 @@ internal static class AccessCommands
 
     private static int Print(Invocation run, Credentials credentials)
     {
+        if (run.Token is { Authorities: null })
+        {
+            run.Warn("these credentials lack the cluster's authority, because --authorities is not set. Append ca.pem to their file.");
+        }
+
         run.Write(Encoding.ASCII.GetBytes(credentials.ToString()));
         return ExitCodes.Ok;
     }

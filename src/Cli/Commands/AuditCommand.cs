@@ -3,6 +3,7 @@ using System.Text;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Ndjson;
 using Quicksilver.Client;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
@@ -28,16 +29,16 @@ internal static class AuditCommand
 
                 // Large values are not printed, and of those that were replaced long ago the parts are gone.
                 var options = new WatchOptions { Prefix = Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)), WithAuthors = true, WithLargeValues = false };
-                await foreach (var changed in await OpenAsync(run, asked, options))
-                {
-                    if (changed.CommittedAt is not { } at)
-                    {
-                        throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, "This node is of a version that does not say who made a change. Use another one.");
-                    }
 
-                    if (changed.Revision >= first && at >= from && IsBy(changed.Principal, parsed.GetValue(principal)))
+                // Nodes of every version serve the watch, but it needs the right to read the values.
+                var entries = run.IsOfPrincipal
+                    ? AuditPages.ReadAsync(run.Client, asked.Name.Value, options.Prefix, first, run.Cancellation)
+                    : (await OpenAsync(run, asked, options)).Select(EntryOf);
+                await foreach (var changed in entries)
+                {
+                    if (changed.Revision >= first && changed.CommittedAt >= from && IsBy(changed.Principal, parsed.GetValue(principal)))
                     {
-                        Write(run, changed, at);
+                        Write(run, changed);
                     }
                 }
 
@@ -59,7 +60,8 @@ internal static class AuditCommand
             // Throws if the hub's time cannot be compared with this one.
             return ((await keyspace.History.FindRevisionAsync(time, cancellation)).Next, DateTimeOffset.MinValue);
         }
-        catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.TooOld or QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.Unavailable)
+        catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.TooOld or QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.Unavailable
+            or QuicksilverErrorCode.KeyspaceNotFound)
         {
             // The watch prints what this node has and the caller may read, or fails with its own reason.
             return (Revision.None, time);
@@ -130,17 +132,26 @@ internal static class AuditCommand
         }
     }
 
-    private static void Write(Invocation run, WatchEvent.Changed changed, DateTimeOffset at)
+    private static AuditEntry EntryOf(WatchEvent.Changed changed)
     {
-        foreach (var change in changed.Changes)
+        var at = changed.CommittedAt ?? throw new QuicksilverException(
+            QuicksilverErrorCode.InvalidRequest, "This node is of a version that does not say who made a change. Use another one.");
+        var changes = changed.Changes.Select(change => change switch
         {
-            var (what, key) = change switch
-            {
-                Change.Put put => ("put", put.Key),
-                Change.Deleted deleted => ("deleted", deleted.Key),
-                Change.PrefixDeleted deleted => ("prefixDeleted", deleted.Prefix),
-                _ => throw new InvalidOperationException($"A change of type {change.GetType()} is unknown."),
-            };
+            Change.Put put => new AuditedChange(ChangeKind.Put, put.Key),
+            Change.Deleted deleted => new(ChangeKind.Deleted, deleted.Key),
+            Change.PrefixDeleted deleted => new(ChangeKind.PrefixDeleted, deleted.Prefix),
+            _ => throw new InvalidOperationException($"A change of type {change.GetType()} is unknown."),
+        }).ToList();
+        return new(changed.Revision, at, changed.Principal, null, changes, changes.Count) { OverriddenGuards = changed.OverriddenGuards };
+    }
+
+    private static void Write(Invocation run, AuditEntry changed)
+    {
+        var at = changed.CommittedAt;
+        foreach (var (kind, key) in changed.Changes)
+        {
+            var what = kind == ChangeKind.Put ? "put" : kind == ChangeKind.Deleted ? "deleted" : "prefixDeleted";
             if (run.Json)
             {
                 run.WriteJson(json =>
@@ -158,7 +169,7 @@ internal static class AuditCommand
                     }
 
                     json.WriteString("event", what);
-                    RowJson.WriteBytes(json, change is Change.PrefixDeleted ? "prefix" : "key", key.Span);
+                    RowJson.WriteBytes(json, kind == ChangeKind.PrefixDeleted ? "prefix" : "key", key.Span);
                 });
             }
             else

@@ -22,7 +22,7 @@ internal sealed record PrincipalKeys(string Name, AccessRule Rule, Revision Revi
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound)
         {
-            return null;
+            return run.IsOfPrincipal ? throw Trust.TrustRows.NoRight() : null;
         }
     }
 

@@ -19,7 +19,8 @@ internal static class Removal
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound)
         {
-            return NotFound(run, missing);
+            return run.IsOfPrincipal && keyspace == AccessRows.Keyspace ? throw Trust.TrustRows.NoRight()
+                : NotFound(run, run.IsOfPrincipal ? $"{missing} Or these credentials lack --write {keyspace}." : missing);
         }
 
         if (result.Status != CommitStatus.Unchanged)

@@ -63,6 +63,14 @@ internal static class RevocationCommands
             return (name, id);
         }
 
+        if (run.IsOfPrincipal)
+        {
+            var authorities = AccessCommands.AuthoritiesOf(run);
+            return authorities.Count == 0 ? throw new ArgumentException($"To check '{file}', set --authorities to the cluster's ca.pem.")
+                : PeerCertificate.IsIssuedBy(authorities, chain[0], chain, now) ? (name, id)
+                : throw new InvalidDataException($"'{file}' was not revoked: {ChainProblems.OtherAuthority}.");
+        }
+
         PeerCertificate own;
         try
         {
@@ -85,7 +93,7 @@ internal static class RevocationCommands
             run.EndWithReader();
             if (await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation) is null)
             {
-                return ExitCodes.Ok;
+                return run.IsOfPrincipal ? throw Trust.TrustRows.NoRight() : ExitCodes.Ok;
             }
 
             await foreach (var row in run.Client.Keyspace(AccessPolicy.Keyspace.Value).ScanAsync(cancellation: run.Cancellation))

@@ -103,7 +103,7 @@ internal sealed class ExplainCommand(string token, TokenClaims claims, AccessPol
         {
             0 => $"The token is refused.{claims.AdviceOnRules}",
             1 => $"The token stands for {_principals.Min}.",
-            _ => $"The token stands for one of {string.Join(", ", _principals)}. The caller must choose with --as.",
+            _ => $"The token stands for {string.Join(", ", _principals)}, and has the rights of all of them.",
         });
         if (run.Json)
         {

@@ -151,7 +151,10 @@ internal sealed class CatalogClient(QuicksilverClient client) : ICatalog
         Revision? upTo = filter.Before is { } before ? new(before.Value - 1) : null;
         var answer = await client.ReadAsync(
             node => node.AuditAsync(
-                new(client.SessionState.RequirePast(ReadOptions.Session, upTo ?? Revision.None), keyspace, filter.Principal, upTo, filter.Limit)),
+                new(client.SessionState.RequirePast(ReadOptions.Session, upTo ?? Revision.None), keyspace, filter.Principal, upTo, filter.Limit)
+                {
+                    WithAllKeys = filter.WithAllKeys,
+                }),
             ReadOptions.Session, client.Requests.Begin(),
             cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)

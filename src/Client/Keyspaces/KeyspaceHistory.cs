@@ -129,7 +129,9 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
     }
 
     internal static QuicksilverException Denied(KeyspaceName keyspace) => new(
-        QuicksilverErrorCode.AccessDenied, $"The rights of these credentials were changed later than this, so they do not show what keyspace '{keyspace}' was then. Use a certificate of the cluster, or name a later revision.");
+        QuicksilverErrorCode.AccessDenied,
+        $"These credentials got the right to read this later, so they do not show what keyspace '{keyspace}' was then. "
+        + "Use a certificate of the cluster, or name a later revision.");
 
     /// <summary>
     /// No change up to a revision is told, and no value of today is as old. If the key was not changed since either, it did not exist then as it does not now;

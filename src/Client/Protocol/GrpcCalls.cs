@@ -92,13 +92,13 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
             {
                 Requirement = request.Requirement.ToWire(), Keyspace = keyspace.Value, Prefix = request.Prefix.ToBytes(), After = request.After?.ToWire(), MaxBytes = request.MaxBytes,
                 MaxWaitMs = (long)request.MaxWait.TotalMilliseconds, MorePrefixes = request.MorePrefixes.ToBytes(),
-                Name = request.Name ?? "",
+                Name = request.Name ?? "", WithAuthors = request.WithAuthors,
             },
             Options(cancellation))).ConfigureAwait(false);
         return new(
             (ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.To.ToPosition(), new(answer.Oldest), answer.Problem.ToProblem())
         {
-            HasMorePrefixes = answer.HasMorePrefixes,
+            HasMorePrefixes = answer.HasMorePrefixes, Authors = answer.Authors.ToPayload(), Guards = answer.Guards.ToPayload(),
         };
     }
 
@@ -138,8 +138,17 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
     public async Task ReportAsync(ReportRequest report, CancellationToken cancellation) =>
         await CallAsync(node.ReportAsync(report, Options(cancellation))).ConfigureAwait(false);
 
-    public ValueTask<AuditAnswer> AuditAsync(Contracts.AuditRequest request, CancellationToken cancellation) => throw new QuicksilverException(
-        QuicksilverErrorCode.AccessDenied, "Credentials do not permit to see who changed what. Use a certificate of the cluster.");
+    public async ValueTask<AuditAnswer> AuditAsync(AuditRequest request, CancellationToken cancellation)
+    {
+        try
+        {
+            return (await CallAsync(node.AuditAsync(request.ToWire(), Options(cancellation))).ConfigureAwait(false)).ToAnswer();
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, AuditRequest.NeedsVersion, inner: e);
+        }
+    }
 
     public ValueTask<CommitManyAnswer> CommitAsync(ShardId shard, CommitManyRequest request, CancellationToken cancellation) =>
         SendAsync(new() { IsTransactions = true, Keyspace = shard.Keyspace.Value, Shard = shard.Number }, request, cancellation);

@@ -9,7 +9,7 @@ namespace Quicksilver.Model;
 /// </summary>
 internal sealed class RenewedToken(Func<CancellationToken, ValueTask<string>> source, TimeProvider time)
 {
-    /// <summary>Chooses among several principals that a token may stand for.</summary>
+    /// <summary>Narrows a token to one of the principals that it stands for.</summary>
     public const string PrincipalHeader = "Quicksilver-Principal";
 
     public const int MaxLength = 16 * 1024;

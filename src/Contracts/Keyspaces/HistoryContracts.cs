@@ -48,7 +48,7 @@ public enum HistoryEnd : byte
     /// <summary>The change log begins here. What was before is not known.</summary>
     Log = 4,
 
-    /// <summary>The rights of the principal were changed here. What was before is not told.</summary>
+    /// <summary>The principal got the right to read the keys here. What was before is not told.</summary>
     Rights = 5,
 }
 

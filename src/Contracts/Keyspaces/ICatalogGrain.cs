@@ -41,7 +41,7 @@ public interface ICatalogGrain : IGrainWithIntegerKey, IExternalContract
     ValueTask<ListKeyspacesAnswer> List(ListKeyspacesRequest request, CancellationToken cancellation = default);
 
     /// <summary>
-    /// Who changed what, the newest first; not for principals. Looks at a bounded part of the change log: an answer may have nothing and still say where to
+    /// Who changed what, the newest first. Looks at a bounded part of the change log: an answer may have nothing and still say where to
     /// go on, at any node. Earlier builds do not know it.
     /// </summary>
     [Alias("Audit"), AlwaysInterleave]

@@ -16,7 +16,7 @@ public sealed record WatchRequest(
     [property: Id(3)] int MaxBytes,
     [property: Id(4)] TimeSpan MaxWait)
 {
-    /// <summary>Also who made each change, and when. Not for principals.</summary>
+    /// <summary>Also who made each change, and when. A principal needs the right to write all of the keys, or to audit.</summary>
     [Id(5)] public bool WithAuthors { get; init; }
 
     /// <summary>

@@ -8,12 +8,6 @@ namespace Quicksilver.Dashboard;
 /// <param name="users">Names of all who can write here.</param>
 internal sealed class LoggedClient(IQuicksilverClient client, string by, IReadOnlyCollection<string> users, AuditLog log) : IQuicksilverClient
 {
-    /// <summary>Reads the audit, which nodes show to no principal, if the node lets this client see the access rights.</summary>
-    public IQuicksilverClient? Auditor { get; init; }
-
-    /// <summary>False for a user who may not see who changed what.</summary>
-    public bool NamesAuthors { get; init; } = true;
-
     /// <inheritdoc/>
     public ICatalog Catalog => new LoggedCatalog(client.Catalog, this);
 
@@ -30,8 +24,9 @@ internal sealed class LoggedClient(IQuicksilverClient client, string by, IReadOn
     /// <summary>The past of a keyspace, with the names of those who made changes here.</summary>
     public IKeyspaceHistory Name(IKeyspaceHistory history) => new NamedHistory(history, this);
 
-    /// <summary>Who made a change here that this client has read; null for all others.</summary>
-    public string? AuthorOf(Revision revision) => NamesAuthors ? log.AuthorOf(PositionOf(revision)) : null;
+    /// <summary>Who made a change here that this client has read, or null. A person gets only the names that nodes give.</summary>
+    public string? AuthorOf(Revision revision) =>
+        client is QuicksilverClient { SessionState.OnBehalf: not null } ? null : log.AuthorOf(PositionOf(revision));
 
     /// <summary>In the history that this client has seen: it gets no answers of another one.</summary>
     private LogPosition PositionOf(Revision revision) => (client.Session?.Position ?? default) with { Revision = revision };
@@ -41,10 +36,7 @@ internal sealed class LoggedClient(IQuicksilverClient client, string by, IReadOn
     {
         // The cluster cannot look for a name that it does not have.
         var isOwn = filter?.Principal is { } name && users.Contains(name);
-        var mayAudit = Auditor is not null
-            && await client.Catalog.FindAsync(AccessRows.Keyspace.Value, ReadOptions.Eventual, cancellation)
-                .ConfigureAwait(false) is not null;
-        var page = await (mayAudit ? Auditor! : client).Catalog
+        var page = await client.Catalog
             .ReadAuditPageAsync(isOwn ? filter! with { Principal = null } : filter, cancellation).ConfigureAwait(false);
         var entries = page.Entries.Select(entry => entry.Principal is null ? entry with { Principal = AuthorOf(entry.Revision) } : entry);
         return page with { Entries = [.. isOwn ? entries.Where(entry => entry.Principal == filter!.Principal || entry.Principal?.EndsWith($"/{filter.Principal}", StringComparison.Ordinal) == true) : entries] };

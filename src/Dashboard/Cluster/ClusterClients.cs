@@ -49,7 +49,7 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
             // Nodes count only the requests that they authenticate themselves.
             var person = _people.Find(request) ?? throw SignedOut();
             _limits.Admit(request, person.Matches[0].Principal, request.Features.Get<AccessRule>(), writes);
-            return OpenFor(person, request.Features.Get<Principal>(), session);
+            return OpenFor(person, session);
         }
 
         var client = new QuicksilverClient(_connection.Link, _options, _time) { Session = session };
@@ -58,12 +58,12 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     }
 
     /// <summary>The nodes enforce the rights of the person's principal, and check that its trust rule still exists.</summary>
-    private LoggedClient OpenFor(Person person, Principal? rights, SessionToken? session)
+    private LoggedClient OpenFor(Person person, SessionToken? session)
     {
         var (principal, credential) = person.Matches[0];
         var state = new Session(_time) { OnBehalf = principal, Credential = credential, Writer = person.Writer };
         var client = new QuicksilverClient(_connection.Link, _options, _time, session: state) { Session = session };
-        return new(client, person.Writer(), _users, _log) { Auditor = OpenOwn(), NamesAuthors = rights?.May(AccessRight.Access) == true };
+        return new(client, person.Writer(), _users, _log);
     }
 
     /// <summary>With all rights of the dashboard's certificate.</summary>

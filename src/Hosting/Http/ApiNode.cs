@@ -106,7 +106,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
         // It names files and other nodes.
         return new(_calls, principal, _self, reason is null || principal is null ? reason : $"{Health.ReadyPath} gives the reason to callers with a certificate")
         {
-            Writer = writes > 0 ? AuthorOf(request, caller) : null, Limited = admission?.Limited, Credential = caller?.Credential,
+            Writer = writes > 0 ? AuthorOf(request, caller) : caller?.Writer, Limited = admission?.Limited, Credential = caller?.Credential,
         };
     }
 
@@ -132,6 +132,9 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
         }
     }
 
+    private AccessRule? LimitsOf(string principal) =>
+        _access.Current()?.FindRule(principal, PrincipalSet.Is(principal) ? _access.Now : LogTime.None);
+
     private static string? AuthorOf(HttpContext request, Authenticated? caller) =>
         caller is null && NodeSecurity.NameOf(request) is { } name ? Author.Of(name) : caller?.Writer;
 
@@ -144,7 +147,7 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
             return (caller, null);
         }
 
-        return (caller, _limits.Admit(request, principal, _access.Current()?.FindRule(principal), count));
+        return (caller, _limits.Admit(request, principal, LimitsOf(principal), count));
     }
 
     /// <inheritdoc/>
@@ -175,7 +178,8 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
         var principal = await ReadPrincipalAsync().ConfigureAwait(false);
         if (principal is not null)
         {
-            request.Response.RegisterForDispose(_limits.Take(isStream ? $"{principal} (event streams)" : principal, _access.Current()?.FindRule(principal), 0));
+            var name = PrincipalSet.Shown(principal);
+            request.Response.RegisterForDispose(_limits.Take(isStream ? $"{name} (event streams)" : name, LimitsOf(principal), 0));
         }
 
         ThrowIfCannotRead();
@@ -215,9 +219,13 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
 
         var target = _access.RightsOf(view, keyspace);
         return who.ForFlags(target) is { IsEmpty: false } flags ? new(flags, who.For(AccessRight.Read, target))
+            : _access.FindStale(view, principal, target) is { } stale
+            ? throw new QuicksilverException(QuicksilverErrorCode.NotYet, $"{stale.Problem}.")
             : who.Sees(target) ? throw new QuicksilverException(
-                QuicksilverErrorCode.AccessDenied, $"'{principal}' may not evaluate flags of keyspace '{Names.Shown(keyspace)}'. "
-                + $"Give it the right with 'qs access grant {principal} --evaluate {Names.Shown(target.Name)}'.")
+                QuicksilverErrorCode.AccessDenied,
+                $"'{PrincipalSet.Shown(principal)}' may not evaluate flags of keyspace '{Names.Shown(keyspace)}'. "
+                + $"Give it the right with 'qs access grant {(PrincipalSet.Is(principal) ? "PRINCIPAL" : principal)} "
+                + $"--evaluate {Names.Shown(target.Name)}'.")
             : throw FlagApi.NoKeyspace(keyspace);
     }
 
@@ -247,7 +255,8 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
             using var view = _engines.Node.Store.AcquireView();
             if (_access.Find(view, principal)?.May(AccessRight.Operate) != true)
             {
-                throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, $"'{principal}' may not see the state of nodes.");
+                throw new QuicksilverException(
+                    QuicksilverErrorCode.AccessDenied, $"'{PrincipalSet.Shown(principal)}' may not see the state of nodes.");
             }
         }
 

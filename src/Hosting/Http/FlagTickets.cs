@@ -37,10 +37,15 @@ internal sealed class FlagTickets(TimeProvider time, string? region = null)
     {
         var parts = ticket.Split(Separator);
         var principal = parts[0];
-        var keys = policy?.FindRule(principal)?.Keys ?? [];
+        var keys = PrincipalSet.Is(principal) ? [] : policy?.FindRule(principal)?.Keys ?? [];
         bool isValid;
         if (parts is [_, _, var end] && long.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out var expires))
         {
+            if (PrincipalSet.Is(principal))
+            {
+                return FindSet(principal, ticket, expires, keyspace, policy) ?? throw Refusal();
+            }
+
             isValid = time.GetUtcNow().ToUnixTimeSeconds() < expires
                 && policy?.FindRule(principal) is not null
                 && keys.Select(CredentialId.Of).Concat(policy.Trust.CredentialsOf(principal, region))
@@ -51,13 +56,22 @@ internal sealed class FlagTickets(TimeProvider time, string? region = null)
             isValid = isTls && keys.Any(key => StaticSecret.IdOf(key) is not null && Is(ticket, Create(principal, key, keyspace)));
         }
 
-        return isValid
-            ? principal
-            : throw new QuicksilverException(
-                QuicksilverErrorCode.CredentialsNeeded,
-                "The ticket is refused: its secret or token has ended, or it is for another keyspace or node. "
-                + "Evaluate the flags again, over HTTPS.");
+        return isValid ? principal : throw Refusal();
     }
+
+    /// <summary>The members whose rules still hold in this region; null if there are none, or the ticket is not valid.</summary>
+    private string? FindSet(string set, string ticket, long expires, string keyspace, AccessPolicy? policy) =>
+        policy is not null && time.GetUtcNow().ToUnixTimeSeconds() < expires
+        && Is(ticket, Create(new(set, CredentialId.Of(set)), expires, keyspace))
+        && Array.FindAll(PrincipalSet.MembersOf(set), one => policy.Trust.CredentialsOf(one.Principal, region).Contains(one.Credential))
+            is [_, ..] left
+            ? PrincipalSet.Of(left).Principal
+            : null;
+
+    private static QuicksilverException Refusal() => new(
+        QuicksilverErrorCode.CredentialsNeeded,
+        "The ticket is refused: its secret or token has ended, or it is for another keyspace or node. "
+        + "Evaluate the flags again, over HTTPS.");
 
     private static bool Is(string ticket, string valid) =>
         CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(ticket), Encoding.UTF8.GetBytes(valid));

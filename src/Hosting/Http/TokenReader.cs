@@ -69,7 +69,7 @@ internal sealed class TokenReader(AccessGate access, TimeProvider time, int maxK
         }
 
         var claims = Parse(token);
-        foreach (var key in policy.FindRule(claims.Subject)?.Keys ?? [])
+        foreach (var key in Names.IsValid(claims.Subject) ? policy.FindRule(claims.Subject)?.Keys ?? [] : [])
         {
             if (await IsSignedWithAsync(token, key).ConfigureAwait(false))
             {

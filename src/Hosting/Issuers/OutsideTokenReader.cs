@@ -5,7 +5,7 @@ using Quicksilver.Policies;
 
 namespace Quicksilver.Hosting;
 
-/// <summary>Finds the principal that the token of an outside issuer stands for. Safe for concurrent use.</summary>
+/// <summary>Finds the principals that the token of an outside issuer stands for. Safe for concurrent use.</summary>
 internal sealed class OutsideTokenReader(IssuerKeyRing ring, TimeProvider time)
 {
     /// <summary>Of all tokens that are remembered; then all are forgotten.</summary>
@@ -20,13 +20,14 @@ internal sealed class OutsideTokenReader(IssuerKeyRing ring, TimeProvider time)
     private int _knownCharacters;
 
     /// <summary>It holds only while the policies and the keys are the same.</summary>
-    private sealed record Known(Authenticated Caller, DateTimeOffset Expires, WeakReference Policy, IssuerKeys Issuer, SigningKeys Keys);
+    private sealed record Known(
+        Authenticated Caller, DateTimeOffset Expires, WeakReference Policy, List<(IssuerKeys Issuer, SigningKeys? Keys)> Asked);
 
     /// <summary>
     /// Null for a token that is not of an issuer of this region. Throws <see cref="QuicksilverException"/>: CredentialsNeeded, or
     /// Unavailable if the node lacks the keys to decide.
     /// </summary>
-    /// <param name="principal">That the caller has chosen; null for the only one that matches.</param>
+    /// <param name="principal">That the caller has chosen; null for all that match.</param>
     public ValueTask<Authenticated?> AuthenticateAsync(string token, string? principal, AccessPolicy policy, bool isTls)
     {
         if (policy.Trust.Issuers.IsEmpty)
@@ -35,7 +36,7 @@ internal sealed class OutsideTokenReader(IssuerKeyRing ring, TimeProvider time)
         }
 
         return isTls && _known.TryGetValue((token, principal), out var known) && known.Policy.Target == policy
-            && known.Issuer.Keys == known.Keys && time.GetUtcNow() < known.Expires
+            && known.Asked.TrueForAll(static asked => asked.Issuer.Keys == asked.Keys) && time.GetUtcNow() < known.Expires
             ? new(known.Caller)
             : new(CheckAsync(token, principal, policy, isTls));
     }
@@ -63,34 +64,52 @@ internal sealed class OutsideTokenReader(IssuerKeyRing ring, TimeProvider time)
             throw Refuse(isTls ? "its algorithm is not RS256, PS256 or ES256" : "that of an outside issuer is accepted over TLS only");
         }
 
-        // Kubernetes clusters have one URL and different keys. Those that have the key come first, so that no other one is waited for.
         QuicksilverException? refusal = null;
+        List<(string Issuer, TrustMatch Match)> found = [];
+        List<(IssuerKeys, SigningKeys?)> asked = [];
+        var until = claims.Expires ?? default;
+        bool IsWanted(TrustMatch match) => principal is null || match.Principal == principal;
+
+        // Kubernetes clusters have one URL and different keys. Those that have the key come first, so that a later one is waited for
+        // only if it answers, and its rules would add a principal.
         foreach (var (name, issuer) in issuers.OrderBy(named => ring.Of(named.Key, named.Value).Keys?.Has(claims.KeyId) != true))
         {
-            var own = ring.Of(name, issuer);
-            if (await FindSignerAsync(token, claims, issuer, own).ConfigureAwait(false) is not { } keys)
+            var (own, problem) = (ring.Of(name, issuer), claims.ProblemWith(issuer, time.GetUtcNow()));
+            var matches = problem is null ? policy.Match(name, claims) : [];
+            var isAccepted = found.Exists(one => IsWanted(one.Match));
+            if (isAccepted && !matches.Exists(match => IsWanted(match) && !found.Exists(one => one.Match.Principal == match.Principal)))
             {
+                continue;
+            }
+
+            var keys = await FindSignerAsync(token, claims, issuer, own, waits: !isAccepted || own.Problem is null).ConfigureAwait(false);
+            asked.Add((own, keys ?? own.Keys));
+            if (keys is null)
+            {
+                // It may have the key when it can be asked again.
+                until = time.GetUtcNow() + IssuerKeys.RetryPeriod is var retry && retry < until ? retry : until;
                 refusal ??= own.Keys is null || !own.Fetching.IsCompleted ? NoKeys(name) : null;
                 continue;
             }
 
-            try
-            {
-                var caller = Choose(claims, name, principal, policy);
-                Remember(token, principal, new(caller, claims.Expires!.Value, new(policy), own, keys));
-                return caller;
-            }
-            catch (QuicksilverException e)
-            {
-                refusal = e;
-            }
+            found.AddRange(matches.Select(match => (name, match)));
+            refusal = Refuse(problem ?? WhyNoMatch(claims, name, found.ConvertAll(one => one.Match.Principal)));
         }
 
-        throw refusal ?? Refuse("it was not signed with a key of its issuer. It may be truncated, or its key may have been retired");
+        if (found.FindAll(one => IsWanted(one.Match)) is not [var first, ..] chosen)
+        {
+            throw refusal ?? Refuse("it was not signed with a key of its issuer. It may be truncated, or its key may have been retired");
+        }
+
+        var user = CallerIdentity.OfUser(
+            chosen.ConvertAll(one => (one.Match.Principal, one.Match.Credential)), claims.UserOf(policy.Trust.Issuers[first.Issuer]));
+        var caller = new Authenticated(user.Principal, user.Credential) { Writer = user.Writer };
+        Remember(token, principal, new(caller, until, new(policy), asked));
+        return caller;
     }
 
     /// <summary>Null if none of the issuer's keys has signed the token.</summary>
-    private async Task<SigningKeys?> FindSignerAsync(string token, TokenClaims claims, Issuer issuer, IssuerKeys own)
+    private async Task<SigningKeys?> FindSignerAsync(string token, TokenClaims claims, Issuer issuer, IssuerKeys own, bool waits)
     {
         async Task<bool> IsSignerAsync(SigningKeys? keys) =>
             keys?.Has(claims.KeyId) == true && await keys.HaveSignedAsync(token, claims.KeyId).ConfigureAwait(false);
@@ -101,32 +120,15 @@ internal sealed class OutsideTokenReader(IssuerKeyRing ring, TimeProvider time)
         }
 
         // Also for a known id: some issuers keep it when they replace the key.
-        await own.Refresh(issuer, isMissed: true).WaitAsync(s_patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await own.Refresh(issuer, isMissed: true).WaitAsync(waits ? s_patience : TimeSpan.Zero, time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return own.Keys is var fetched && fetched != known && await IsSignerAsync(fetched).ConfigureAwait(false) ? fetched : null;
     }
 
     /// <summary>Invariant: a rejection names only the caller's own claims and principals. Anyone can get a token of some issuers.</summary>
-    private Authenticated Choose(TokenClaims claims, string name, string? principal, AccessPolicy policy)
-    {
-        var issuer = policy.Trust.Issuers[name];
-        if (claims.ProblemWith(issuer, time.GetUtcNow()) is { } problem)
-        {
-            throw Refuse(problem);
-        }
-
-        var matches = policy.Match(name, claims);
-        var names = string.Join(", ", matches.Take(10).Select(match => match.Principal));
-        return matches.FindAll(match => principal is null || match.Principal == principal) switch
-        {
-            [var one] => new(one.Principal, one.Credential) { Writer = Author.OfUser(one.Principal, claims.UserOf(issuer)) },
-            _ when matches.Count == 0 => throw Refuse(
-                $"no trust rule of issuer '{name}' matches it; its claim 'sub' is {claims.Describe("sub")}."
-                + $"{claims.AdviceOnRules} {Explain}"),
-            [] => throw Refuse($"it stands for {names}, and not for the principal that was asked for"),
-            _ => throw Refuse(
-                $"it stands for {names}. Choose one of these with --as, Principal or the header {RenewedToken.PrincipalHeader}"),
-        };
-    }
+    private static string WhyNoMatch(TokenClaims claims, string issuer, List<string> principals) => principals.Count == 0
+        ? $"no trust rule of issuer '{issuer}' matches it; its claim 'sub' is {claims.Describe("sub")}.{claims.AdviceOnRules} {Explain}"
+        : $"it stands for {string.Join(", ", principals.Distinct().Take(10))}, and not for the principal that was asked for";
 
     private void Remember(string token, string? principal, Known known)
     {

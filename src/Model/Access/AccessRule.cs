@@ -44,6 +44,13 @@ internal sealed record AccessGrant(AccessRight Right, string Pattern, ReadOnlyMe
 {
     public bool IsFor(string keyspace) => Subscription.Matches(Pattern, keyspace);
 
+    /// <summary>The role as which a row has this right; null if it has a line of its own.</summary>
+    public string? Role =>
+        Right is AccessRight.Maintain or AccessRight.Audit or AccessRight.Backup ? AccessRows.RightRolePrefix + Line : null;
+
+    /// <summary>For people: <c>read flags/shop/</c>.</summary>
+    public string Line => Pattern.Length > 0 ? $"{AccessRule.WordOf(Right)} {Scope}" : AccessRule.WordOf(Right);
+
     /// <summary>As a row has it, without the right: <c>flags/shop/</c>.</summary>
     public string Scope => Prefix.IsEmpty ? Pattern : $"{Pattern}/{Escape(Prefix.Span)}";
 
@@ -72,7 +79,8 @@ internal sealed record AccessGrant(AccessRight Right, string Pattern, ReadOnlyMe
     }
 
     private bool Covers(AccessGrant narrow) =>
-        (Right == narrow.Right || (Right, narrow.Right) is (AccessRight.Read, AccessRight.Evaluate))
+        (Right == narrow.Right
+            || (Right, narrow.Right) is (AccessRight.Read, AccessRight.Evaluate) or (AccessRight.Maintain, AccessRight.Operate))
         && Subscription.Matches(Pattern, narrow.Pattern) && narrow.Prefix.Span.StartsWith(Prefix.Span);
 
     internal static string Escape(ReadOnlySpan<byte> bytes)
@@ -128,6 +136,15 @@ internal sealed record AccessRule
     /// <summary>Most lines of a row.</summary>
     public const int MaxLines = 200;
 
+    /// <summary>Requests of one principal at a time.</summary>
+    public const int DefaultMaxCalls = 1_024;
+
+    /// <summary>
+    /// Watches of one principal beside its requests: all instances of an application share a principal. Fewer than can wait
+    /// at a node, so that one principal does not fill that queue.
+    /// </summary>
+    public const int DefaultMaxWatches = 8_192;
+
     /// <summary>Public keys that prove who somebody is: P-256, SubjectPublicKeyInfo in base64. Also the hashes of static secrets.</summary>
     public IReadOnlyList<string> Keys { get; init; } = [];
 
@@ -170,6 +187,9 @@ internal sealed record AccessRule
                 case "key" when value.Length is > 0 and < 1_000:
                     keys.Add(value);
                     continue;
+                case "role" when GrantOfRole(value) is { } stored:
+                    grants.Add(stored);
+                    continue;
                 case "role" when Names.IsValid(value):
                     roles.Add(value);
                     continue;
@@ -187,9 +207,6 @@ internal sealed record AccessRule
                     continue;
                 case "operate" when value.Length == 0:
                     grants.Add(new(AccessRight.Operate, "", default));
-                    continue;
-                case "maintain" or "audit" or "backup" when value.Length == 0:
-                    grants.Add(new(Enum.Parse<AccessRight>(word, ignoreCase: true), "", default));
                     continue;
                 case "access" when value.Length == 0:
                     grants.Add(new(AccessRight.Access, "", default));
@@ -217,6 +234,14 @@ internal sealed record AccessRule
         return true;
     }
 
+    private static AccessGrant? GrantOfRole(string role) => role switch
+    {
+        AccessRows.RightRolePrefix + "maintain" => new(AccessRight.Maintain, "", default),
+        AccessRows.RightRolePrefix + "audit" => new(AccessRight.Audit, "", default),
+        AccessRows.RightRolePrefix + "backup" => new(AccessRight.Backup, "", default),
+        _ => null,
+    };
+
     private static bool TryReadLimit(string text, out int limit) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out limit) && limit > 0;
 
     /// <summary>This rule with only the keys that a later one has too, and with the earlier expiry of the two.</summary>
@@ -227,7 +252,12 @@ internal sealed record AccessRule
     };
 
     /// <summary>The row.</summary>
-    public override string ToString()
+    public override string ToString() => Write(grant => grant.Role is { } role ? $"role {role}" : grant.Line);
+
+    /// <summary>The lines of the row for people, with each right under its own name.</summary>
+    public string[] Describe() => Write(grant => grant.Line).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+
+    private string Write(Func<AccessGrant, string> lineOf)
     {
         var text = new StringBuilder();
         foreach (var key in Keys)
@@ -242,7 +272,7 @@ internal sealed record AccessRule
 
         foreach (var grant in Grants)
         {
-            text.Append(WordOf(grant.Right)).Append(grant.Pattern.Length > 0 ? " " : "").Append(grant.Scope).Append('\n');
+            text.Append(lineOf(grant)).Append('\n');
         }
 
         void AppendLimit(string word, long? limit) => text.Append(limit is null ? "" : string.Create(CultureInfo.InvariantCulture, $"{word} {limit}\n"));

@@ -26,13 +26,37 @@ internal static class Author
     /// <summary><c>shop-editors/ada</c>, for a user of an outside issuer. Only the part before the slash has rights.</summary>
     public static string OfUser(string principal, string user) => Cut($"{principal}/{RowWords.Escape(user)}", Names.MaxLength);
 
+    /// <summary>The user of a writer's name, as another principal.</summary>
+    public static string As(string principal, string? writer) => Cut(principal + UserOf(writer), Names.MaxLength);
+
+    /// <summary><c>blog+shop/ada</c>, for a write that needed several principals. If that is too long, only the first is named.</summary>
+    public static string OfSet(string set, string writer) =>
+        PrincipalSet.Shown(set) + UserOf(writer) is { Length: <= Names.MaxLength } all
+            ? all
+            : As(PrincipalSet.NamesOf(set).FirstOrDefault(""), writer);
+
+    /// <summary>With its slash; empty for none.</summary>
+    private static string UserOf(string? writer) => writer?.Split('/', 2) is [_, var user] ? $"/{user}" : "";
+
     /// <summary>True for a name that <see cref="OfUser"/> makes for a principal.</summary>
     public static bool IsUserOf(ReadOnlySpan<byte> writer, ReadOnlySpan<byte> principal) =>
         writer.StartsWith(principal) && writer[principal.Length..] is [(byte)'/', ..];
 
     /// <summary>For a filter of the audit: the name of a principal also selects its users.</summary>
-    public static bool Matches(ReadOnlySpan<byte> writer, ReadOnlySpan<byte> name) =>
-        writer.SequenceEqual(name) || (IsPrincipal(writer) && IsUserOf(writer, name));
+    public static bool Matches(ReadOnlySpan<byte> writer, ReadOnlySpan<byte> name)
+    {
+        var principals = IsPrincipal(writer) ? PrincipalOf(writer) : writer;
+        foreach (var one in principals.Split((byte)PrincipalSet.And))
+        {
+            if (name.StartsWith(principals[one]) && name[principals[one].Length..] is var user
+                && (user.IsEmpty || user.SequenceEqual(writer[principals.Length..])))
+            {
+                return true;
+            }
+        }
+
+        return writer.SequenceEqual(name);
+    }
 
     /// <summary>The name of a principal without that of its user.</summary>
     public static ReadOnlySpan<byte> PrincipalOf(ReadOnlySpan<byte> writer) =>

@@ -123,11 +123,16 @@ internal sealed class PeerCertificate
         certificate is null ? "no certificate was sent" : ProblemOfChain(certificate, between, now) ?? RevocationOf(certificate);
 
     /// <summary>Why a connection with this certificate must not stay open, or null. It may have expired: a missed renewal stops no running cluster.</summary>
-    public string? ProblemOfOpen(X509Certificate2 certificate, X509Certificate2Collection between, DateTimeOffset now)
+    public string? ProblemOfOpen(X509Certificate2 certificate, X509Certificate2Collection between, DateTimeOffset now) =>
+        IsIssuedBy(_authorities, certificate, between, now) ? RevocationOf(certificate) : ChainProblems.OtherAuthority;
+
+    /// <summary>True also for a certificate that has expired.</summary>
+    public static bool IsIssuedBy(
+        X509Certificate2Collection authorities, X509Certificate2 certificate, X509Certificate2Collection between, DateTimeOffset now)
     {
-        using var chain = NodeTrust.ChainOf(between, _authorities, now);
+        using var chain = NodeTrust.ChainOf(between, authorities, now);
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
-        return chain.Build(certificate) ? RevocationOf(certificate) : ChainProblems.OtherAuthority;
+        return chain.Build(certificate);
     }
 
     private string? RevocationOf(X509Certificate2 certificate) =>

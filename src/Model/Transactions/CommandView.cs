@@ -9,7 +9,7 @@ namespace Quicksilver.Model;
 public readonly ref struct CommandView
 {
     /// <summary>Longest name of a principal in a record, bytes.</summary>
-    private const int MaxPrincipalBytes = 256;
+    internal const int MaxPrincipalBytes = 256;
 
     /// <summary>Where the options of a transaction are: after version, kind, operation id and keyspace.</summary>
     private const int OptionsAt = 2 + OperationId.SizeBytes + sizeof(uint);

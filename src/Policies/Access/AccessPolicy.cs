@@ -22,6 +22,9 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     /// <summary>Most grants of a principal, those of its roles included: each write of many keys is compared with them at apply.</summary>
     public const int MaxGrants = 200;
 
+    /// <summary>Sets of principals whose members are remembered. Further ones are parsed for each request.</summary>
+    private const int MaxKnownSets = 10_000;
+
     /// <inheritdoc/>
     public static AccessPolicy Empty { get; } = new(
         ImmutableDictionary<string, AccessRule>.Empty.WithComparers(StringComparer.Ordinal),
@@ -37,6 +40,9 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
 
     // The ids of the keys of the principals that were asked for.
     private ConcurrentDictionary<string, string[]>? _credentials;
+
+    // The same for the members of sets.
+    private ConcurrentDictionary<string, string[]>? _members;
 
     private AccessPolicy(ImmutableDictionary<string, AccessRule> rows, ImmutableDictionary<string, string> owners, TrustPolicy trust) =>
         (_rows, _owners, Trust) = (rows, owners, trust);
@@ -152,12 +158,13 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
                 }
             }
 
-            if (next.GrantsOf(rule).Take(MaxGrants + 1).Count() > MaxGrants)
+            if (next.Counted(rule).Take(MaxGrants + 1).Count() > MaxGrants)
             {
                 return $"{name} has more than {MaxGrants} rights with those of its roles.";
             }
 
-            if (name.StartsWith(RolePrefix, StringComparison.Ordinal) && rule.Grants.Count > (_rows.GetValueOrDefault(name)?.Grants.Count ?? 0))
+            if (name.StartsWith(RolePrefix, StringComparison.Ordinal)
+                && rule.Grants.Count(IsCounted) > (_rows.GetValueOrDefault(name)?.Grants.Count(IsCounted) ?? 0))
             {
                 larger.Add(name[RolePrefix.Length..]);
             }
@@ -170,7 +177,7 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
 
     /// <summary>A principal with too many rights who has one of these roles, or null.</summary>
     private string? FirstWithTooMany(HashSet<string> roles) => _rows
-        .Where(row => row.Key.StartsWith(PrincipalPrefix, StringComparison.Ordinal) && row.Value.Roles.Any(roles.Contains) && GrantsOf(row.Value).Take(MaxGrants + 1).Count() > MaxGrants)
+        .Where(row => row.Key.StartsWith(PrincipalPrefix, StringComparison.Ordinal) && row.Value.Roles.Any(roles.Contains) && Counted(row.Value).Take(MaxGrants + 1).Count() > MaxGrants)
         .Min(row => row.Key);
 
     /// <summary>Who else has a key after a change, or null.</summary>
@@ -193,7 +200,7 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
                 continue;
             }
 
-            var grants = AccessGrant.Intersect([.. GrantsOf(rule).Take(MaxGrants)], [.. later.GrantsOf(laterRule).Take(MaxGrants)]);
+            var grants = AccessGrant.Intersect(InForce(rule), later.InForce(laterRule));
             rows[name] = rule.WithKeysAndExpiryOf(laterRule) with { Roles = [], Grants = grants };
             foreach (var key in rows[name].Keys)
             {
@@ -204,16 +211,47 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
         return new(rows.ToImmutable(), owners.ToImmutable(), Trust.NarrowedBy(later.Trust));
     }
 
-    /// <summary>The row of a principal, or null.</summary>
-    public AccessRule? FindRule(string principal) => _rows.GetValueOrDefault(PrincipalPrefix + principal);
+    /// <summary>The row of a principal, or null. For a <see cref="PrincipalSet"/>, a rule that has only its limits.</summary>
+    public AccessRule? FindRule(string principal) => FindRule(principal, LogTime.None);
+
+    /// <summary>The same, without the limits of members that have expired.</summary>
+    public AccessRule? FindRule(string principal, LogTime now) =>
+        !PrincipalSet.Is(principal) ? _rows.GetValueOrDefault(PrincipalPrefix + principal)
+        : MembersOf(principal) is [_, ..] members ? SetLimits.Of(this, members, now)
+        : null;
+
+    /// <summary>The principals of a <see cref="PrincipalSet"/> that still have their trust rule. One name stands for itself.</summary>
+    public string[] MembersOf(string principal)
+    {
+        if (!PrincipalSet.Is(principal))
+        {
+            return [principal];
+        }
+
+        var known = LazyInitializer.EnsureInitialized(ref _members, static () => new(StringComparer.Ordinal));
+        if (!known.TryGetValue(principal, out var members))
+        {
+            members = [.. PrincipalSet.MembersOf(principal).Where(one => HasCredential(one.Principal, one.Credential))
+                .Select(one => one.Principal)];
+            _ = known.Count < MaxKnownSets && known.TryAdd(principal, members);
+        }
+
+        return members;
+    }
 
     /// <summary>The principal that has a key, or null.</summary>
     public string? FindOwner(string key) =>
         _owners.TryGetValue(key, out var row) && row.StartsWith(PrincipalPrefix, StringComparison.Ordinal) ? row[PrincipalPrefix.Length..] : null;
 
     /// <summary>True if a principal has the key, secret or trust rule with this <see cref="CredentialId"/>.</summary>
+    /// <remarks>A set has its credentials within it, and needs one member that is left.</remarks>
     public bool HasCredential(string principal, string credential)
     {
+        if (PrincipalSet.Is(principal))
+        {
+            return MembersOf(principal).Length > 0;
+        }
+
         if (FindRule(principal) is not { } rule)
         {
             return false;
@@ -232,6 +270,11 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     /// <summary>What a principal may do. One that does not exist, or is over, may do nothing.</summary>
     public Principal Of(string principal, LogTime now)
     {
+        if (PrincipalSet.Is(principal))
+        {
+            return Of(MembersOf(principal), now);
+        }
+
         if (FindRule(principal) is not { } rule || (rule.Expires != LogTime.None && now >= rule.Expires))
         {
             return Principal.Nobody;
@@ -240,13 +283,25 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
         return _principals.GetOrAdd(principal, static (_, all) => all.Policy.Combine(all.Rule), (Policy: this, Rule: rule));
     }
 
-    /// <summary>The same without remembering it: there are many policies that are past.</summary>
+    /// <summary>What several principals may do together.</summary>
+    public Principal Of(IEnumerable<string> principals, LogTime now) => Principal.Union(principals.Select(name => Of(name, now)));
+
+    /// <summary>For one principal, without remembering it: there are many policies that are past.</summary>
     public Principal OfPast(string principal, LogTime end) =>
         FindRule(principal) is { } rule && (rule.Expires == LogTime.None || end < rule.Expires) ? Combine(rule) : Principal.Nobody;
 
-    private Principal Combine(AccessRule rule) => new([.. GrantsOf(rule).Take(MaxGrants)]);
+    private Principal Combine(AccessRule rule) => new(InForce(rule));
+
+    private List<AccessGrant> InForce(AccessRule rule) =>
+        [.. Counted(rule).Take(MaxGrants), .. GrantsOf(rule).Where(grant => !IsCounted(grant)).DistinctBy(grant => grant.Right)];
+
+    private IEnumerable<AccessGrant> Counted(AccessRule rule) => GrantsOf(rule).Where(IsCounted);
+
+    /// <summary>Members of earlier versions do not count a right that is stored as a role, and all members must decide alike.</summary>
+    private static bool IsCounted(AccessGrant grant) => grant.Role is null;
 
     /// <summary>Its own, and those of its roles.</summary>
     public IEnumerable<AccessGrant> GrantsOf(AccessRule rule) =>
-        rule.Grants.Concat(rule.Roles.Distinct(StringComparer.Ordinal).SelectMany(role => _rows.TryGetValue(RolePrefix + role, out var found) ? found.Grants : []));
+        rule.Grants.Concat(rule.Roles.Union(rule.Grants.Select(grant => grant.Role).OfType<string>(), StringComparer.Ordinal)
+            .SelectMany(role => _rows.TryGetValue(RolePrefix + role, out var found) ? found.Grants : []));
 }

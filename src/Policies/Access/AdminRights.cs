@@ -22,7 +22,7 @@ internal static class AdminRights
 
     /// <summary>What a caller is told who may not do an operation.</summary>
     public static string RefusalOf(string principal, AdminOperation operation) => For(operation) is [var right, ..]
-        ? $"This needs the right --{AccessRule.WordOf(right)}, which '{principal}' does not have. "
+        ? $"This needs the right --{AccessRule.WordOf(right)}, which '{PrincipalSet.Shown(principal)}' does not have. "
             + "An administrator can give it with qs access grant."
         : "No right permits this operation. Use a certificate of the cluster.";
 }

@@ -1,6 +1,6 @@
 namespace Quicksilver.Policies;
 
-/// <summary>What one principal may do.</summary>
+/// <summary>What one principal may do, or several together.</summary>
 /// <param name="featureLevel">Decides which keyspaces of Quicksilver are changed only by a right that names them, and by none with <c>*</c>.</param>
 internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLevel = 0)
 {
@@ -11,6 +11,14 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLe
 
     private readonly int _level = featureLevel;
     private Principal? _byName;
+
+    private IReadOnlyList<AccessGrant> Grants => grants;
+
+    /// <summary>Reads have no level. Apply must decide as members of earlier versions do, until the level is raised.</summary>
+    private bool KnowsAdministration => _level is 0 or >= AccessRows.AdminFeatureLevel;
+
+    /// <summary>All that any of them may do.</summary>
+    public static Principal Union(IEnumerable<Principal> members) => new([.. members.SelectMany(member => member.Grants)]);
 
     /// <summary>As a hub with a feature level judges its writes.</summary>
     public Principal At(int level) => _byName is { } known && known._level == level ? known : _byName = new(grants, level);
@@ -24,7 +32,15 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLe
         grant.Right == right
         && (right != AccessRight.Read && MustName(keyspace.Name) ? grant.Pattern == keyspace.Name : keyspace.IsIn(grant));
 
-    private IReadOnlyList<AccessGrant> GrantsIn(RightsTarget keyspace) => keyspace.States is { } states ? WithStates(states) : grants;
+    private IReadOnlyList<AccessGrant> GrantsIn(RightsTarget keyspace) =>
+        keyspace.States is { } states ? WithStates(states)
+        : keyspace.Name == ShardTable.Keyspace.Value && KnowsAdministration && May(AccessRight.Operate) ? WithShardTables(keyspace.Name)
+        : grants;
+
+    /// <summary>The shard tables are part of the state of the cluster.</summary>
+    private List<AccessGrant> WithShardTables(string tables) => May(AccessRight.Maintain)
+        ? [.. grants, new(AccessRight.Read, tables, default), new(AccessRight.Write, tables, default)]
+        : [.. grants, new(AccessRight.Read, tables, default)];
 
     /// <summary>A state can name any key of its keyspace, so a right to a prefix is not enough to read it.</summary>
     private List<AccessGrant> WithStates(RolloutPolicy states) =>
@@ -35,11 +51,19 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLe
     ];
 
     /// <summary>Its rights as the policies write them.</summary>
-    public IReadOnlyList<string> Lines => new AccessRule { Grants = grants }.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    public IReadOnlyList<string> Lines => [.. grants.Select(grant => grant.Line).Distinct()];
 
-    public bool IsReadOnly => !May(AccessRight.Write) && !May(AccessRight.Manage) && !May(AccessRight.Access);
+    public bool IsReadOnly => !May(AccessRight.Write) && !May(AccessRight.Manage) && !May(AccessRight.Access) && !May(AccessRight.Maintain);
 
-    public bool May(AccessRight right) => grants.Any(grant => grant.Right == right);
+    public bool May(AccessRight right) =>
+        grants.Any(grant => grant.Right == right || (grant.Right, right) is (AccessRight.Maintain, AccessRight.Operate));
+
+    public bool MayCreate(RightsTarget keyspace) =>
+        MayManage(keyspace) || (keyspace.Name == ShardTable.Keyspace.Value && KnowsAdministration && May(AccessRight.Maintain));
+
+    /// <summary>The keys for which it may see who changed them.</summary>
+    public AccessScope ForAuthors(RightsTarget keyspace) =>
+        AdminRights.Permits(this, AdminOperation.ReadAudit) ? AccessScope.All : For(AccessRight.Write, keyspace);
 
     /// <summary>For a keyspace as a whole.</summary>
     public bool MayManage(RightsTarget keyspace) => keyspace.Name == AccessPolicy.Keyspace.Value
@@ -84,7 +108,8 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLe
     /// <summary>Whether it may know that there is such a keyspace.</summary>
     public bool Sees(RightsTarget keyspace) => keyspace.Name == AccessPolicy.Keyspace.Value
         ? May(AccessRight.Access)
-        : GrantsIn(keyspace).Any(grant => grant.Right == AccessRight.Operate || (grant.Pattern.Length > 0 && keyspace.IsIn(grant)));
+        : GrantsIn(keyspace).Any(
+            grant => grant.Right is AccessRight.Operate or AccessRight.Maintain || (grant.Pattern.Length > 0 && keyspace.IsIn(grant)));
 }
 
 /// <summary>Keys with one of some prefixes.</summary>

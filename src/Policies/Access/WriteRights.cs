@@ -27,7 +27,8 @@ internal static class WriteRights
     {
         if (command.Kind != CommandKind.Transaction)
         {
-            return who.MayManage(keyspace) ? null : Refuse(who, name, keyspace, "change");
+            var may = command.Kind == CommandKind.CreateKeyspace ? who.MayCreate(keyspace) : who.MayManage(keyspace);
+            return may ? null : Refuse(who, name, keyspace, "change");
         }
 
         var (reads, writes) = (who.For(AccessRight.Read, keyspace), who.For(AccessRight.Write, keyspace));
@@ -58,10 +59,26 @@ internal static class WriteRights
         return null;
     }
 
+    /// <summary>Whether a principal may learn that a transaction would change nothing, which reveals the values.</summary>
+    public static bool MayCompare(Principal who, RightsTarget keyspace, in CommandView command)
+    {
+        var reads = who.For(AccessRight.Read, keyspace);
+        var mutations = new ByteReader(command.MutationBytes);
+        for (var left = mutations.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
+        {
+            if (!reads.Include(MutationFormat.Read(ref mutations).Key))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     /// <summary>A keyspace that it has no right to answers like one that does not exist.</summary>
     private static CommitOutcome Refuse(Principal who, string name, RightsTarget keyspace, string what) =>
         who.Sees(keyspace)
-            ? CommitOutcome.Denied($"'{name}' may not {what} keyspace '{keyspace}'"
+            ? CommitOutcome.Denied($"'{PrincipalSet.Shown(name)}' may not {what} keyspace '{keyspace}'"
                 + (who.MustName(keyspace.Name) ? ": the right must name it, '*' does not include it" : ""))
             : CommitOutcome.KeyspaceNotFound;
 }

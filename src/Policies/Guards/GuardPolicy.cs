@@ -45,6 +45,13 @@ internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>
         return new(_rows.RemoveRange(_rows.Keys.Where(name => name.StartsWith(text, StringComparison.Ordinal))));
     }
 
+    /// <summary>True if a principal manages the keyspace whose guards a mutation changes.</summary>
+    public static bool MayChange(Principal who, in MutationView mutation, RolloutPolicy? rollouts) => GuardedBy(mutation) is var name
+        && who.MayManage(rollouts is not null && rollouts.OriginOf(name) != name ? rollouts.RightsOf(name) : name);
+
+    private static string GuardedBy(in MutationView mutation) =>
+        mutation.Kind == MutationKind.DeletePrefix ? Keyspace.Value : Encoding.Latin1.GetString(mutation.Key);
+
     /// <summary>Why these mutations must not be made, or null: a row that cannot be read would guard nothing without a word.</summary>
     /// <param name="who">The writer; null for one who may everything. Guards are settings of a keyspace, for whoever manages it.</param>
     public string? ProblemOf(ReadOnlySpan<byte> mutations, Principal? who, int featureLevel, RolloutPolicy? rollouts = null)
@@ -53,8 +60,8 @@ internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>
         for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
         {
             var mutation = MutationFormat.Read(ref reader);
-            var name = mutation.Kind == MutationKind.DeletePrefix ? Keyspace.Value : Encoding.Latin1.GetString(mutation.Key);
-            if (who?.MayManage(rollouts is not null && rollouts.OriginOf(name) != name ? rollouts.RightsOf(name) : name) == false)
+            var name = GuardedBy(mutation);
+            if (who is not null && !MayChange(who, mutation, rollouts))
             {
                 return $"Without the right to manage keyspace '{Names.Shown(name)}', its guards cannot be changed";
             }

@@ -2,6 +2,7 @@ using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Policies;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
 
@@ -45,7 +46,9 @@ internal sealed class ReaderIntake(NodeContext node, INodeCalls calls)
         if (_access.Judge(view, principal, cursor.Keyspace, 0, static (who, keyspace, _) => !who.For(AccessRight.Read, keyspace).IsEmpty)
             is { } refusal)
         {
-            var problem = refusal.Status == ReadStatus.Denied ? $"'{principal}' may not read keyspace '{name}'" : refusal.Problem;
+            var problem = refusal.Status == ReadStatus.Denied
+                ? $"'{PrincipalSet.Shown(principal!)}' may not read keyspace '{name}'"
+                : refusal.Problem;
             throw ReadErrorMapper.ToException(refusal.Status, resolved.Context, problem, name.Value);
         }
 
@@ -65,9 +68,22 @@ internal sealed class ReaderIntake(NodeContext node, INodeCalls calls)
         }
 
         var (prefixes, causes) = (StateReport.BoundPrefixes(report.Prefixes), StateReport.BoundCauses(report.Causes));
+        principal = principal is not null && PrincipalSet.Is(principal) ? ReporterOf(view, principal, real, report) : principal;
         node.Readers.Add(principal ?? "", real, report with { Prefixes = prefixes, Causes = causes });
 
         return !isResolved;
+    }
+
+    /// <summary>
+    /// The member under which a report is filed: one that the rollout counts. A reader keeps its member when it gains another one, or
+    /// it would seem lost.
+    /// </summary>
+    private string ReporterOf(View view, string set, KeyspaceName keyspace, ReaderReport report)
+    {
+        var (plan, target) = (node.Store.Rollouts.Of(view).Find(keyspace.Value)?.State.Plan, _access.RightsOf(view, keyspace.Value));
+        return _access.Permitting(view, set, who => !who.For(AccessRight.Read, target).IsEmpty)
+            .MaxBy(member => (plan?.Counts(report.Application, member) != false, node.Readers.Has(member, report.Id)))
+            ?? throw new QuicksilverException(QuicksilverErrorCode.NotYet, "The rights of the reader have just changed. Report again.");
     }
 
     public static bool IsOrIsRingOf(KeyspaceName keyspace, KeyspaceName staged) =>

@@ -42,6 +42,14 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
     /// <summary>The node takes reports from now on.</summary>
     public void Start() => Volatile.Write(ref _startedAt, time.GetTimestamp());
 
+    public bool Has(string principal, string id)
+    {
+        lock (_gate)
+        {
+            return _ofRings.ContainsKey((principal, id)) || _others.ContainsKey((principal, id));
+        }
+    }
+
     /// <param name="principal">Empty without credentials.</param>
     /// <param name="keyspace">The real name of the cursor's keyspace.</param>
     public void Add(string principal, KeyspaceName keyspace, ReaderReport report)

@@ -25,7 +25,7 @@ internal sealed class AccessGate(NodeContext node)
     /// <summary>
     /// When rights end. A region that has heard nothing from the hub since it started does not know log time, and goes by its own clock, as for tokens.
     /// </summary>
-    private LogTime Now => node.Clock.Now is var now && now != LogTime.None ? now : new(node.Time.GetUtcNow().ToUnixTimeMilliseconds());
+    public LogTime Now => node.Clock.Now is var now && now != LogTime.None ? now : new(node.Time.GetUtcNow().ToUnixTimeMilliseconds());
 
     /// <summary>What a principal may do in a View; null where this node does not hold the policies.</summary>
     public Principal? Find(View view, string principal) => _policies.Of(view)?.Of(principal, Now);
@@ -49,14 +49,53 @@ internal sealed class AccessGate(NodeContext node)
             return NotHeld;
         }
 
-        if (policy.FindRule(principal)?.Fresh is { } fresh && !(node.Clock.Age <= fresh))
+        if (PrincipalSet.Is(principal))
         {
-            return new(ReadStatus.NotYet, $"This region has not heard from the hub for {fresh}, and '{principal}' needs newer data");
+            return AdmitSet(policy, principal, out who);
         }
 
-        who = policy.Of(principal, Now);
-        return null;
+        var refusal = RefusalOfStale(policy, principal);
+        who = refusal is null ? policy.Of(principal, Now) : who;
+        return refusal;
     }
+
+    /// <summary>A member that needs newer data takes only its own rights away.</summary>
+    private ReadRefusal? AdmitSet(AccessPolicy policy, string set, out Principal who)
+    {
+        var members = policy.MembersOf(set);
+        var fresh = Array.FindAll(members, member => RefusalOfStale(policy, member) is null);
+        who = policy.Of(fresh, Now);
+        return fresh is [] && members is [var first, ..] ? RefusalOfStale(policy, first) : null;
+    }
+
+    private ReadRefusal? RefusalOfStale(AccessPolicy policy, string principal) =>
+        policy.FindRule(principal)?.Fresh is { } fresh && !(node.Clock.Age <= fresh)
+            ? new(ReadStatus.NotYet, $"This region has not heard from the hub for {fresh}, and '{principal}' needs newer data")
+            : null;
+
+    /// <summary>The true cause of a refusal, if <see cref="Admit"/> has left out a member with a right in the keyspace.</summary>
+    public ReadRefusal? FindStale(View view, string principal, RightsTarget keyspace) =>
+        FindStale(view, principal, who => who.Sees(keyspace));
+
+    /// <summary>The same, for a member that permits something.</summary>
+    public ReadRefusal? FindStale(View view, string principal, Func<Principal, bool> permits) => _policies.Of(view) is { } policy
+        ? policy.MembersOf(principal).Where(member => permits(policy.Of(member, Now)))
+            .Select(member => RefusalOfStale(policy, member)).FirstOrDefault(refusal => refusal is not null)
+        : null;
+
+    /// <inheritdoc cref="AccessPolicy.MembersOf"/>
+    public string[] MembersOf(View view, string principal) => _policies.Of(view)?.MembersOf(principal) ?? [];
+
+    /// <summary>The principals of a caller that are admitted now, and that permit something by themselves.</summary>
+    public string[] Permitting(View view, string principal, Func<Principal, bool> permits) =>
+        Array.FindAll(MembersOf(view, principal), member => Admit(view, member, out var who) is null && permits(who));
+
+    /// <summary>The keys of a keyspace for which a caller may see who changed them.</summary>
+    public AccessScope AuthorsShown(View view, string? principal, KeyspaceId keyspace) =>
+        principal is null ? AccessScope.All
+        : view.FindKeyspace(keyspace) is { } found && Admit(view, principal, out var who) is null
+        ? who.ForAuthors(RightsOf(view, found.Name.Value))
+        : default;
 
     /// <summary>Null where the principal may read; a principal of null may everything.</summary>
     /// <param name="asked">What he wants to read.</param>
@@ -87,7 +126,8 @@ internal sealed class AccessGate(NodeContext node)
 
         var name = RightsOf(view, found.Name.Value);
         return may(who, name, asked) ? null
-            : who.Sees(name) ? new(ReadStatus.Denied, $"'{principal}' may not read all these keys of keyspace '{name}'")
+            : FindStale(view, principal, name) is { } stale ? stale
+            : who.Sees(name) ? new(ReadStatus.Denied, $"'{PrincipalSet.Shown(principal)}' may not read all these keys of keyspace '{name}'")
             : new(ReadStatus.KeyspaceNotFound, null);
     }
 
@@ -102,11 +142,18 @@ internal sealed class AccessGate(NodeContext node)
 
     /// <summary>Null where a principal may know of a keyspace; one of null may. Others hear the same as of one that does not exist.</summary>
     public ReadRefusal? Judge(View view, string? principal, KeyspaceName keyspace) =>
-        principal is null ? null : Admit(view, principal, out var who) ?? (who.Sees(RightsOf(view, keyspace.Value)) ? null : new(ReadStatus.KeyspaceNotFound, null));
+        principal is null ? null : Admit(view, principal, out var who) ?? (who.Sees(RightsOf(view, keyspace.Value))
+            ? null
+            : FindStale(view, principal, RightsOf(view, keyspace.Value)) ?? new(ReadStatus.KeyspaceNotFound, null));
 
     /// <summary>The revision at which the rights of a principal became what they are in a View: before it he may have had others.</summary>
     public Revision UnchangedSince(View view, string principal)
     {
+        if (PrincipalSet.Is(principal))
+        {
+            return AllUnchangedSince(view, principal);
+        }
+
         if (view.FindKeyspace(AccessPolicy.Keyspace) is not { } keyspace || _policies.StoredIn(view)?.FindRule(principal) is not { } rule)
         {
             return view.Position.Revision.Next;
@@ -122,6 +169,9 @@ internal sealed class AccessGate(NodeContext node)
         return since;
     }
 
+    private Revision AllUnchangedSince(View view, string set) =>
+        MembersOf(view, set).Select(member => UnchangedSince(view, member)).DefaultIfEmpty(view.Position.Revision.Next).Max();
+
     /// <summary>
     /// The revision since which a principal may read all keys with a prefix, as far as this node knows; not looked for before <paramref name="from"/>.
     /// Other changes of his policies, such as a new credential, or a right for something else in a role that many have, do not count.
@@ -130,7 +180,20 @@ internal sealed class AccessGate(NodeContext node)
     {
         var unchanged = UnchangedSince(view, principal);
         return unchanged > from && view.FindKeyspace(keyspace) is { } state
-            && _history.ReadableSince(view, principal, RightsOf(view, state.Name.Value), prefix, from) is var readable && readable < unchanged ? readable : unchanged;
+            && _history.ReadableSince(view, MembersOf(view, principal), RightsOf(view, state.Name.Value), prefix, from) is var readable
+            && readable < unchanged ? readable : unchanged;
+    }
+
+    /// <summary>As <see cref="ReadableSince"/>, for the past of a key, of a prefix, or of the parts of a key's large value.</summary>
+    public Revision PastReadableSince(View view, string principal, KeyspaceId keyspace, ReadOnlySpan<byte> key)
+    {
+        if (!ValueKeys.TryReadValue(key, out var value))
+        {
+            return ReadableSince(view, principal, keyspace, key, Revision.None);
+        }
+
+        using var head = view.Get(keyspace, ValueKeys.HeadOf(value).Span);
+        return ReadableSince(view, principal, keyspace, head.Found ? head.Row.Value : key, Revision.None);
     }
 
     /// <summary>Whether a principal may read each of some keys.</summary>

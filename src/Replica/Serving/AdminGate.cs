@@ -15,7 +15,7 @@ internal sealed class AdminGate(NodeContext node)
     public string Require(CallerIdentity caller, AdminOperation operation)
     {
         using var view = node.Store.AcquireView();
-        if (_access.Admit(view, caller.Principal, out var who) is { } refusal)
+        if (_access.Admit(view, caller.Principal, out _) is { } refusal)
         {
             throw new QuicksilverException(QuicksilverErrorCode.NotYet, $"{refusal.Problem}.");
         }
@@ -25,8 +25,13 @@ internal sealed class AdminGate(NodeContext node)
             throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, $"{CredentialId.Refusal}.");
         }
 
-        return AdminRights.Permits(who, operation)
-            ? caller.Writer ?? caller.Principal
-            : throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, AdminRights.RefusalOf(caller.Principal, operation));
+        if (_access.Permitting(view, caller.Principal, who => AdminRights.Permits(who, operation)) is [var permitting, ..])
+        {
+            return Author.As(permitting, caller.Writer);
+        }
+
+        throw _access.FindStale(view, caller.Principal, who => AdminRights.Permits(who, operation)) is { } stale
+            ? new QuicksilverException(QuicksilverErrorCode.NotYet, $"{stale.Problem}.")
+            : new QuicksilverException(QuicksilverErrorCode.AccessDenied, AdminRights.RefusalOf(caller.Principal, operation));
     }
 }

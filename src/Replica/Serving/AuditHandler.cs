@@ -1,6 +1,7 @@
 using System.Text;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
@@ -20,6 +21,8 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
     /// <summary>What a revision or a key takes in an answer beside names and keys, bytes, at most.</summary>
     private const int FrameBytes = 50;
 
+    private readonly AccessGate _access = new(node);
+
     public async ValueTask<AuditAnswer> ReadAsync(AuditRequest request, CancellationToken cancellation)
     {
         if (ProblemOf(request) is { } problem)
@@ -27,12 +30,8 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
             return Refuse(ReadStatus.Invalid, node.Answer(node.Store.Progress), problem);
         }
 
-        if (request.Requirement.OnBehalf is { } principal)
-        {
-            return Refuse(ReadStatus.Denied, node.Answer(node.Store.Progress), $"'{principal}' may not see who changed what");
-        }
-
-        ValueTask<AuditAnswer> Forward(IGrainFactory hub, CancellationToken stop) => hub.GetGrain<ICatalogGrain>(0).Audit(request, stop);
+        async ValueTask<AuditAnswer> Forward(IGrainFactory hub, CancellationToken stop) =>
+            Explain(await hub.GetGrain<ICatalogGrain>(0).Audit(request, stop).ConfigureAwait(false));
         var answer = await reads.AnswerAsync(request.Requirement, view => Read(view, request), Forward, Refuse, cancellation).ConfigureAwait(false);
         return answer.Status != ReadStatus.TooOld || node.Role == NodeRole.Hub
             ? answer
@@ -45,8 +44,48 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
         : request.Limit is < 1 or > Limits.MaxScanRows ? $"The limit is {request.Limit}; it must be 1 to {Limits.MaxScanRows}."
         : null;
 
+    /// <summary>Version 0.3 gives this answer to every principal, whatever its rights are.</summary>
+    private static AuditAnswer Explain(AuditAnswer answer) =>
+        answer.Status == ReadStatus.Denied && answer.Problem?.EndsWith("may not see who changed what", StringComparison.Ordinal) == true
+            ? Refuse(ReadStatus.Invalid, answer.Context, $"An upstream has this part of the audit. {AuditRequest.NeedsVersion}")
+            : answer;
+
+    /// <summary>Rejects a caller for whom the filter would leave nothing, so that no one takes that for an empty audit.</summary>
+    /// <param name="who">Null for a caller who may see all of it.</param>
+    private ReadRefusal? Judge(View view, AuditRequest request, out Principal? who)
+    {
+        who = null;
+        if (request.Requirement.OnBehalf is not { } principal)
+        {
+            return null;
+        }
+
+        if (_access.Admit(view, principal, out var rights) is var refusal
+            && (refusal is not null || AdminRights.Permits(rights, AdminOperation.ReadAudit)))
+        {
+            return refusal;
+        }
+
+        who = rights;
+        var name = request.Keyspace?.Value;
+        bool Changes(string? keyspace) => keyspace is not null && !rights.ForAuthors(_access.RightsOf(view, keyspace)).IsEmpty;
+        if (name is null ? !rights.IsReadOnly : Changes(name) || Changes(node.Store.Rollouts.Of(view).Find(name)?.Next))
+        {
+            return null;
+        }
+
+        var problem = $"'{PrincipalSet.Shown(principal)}' may not read this audit: that takes --audit, or --write for the keys";
+        return _access.FindStale(view, principal, member => !member.IsReadOnly || member.May(AccessRight.Audit))
+            ?? (request.Keyspace is { } named ? _access.Judge(view, principal, named) : null) ?? new(ReadStatus.Denied, problem);
+    }
+
     private AuditAnswer Read(View view, AuditRequest request)
     {
+        if (Judge(view, request, out var who) is { } refusal)
+        {
+            return Refuse(refusal.Status, node.Answer(view.Progress), refusal.Problem);
+        }
+
         var from = request.UpTo ?? view.Position.Revision;
         if (from > view.Position.Revision)
         {
@@ -59,7 +98,7 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
             return Refuse(ReadStatus.TooOld, node.Answer(view.Progress), $"The change log of this node begins at revision {view.Progress.Oldest}.");
         }
 
-        var search = new Search(view, request, from);
+        var search = new Search(view, request, from, who, _access);
         bool? isWhole;
         if (request.Keyspace is { } name)
         {
@@ -87,11 +126,13 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
     private static AuditAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) => new(status, context, [], default, false, default, problem);
 
     /// <summary>One look back at a View.</summary>
-    private sealed class Search(View view, AuditRequest request, Revision from)
+    /// <param name="who">Sees only what it may change; null for all.</param>
+    private sealed class Search(View view, AuditRequest request, Revision from, Principal? who, AccessGate access)
     {
         private readonly Revision _from = from;
         private readonly byte[]? _principal = request.Principal is { } name ? Encoding.UTF8.GetBytes(name) : null;
         private readonly Dictionary<KeyspaceId, KeyspaceName?> _names = [];
+        private readonly Dictionary<KeyspaceId, AccessScope> _scopes = [];
         private int _looked;
         private int _foundBytes;
         private long _read;
@@ -157,7 +198,11 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
             {
                 if (keyspace != KeyspaceId.Catalog)
                 {
-                    ((keys, count), name) = (ReadKeys(record), NameOf(keyspace));
+                    ((keys, count), name) = (ReadKeys(record, ScopeOf(keyspace)), NameOf(keyspace));
+                }
+                else if (who is not null && !(name is { } changed && who.MayManage(access.RightsOf(view, changed.Value))))
+                {
+                    count = 0;
                 }
 
                 // Parts of a large value are no change that anybody knows of.
@@ -179,7 +224,13 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
         private KeyspaceName? NameOf(KeyspaceId keyspace) =>
             _names.TryGetValue(keyspace, out var known) ? known : _names[keyspace] = view.FindKeyspace(keyspace)?.Name;
 
-        private static (AuditedKey[] Keys, int Count) ReadKeys(in RecordView record)
+        /// <summary>No writer can change a deleted keyspace, and its name may belong to another team now.</summary>
+        private AccessScope ScopeOf(KeyspaceId keyspace) =>
+            who is null ? AccessScope.All
+            : _scopes.TryGetValue(keyspace, out var known) ? known
+            : _scopes[keyspace] = access.AuthorsShown(view, request.Requirement.OnBehalf, keyspace);
+
+        private (AuditedKey[] Keys, int Count) ReadKeys(in RecordView record, AccessScope shown)
         {
             var reader = new ByteReader(record.MutationBytes);
             var keys = new List<AuditedKey>();
@@ -187,7 +238,8 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
             for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
             {
                 var mutation = MutationFormat.Read(ref reader);
-                if (mutation.ChangesBelow([]) && ++count <= MaxKeys)
+                var isShown = mutation.Kind == MutationKind.DeletePrefix ? shown.Overlaps(mutation.Key) : shown.Include(mutation.Key);
+                if (isShown && mutation.ChangesBelow([]) && (++count <= MaxKeys || request.WithAllKeys))
                 {
                     var kind = mutation.IsPut ? ChangeKind.Put : mutation.Kind == MutationKind.DeletePrefix ? ChangeKind.PrefixDeleted : ChangeKind.Deleted;
                     keys.Add(new(kind, new(mutation.Key.ToArray())));

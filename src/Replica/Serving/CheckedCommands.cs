@@ -20,7 +20,10 @@ internal sealed class CheckedCommands
     public IReadOnlyList<ReadOnlyMemory<byte>> Good { get; }
 
     /// <param name="problemOf">What else speaks against a command, or null.</param>
-    public static CheckedCommands Read(CommitManyRequest request, Func<ReadOnlyMemory<byte>, string?>? problemOf = null)
+    /// <param name="problemWithoutCredential">The same, for commands that came without a <see cref="CredentialId"/>.</param>
+    public static CheckedCommands Read(
+        CommitManyRequest request, Func<ReadOnlyMemory<byte>, string?>? problemOf = null,
+        Func<ReadOnlyMemory<byte>, string?>? problemWithoutCredential = null)
     {
         var block = request.Commands;
         ReadOnlyMemory<byte>[] commands;
@@ -36,15 +39,16 @@ internal sealed class CheckedCommands
             return new(all, []);
         }
 
+        var named = AuthoredCommands.Of(commands, request.Authors, request.Credentials);
         var problems = new string?[commands.Length];
         var bad = 0;
         for (var i = 0; i < commands.Length; i++)
         {
-            problems[i] = CommandView.Validate(commands[i].Span) ?? problemOf?.Invoke(commands[i]);
+            problems[i] = CommandView.Validate(commands[i].Span) ?? problemOf?.Invoke(commands[i])
+                ?? (AuthoredCommands.CredentialOf(named, i) is null ? problemWithoutCredential?.Invoke(commands[i]) : null);
             bad += problems[i] is null ? 0 : 1;
         }
 
-        var named = AuthoredCommands.Of(commands, request.Authors, request.Credentials);
         return new(problems, bad == 0 ? named : AuthoredCommands.Keep(named, i => problems[i] is null));
     }
 

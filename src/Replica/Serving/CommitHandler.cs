@@ -15,11 +15,16 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
     /// <summary>More than a principal adds to a command.</summary>
     private const int MaxWrapperBytes = 128;
 
-    private readonly AccessGate _access = new(node);
+    private const string NeedsCredential =
+        "The hub cannot check the key of this change of access rights, because a node on its route is older than version 0.3. "
+        + "Upgrade that node, or use a hub node.";
 
-    /// <summary>Commits what a region hands on. It speaks for its clients, but not where the policies are about to change.</summary>
+    private readonly AccessGate _access = new(node);
+    private readonly SetWriter _sets = new(node);
+
+    /// <summary>Commits what a region hands on. A principal changes policies only with a credential that the leader can check.</summary>
     public ValueTask<CommitManyAnswer> CommitForRegionAsync(CommitManyRequest request, CancellationToken cancellation) =>
-        CommitAsync(request, command => IsOfPolicies(command.Span) ? "Policies are changed at a gateway or HTTP port of the hub." : null, cancellation);
+        CommitAsync(request, static _ => null, command => IsOfPolicies(command.Span) ? NeedsCredential : null, cancellation);
 
     private bool IsOfPolicies(ReadOnlySpan<byte> bytes)
     {
@@ -40,22 +45,33 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
     }
 
     /// <summary>So that apply knows who wants it, and judges.</summary>
+    internal static ReadOnlyMemory<byte> Wrap(ReadOnlySpan<byte> principal, ReadOnlyMemory<byte> command)
+    {
+        var wrapped = new ByteWriter(command.Length + MaxWrapperBytes);
+        CommandWriter.WriteOnBehalf(wrapped, principal, command.Span);
+        return wrapped.WrittenMemory;
+    }
+
+    /// <summary>True if a command can be wrapped with a <see cref="PrincipalSet"/>.</summary>
+    internal static bool CanWrap(string set, ReadOnlyMemory<byte> command) => set.Length <= CommandView.MaxPrincipalBytes
+        && command.Length + MaxWrapperBytes - Names.MaxLength + set.Length <= Limits.MaxTransactionBytes;
+
     private static IReadOnlyList<ReadOnlyMemory<byte>> Wrap(string principal, IReadOnlyList<ReadOnlyMemory<byte>> commands)
     {
         var name = Encoding.ASCII.GetBytes(principal);
-        List<ReadOnlyMemory<byte>> all = [.. commands.Select(command =>
-        {
-            var wrapped = new ByteWriter(command.Length + MaxWrapperBytes);
-            CommandWriter.WriteOnBehalf(wrapped, name, command.Span);
-            return wrapped.WrittenMemory;
-        })];
+        List<ReadOnlyMemory<byte>> all = [.. commands.Select(command => Wrap(name, command))];
         return AuthoredCommands.Of(all, AuthoredCommands.AuthorsOf([commands]), AuthoredCommands.CredentialsOf([commands]));
     }
 
     /// <summary>Commits the good ones, each with what it asks for.</summary>
     /// <param name="problemOf">What else speaks against a command at this door, or null.</param>
-    internal async ValueTask<CommitManyAnswer> CommitAsync(
-        CommitManyRequest request, Func<ReadOnlyMemory<byte>, string?> problemOf, CancellationToken cancellation)
+    internal ValueTask<CommitManyAnswer> CommitAsync(
+        CommitManyRequest request, Func<ReadOnlyMemory<byte>, string?> problemOf, CancellationToken cancellation) =>
+        CommitAsync(request, problemOf, null, cancellation);
+
+    private async ValueTask<CommitManyAnswer> CommitAsync(
+        CommitManyRequest request, Func<ReadOnlyMemory<byte>, string?> problemOf,
+        Func<ReadOnlyMemory<byte>, string?>? problemWithoutCredential, CancellationToken cancellation)
     {
         using var span = node.Serve(Traces.ServeCommit);
         var commands = CheckedCommands.Read(
@@ -64,7 +80,8 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
                 ? $"The transaction has {command.Length} bytes; the limit with credentials is {Limits.MaxTransactionBytes - MaxWrapperBytes}."
                 : request.OnBehalf is not null && CommandView.Parse(command.Span).Kind == CommandKind.OnBehalf
                 ? "A principal cannot ask for another one."
-                : problemOf(command) ?? ProblemOfLength(command.Span));
+                : problemOf(command) ?? ProblemOfLength(command.Span),
+            problemWithoutCredential);
         span?.SetTag(Traces.CommandsTag, commands.Count);
         var own = node.Store.Progress.Cluster;
         if (!request.Cluster.IsNone && !own.IsNone && request.Cluster != own)
@@ -83,8 +100,11 @@ public sealed class CommitHandler(NodeContext node, ICommitRouter path)
             return new(commands.OutcomesWith(refusal), context);
         }
 
-        var good = request.OnBehalf is { } principal ? Wrap(principal, commands.Good) : commands.Good;
-        var sent = path is IFencedRouter fenced ? fenced.CommitAsync(good, newest, cancellation) : path.CommitAsync(good, cancellation);
+        ValueTask<CommitManyAnswer> SendAsync(IReadOnlyList<ReadOnlyMemory<byte>> good) =>
+            path is IFencedRouter fenced ? fenced.CommitAsync(good, newest, cancellation) : path.CommitAsync(good, cancellation);
+        var sent = request.OnBehalf is not { } principal ? SendAsync(commands.Good)
+            : PrincipalSet.Is(principal) ? _sets.CommitAsync(principal, commands.Good, SendAsync)
+            : SendAsync(Wrap(principal, commands.Good));
         var answer = await sent.ConfigureAwait(false);
         answer = IsReplacedHub ? ReplacedHub.Revoke(answer) : answer;
         return answer with { Outcomes = commands.OutcomesWith(Judge(request.OnBehalf, commands.Good, answer.Outcomes)) };

@@ -34,9 +34,19 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             return Refuse(ReadStatus.Invalid, node.Answer(node.Store.Progress), problem);
         }
 
-        ValueTask<HistoryAnswer> Forward(IGrainFactory grains, CancellationToken stop) => hub(request, grains, stop);
+        ValueTask<HistoryAnswer> Forward(IGrainFactory grains, CancellationToken stop) =>
+            ForwardedRead.AskAsync(request.Requirement, asked => hub(request with { Requirement = asked }, grains, stop));
         var answer = await reads.AnswerValuesAsync(
             request.Requirement, new(keyspace), (view, stubs) => Judge(view, keyspace, request) ?? Read(view, keyspace, request, stubs), Forward, Refuse, cancellation).ConfigureAwait(false);
+        if (answer.End == HistoryEnd.Rights && node.Role != NodeRole.Hub && answer.Oldest > Revision.None.Next
+            && (request.Flags & InKeyOrder) == 0)
+        {
+            // Only the hub knows the rights from before this node's log.
+            request = request with { UpTo = answer.From, Time = null };
+            return await reads.ForwardAsync(Forward, cancellation).ConfigureAwait(false) is { Status: ReadStatus.Ok } more
+                && more.Changes.Length >= answer.Changes.Length ? more : answer;
+        }
+
         if (answer.Status != ReadStatus.TooOld || node.Role == NodeRole.Hub)
         {
             return answer;
@@ -84,7 +94,9 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
         }
 
         // What was before may be what he was not to read.
-        var since = request.Requirement.OnBehalf is { } principal ? _access.UnchangedSince(view, principal) : Revision.None;
+        var since = request.Requirement.OnBehalf is { } principal
+            ? _access.PastReadableSince(view, principal, keyspace, request.Key.Span)
+            : Revision.None;
         if ((request.Flags & InKeyOrder) != 0)
         {
             return node.Role != NodeRole.Hub ? TooOld(view)
@@ -110,7 +122,11 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             return node.Role == NodeRole.Hub ? Answer(view, new(view, request, default, 0) { Since = default, IsHub = true }, HistoryEnd.Log) : TooOld(view);
         }
 
-        var search = new Search(view, request, from, options.MaxRecords) { Since = since, IsHub = node.Role == NodeRole.Hub, Stubs = stubs };
+        var search = new Search(view, request, from, options.MaxRecords)
+        {
+            Since = since, IsHub = node.Role == NodeRole.Hub, Stubs = stubs,
+            NamesAuthors = _access.AuthorsShown(view, request.Requirement.OnBehalf, keyspace).Include(request.Key.Span),
+        };
         if (request.Limit == 0)
         {
             return Answer(view, search, HistoryEnd.More) with { Skew = skew ?? TimeSpan.Zero };
@@ -157,6 +173,8 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
         public required bool IsHub { get; init; }
 
+        public bool NamesAuthors { get; init; }
+
         public StubRead? Stubs { get; init; }
 
         public Revision From { get; } = from;
@@ -184,12 +202,30 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
                     start = row.Row.Revision;
                     if (start > request.After && (start < view.Progress.Oldest || start < Since))
                     {
-                        return TakeRow(row.Row);
+                        return TryTakeAuthored(keyspace, start) ? HistoryEnd.Rights : TakeRow(row.Row);
                     }
                 }
             }
 
             return Look(keyspace, start);
+        }
+
+        /// <summary>A writer sees who made the present value, even if that was before it had its rights.</summary>
+        private bool TryTakeAuthored(KeyspaceId keyspace, Revision revision)
+        {
+            if (!NamesAuthors || revision < view.Progress.Oldest)
+            {
+                return false;
+            }
+
+            using var past = view.OpenPast(keyspace);
+            if (!past.Seek(revision) || past.Record.Header.Revision != revision || !Take(past.Record))
+            {
+                return false;
+            }
+
+            Next = new(revision.Value - 1);
+            return true;
         }
 
         /// <summary>What the key is today, where its record is gone, or is of before the right to read more than this.</summary>
@@ -279,7 +315,7 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             }
 
             Authors.WriteVarint(record.Header.LogTime.Value);
-            Authors.WriteBytes(request.Requirement.OnBehalf is null ? record.Principal : default);
+            Authors.WriteBytes(NamesAuthors ? record.Principal : default);
             return true;
         }
     }

@@ -8,7 +8,7 @@ namespace Quicksilver.Grains;
 /// <summary>Answers the history requests that are read from <see cref="KeptRows"/> in key order, not from the change log. Only a hub member has these rows.</summary>
 internal static class KeptRowReader
 {
-    /// <param name="rightsSince">For a principal, when its rights last changed; else none.</param>
+    /// <param name="rightsSince">For a principal, since when it may read the keys; else none.</param>
     public static HistoryAnswer ReadKept(NodeContext node, View view, KeyspaceId keyspace, HistoryRequest request, Revision rightsSince) =>
         rightsSince >= view.Progress.Oldest || keyspace == KeyspaceId.Catalog
             ? Answer(node, view, new(0), default, HistoryEnd.Rights)

@@ -35,7 +35,9 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
                     : node.Store.Rollouts.Resolve(view, name, requirement.Region ?? node.RingRegion) is { } keyspace
                     ? new(ReadStatus.Ok, node.Rings.Answer(view, keyspace.Id, requirement), keyspace, null)
                     : new(ReadStatus.KeyspaceNotFound, node.Answer(view.Progress), null, null),
-                (hub, stop) => hub.GetGrain<ICatalogGrain>(0).Resolve(name, requirement with { Region = requirement.Region ?? RegionFor(name) }, stop),
+                (hub, stop) => ForwardedRead.AskAsync(
+                    requirement with { Region = requirement.Region ?? RegionFor(name) },
+                    asked => hub.GetGrain<ICatalogGrain>(0).Resolve(name, asked, stop)),
                 (status, context, problem) => status == ReadStatus.Unavailable && IsHidden(requirement.OnBehalf, name)
                     ? new(ReadStatus.KeyspaceNotFound, context, null, null)
                     : new(status, context, null, problem),
@@ -87,7 +89,9 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
             : await reads.AnswerAsync(
                 request.Requirement,
                 view => ListKeyspaces(view, request),
-                (hub, stop) => hub.GetGrain<ICatalogGrain>(0).List(request, stop),
+                (hub, stop) => ForwardedRead.AskAsync(
+                    request.Requirement, asked => hub.GetGrain<ICatalogGrain>(0).List(request with { Requirement = asked }, stop),
+                    lists => ForwardedRead.Merge(lists, request.Limit)),
                 static (status, context, problem) => new(status, context, [], false, problem),
                 cancellation).ConfigureAwait(false);
 
@@ -143,8 +147,9 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
                 (view, stubs) => _access.Judge(view, request.Requirement.OnBehalf, shard.Keyspace, (view, shard.Keyspace, request.Keys), AccessGate.MayReadAll) is { } refusal
                     ? Refuse(refusal.Status, node.Answer(view.Progress), refusal.Problem)
                     : StateReader.GetMany(node, view, shard.Keyspace, request, stubs),
-                (hub, stop) => hub.GetGrain<IShardGrain>(shard.ToGrainKey())
-                    .GetMany(request with { Requirement = PassOn(request.Requirement, shard.Keyspace) }, stop),
+                (hub, stop) => ForwardedRead.AskAsync(
+                    PassOn(request.Requirement, shard.Keyspace),
+                    asked => hub.GetGrain<IShardGrain>(shard.ToGrainKey()).GetMany(request with { Requirement = asked }, stop)),
                 Refuse, cancellation).ConfigureAwait(false);
         }
         catch (MalformedDataException e)
@@ -173,8 +178,9 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
                 : ScanCursor.TryDecode(view.Progress.Cluster, keyspace, request, out var after)
                     ? StateReader.Scan(node, view, keyspace, request, after, stubs, Shown(view))
                     : Refuse(ReadStatus.Invalid, node.Answer(view.Progress), "The cursor does not belong to this scan: it was changed, or comes from another keyspace, range, direction or cluster."),
-            (hub, stop) => hub.GetGrain<IKeyspaceGrain>(keyspace.Value)
-                .Scan(request with { Requirement = PassOn(request.Requirement, keyspace) }, stop),
+            (hub, stop) => ForwardedRead.AskAsync(
+                PassOn(request.Requirement, keyspace),
+                asked => hub.GetGrain<IKeyspaceGrain>(keyspace.Value).Scan(request with { Requirement = asked }, stop)),
             Refuse, cancellation).ConfigureAwait(false);
 
         AccessScope? Shown(View view) => _access.ShownByScan(view, request.Requirement.OnBehalf, keyspace);
@@ -203,8 +209,10 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
     /// <inheritdoc/>
     public ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation) => watches.NextAsync(
         keyspace, request,
-        (hub, stop) => hub.GetGrain<IKeyspaceGrain>(keyspace.Value)
-            .Watch(request with { MaxWait = TimeSpan.Zero, Requirement = PassOn(request.Requirement, keyspace) }, stop),
+        (hub, stop) => ForwardedRead.AskAsync(
+            PassOn(request.Requirement, keyspace),
+            asked => hub.GetGrain<IKeyspaceGrain>(keyspace.Value)
+                .Watch(request with { MaxWait = TimeSpan.Zero, Requirement = asked }, stop)),
         cancellation);
 
     /// <inheritdoc/>

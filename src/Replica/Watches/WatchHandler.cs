@@ -174,6 +174,20 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         return null;
     }
 
+    private bool ShowsAuthors(View view, string? principal, KeyspaceId keyspace, WatchPrefixes prefixes)
+    {
+        var shown = _access.AuthorsShown(view, principal, keyspace);
+        foreach (var prefix in prefixes.All)
+        {
+            if (!shown.Include(prefix.Span))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     /// <summary>The revision since which a principal may read all of the prefixes.</summary>
     private Revision ReadableSince(View view, string principal, KeyspaceId keyspace, WatchPrefixes prefixes, Revision from)
     {
@@ -242,7 +256,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
             return refusal;
         }
 
-        var withAuthors = request is { WithAuthors: true, Requirement.OnBehalf: null };
+        var withAuthors = request.WithAuthors && ShowsAuthors(view, request.Requirement.OnBehalf, keyspace, prefixes);
         var page = Reads.Read(view, new(keyspace, from, prefixes, Math.Clamp(request.MaxBytes, 1, Limits.MaxBatchBytes), withAuthors));
         var answer = Answer(view, keyspace, request, page.Changes, position with { Revision = page.To });
         if (page.Changes.Length > 0 && view.Progress.HasStubs)
@@ -272,7 +286,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
 
         // As for the past: it may be what the principal was not to read. The cursor goes on if the keyspace has not changed in between.
         using var records = view.OpenChanges(keyspace);
-        var hidden = $"'{principal}' may read this since revision {since}; earlier changes are not shown.";
+        var hidden = $"'{PrincipalSet.Shown(principal!)}' may read this since revision {since}; earlier changes are not shown.";
         return records.Seek(after.Next) && records.Record.Header.Revision < since
             ? Refuse(ReadStatus.TooOld, node.Answer(view.Progress), hidden) with { Oldest = since }
             : null;

@@ -25,6 +25,10 @@ internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
             : CommitOutcome.KeyspaceNotFound;
     }
 
+    /// <inheritdoc cref="Author.OfSet"/>
+    public static byte[] WriterOf(ReadOnlySpan<byte> set, ReadOnlySpan<byte> author) =>
+        Encoding.ASCII.GetBytes(Author.OfSet(Encoding.ASCII.GetString(set), Encoding.ASCII.GetString(author)));
+
     /// <summary>What a principal may do; null for a writer who is none, and may everything.</summary>
     public Principal? Find(ReadOnlySpan<byte> principal, LogTime now) =>
         Author.IsPrincipal(principal)
@@ -39,17 +43,7 @@ internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
             return true;
         }
 
-        var reads = who.For(AccessRight.Read, rollouts.Current.RightsOf(of));
-        var mutations = new ByteReader(command.MutationBytes);
-        for (var left = mutations.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
-        {
-            if (!reads.Include(MutationFormat.Read(ref mutations).Key))
-            {
-                return false;
-            }
-        }
-
-        return true;
+        return WriteRights.MayCompare(who, rollouts.Current.RightsOf(of), command);
     }
 
     /// <summary>Why the policies must not be changed so, or null.</summary>

@@ -259,6 +259,13 @@ public sealed class EntryApplier
 
         // After the look for what was done before: a retry of a write that happened hears so, whatever became of the principal's rights.
         var wanted = command.ReadOnBehalf(out var who);
+        if (PrincipalSet.Is(who))
+        {
+            return _batch.FeatureLevel < PrincipalSet.FeatureLevel
+                ? CommitOutcome.Denied(PrincipalSet.NeedsLevel)
+                : _access.Judge(who, wanted, now) ?? Change(wanted, requestHash, AccessJudge.WriterOf(who, principal), now, who);
+        }
+
         var writer = _batch.FeatureLevel >= AccessRows.TrustFeatureLevel && Author.IsUserOf(principal, who) ? principal : who;
         return _batch.FeatureLevel < AccessFeatureLevel
             ? CommitOutcome.Denied(NeedsAccessLevel)
@@ -274,12 +281,14 @@ public sealed class EntryApplier
     /// <summary>The same for large values.</summary>
     internal const string NeedsLargeValuesLevel = "The hub does not take large values yet. Run qs hub upgrade.";
 
-    private CommitOutcome Change(in CommandView command, ChainHash requestHash, ReadOnlySpan<byte> principal, LogTime now)
+    /// <param name="set">The <see cref="PrincipalSet"/> that has the writer's rights; empty if its name stands for them.</param>
+    private CommitOutcome Change(
+        in CommandView command, ChainHash requestHash, ReadOnlySpan<byte> principal, LogTime now, ReadOnlySpan<byte> set = default)
     {
         switch (command.Kind)
         {
             case CommandKind.Transaction:
-                return ApplyTransaction(command, requestHash, principal, now);
+                return ApplyTransaction(command, requestHash, set.IsEmpty ? principal : set, writer: principal, now);
             case CommandKind.CreateKeyspace or CommandKind.UpdateKeyspace:
                 return ChangeKeyspace(command, requestHash, principal, now);
             case CommandKind.DeleteKeyspace:
@@ -291,7 +300,8 @@ public sealed class EntryApplier
         }
     }
 
-    private CommitOutcome ApplyTransaction(in CommandView command, ChainHash requestHash, ReadOnlySpan<byte> principal, LogTime now)
+    private CommitOutcome ApplyTransaction(
+        in CommandView command, ChainHash requestHash, ReadOnlySpan<byte> principal, ReadOnlySpan<byte> writer, LogTime now)
     {
         if (command.Keyspace == KeyspaceId.Catalog || _batch.FindKeyspace(command.Keyspace) is not { } keyspace)
         {
@@ -344,7 +354,7 @@ public sealed class EntryApplier
 
         _batch.TakesReferences = (command.Options & CommandOptions.LargeValues) != 0;
         return _guards.Judge(command, keyspace, principal, now, out var overridden)
-            ?? Append(command.Keyspace, command.OperationId, requestHash, principal, command.MutationBytes, now, overridden);
+            ?? Append(command.Keyspace, command.OperationId, requestHash, writer, command.MutationBytes, now, overridden);
     }
 
     /// <summary>It copies what rights and guards have been asked about when it was written.</summary>

@@ -68,7 +68,7 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
         var refusal = $"The guard '{GuardRule.WordOf(found.Kind)}' of keyspace '{keyspace.Name}' refuses this: {found.Text}";
         return !insists ? CommitOutcome.Guarded($"{refusal}. If it is meant, repeat it with --override-guard (HTTP: overrideGuard=true, .NET: OverrideGuard = true)")
             : access.Find(principal, now)?.MayManage(rollouts.Current.RightsOf(keyspace.Name.Value)) == false
-            ? CommitOutcome.Guarded(RefusedOverride.Tell(refusal, Encoding.ASCII.GetString(principal), keyspace.Name))
+            ? CommitOutcome.Guarded(RefusedOverride.Tell(refusal, PrincipalSet.Shown(Encoding.ASCII.GetString(principal)), keyspace.Name))
             : null;
     }
 

@@ -1,5 +1,7 @@
+using System.Text;
 using Quicksilver.Model;
 using Quicksilver.Policies;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
@@ -13,14 +15,18 @@ internal static class FeatureGate
 
     private const string NeedsRolloutsLevel = "The hub does not know rollouts yet. Run qs hub upgrade.";
 
+    private const string NeedsAdminLevel = "The hub does not know the rights --maintain, --audit and --backup yet. Run qs hub upgrade.";
+
+    private static readonly byte[] s_adminRight = Encoding.ASCII.GetBytes($"role {AccessRows.RightRolePrefix}");
+
     /// <summary>For each command the outcome that refuses it, or null; null where none is refused.</summary>
     /// <param name="level">Feature level of the hub.</param>
-    public static CommitOutcome?[]? Judge(IReadOnlyList<ReadOnlyMemory<byte>> commands, int level)
+    public static CommitOutcome?[]? Judge(IReadOnlyList<ReadOnlyMemory<byte>> commands, int level, NodeStore store)
     {
         CommitOutcome?[]? refused = null;
         for (var i = 0; level < EntryApplier.SupportedFeatureLevel && i < commands.Count; i++)
         {
-            if (ProblemOf(commands[i].Span, level) is { } problem)
+            if (ProblemOf(commands[i].Span, level, store) is { } problem)
             {
                 (refused ??= new CommitOutcome?[commands.Count])[i] = CommitOutcome.Denied(problem);
             }
@@ -29,7 +35,19 @@ internal static class FeatureGate
         return refused;
     }
 
-    private static string? ProblemOf(ReadOnlySpan<byte> bytes, int level)
+    /// <summary>Apply cannot reject these rights: members of earlier versions take them for roles, and accept them.</summary>
+    private static bool GivesAdminRight(in CommandView command, NodeStore store)
+    {
+        if (command.Kind != CommandKind.Transaction || command.MutationBytes.IndexOf(s_adminRight) < 0)
+        {
+            return false;
+        }
+
+        using var view = store.AcquireView();
+        return view.FindKeyspace(command.Keyspace)?.Name == AccessPolicy.Keyspace;
+    }
+
+    private static string? ProblemOf(ReadOnlySpan<byte> bytes, int level, NodeStore store)
     {
         // The second byte is the kind: what no level knows is looked at no further.
         var kind = bytes.Length > 1 ? (CommandKind)bytes[1] : default;
@@ -52,6 +70,7 @@ internal static class FeatureGate
             {
                 return level < EntryApplier.GuardsFeatureLevel && (command.Options & CommandOptions.OverrideGuard) != 0 ? EntryApplier.NeedsGuardsLevel
                     : level < EntryApplier.LargeValuesFeatureLevel && (command.Options & CommandOptions.LargeValues) != 0 ? EntryApplier.NeedsLargeValuesLevel
+                    : level < AccessRows.AdminFeatureLevel && GivesAdminRight(command, store) ? NeedsAdminLevel
                     : null;
             }
 

@@ -138,7 +138,7 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
     /// <summary>For each command the outcome of one that must not enter the log now, or null; null where all may.</summary>
     private CommitOutcome?[]? FindRefused(IReadOnlyList<ReadOnlyMemory<byte>> commands)
     {
-        if (FeatureGate.Judge(commands, _store.Progress.FeatureLevel) is { } early)
+        if (FeatureGate.Judge(commands, _store.Progress.FeatureLevel, _store) is { } early)
         {
             return early;
         }

@@ -18,17 +18,24 @@ internal sealed class AccessHistory(AccessPolicies policies)
     private sealed record Known(KeyspaceId Id, ChainHash Chain, List<Period> Periods);
 
     /// <param name="End">Log time of the next change; none for what holds now.</param>
-    private readonly record struct Period(Revision From, LogTime End, AccessPolicy Policy);
+    private readonly record struct Period(Revision From, LogTime End, AccessPolicy Policy)
+    {
+        public Principal Of(string[] principals)
+        {
+            var (policy, end) = (Policy, End);
+            return Principal.Union(principals.Select(name => policy.OfPast(name, end)));
+        }
+    }
 
     /// <summary>
     /// The revision since which a principal may read a key, or all with a prefix, without a break; the next one where he may not. Looks no further back than
     /// it has to for <paramref name="from"/>.
     /// </summary>
-    public Revision ReadableSince(View view, string principal, RightsTarget keyspace, ReadOnlySpan<byte> prefix, Revision from)
+    public Revision ReadableSince(View view, string[] principals, RightsTarget keyspace, ReadOnlySpan<byte> prefix, Revision from)
     {
         var since = view.Position.Revision.Next;
         var periods = PeriodsOf(view);
-        for (var i = periods.Count - 1; i >= 0 && since > from && periods[i].Policy.OfPast(principal, periods[i].End).May(AccessRight.Read, keyspace, prefix); i--)
+        for (var i = periods.Count - 1; i >= 0 && since > from && periods[i].Of(principals).May(AccessRight.Read, keyspace, prefix); i--)
         {
             since = periods[i].From;
         }
@@ -72,6 +79,17 @@ internal sealed class AccessHistory(AccessPolicies policies)
             }
         }
 
+        if (KeptRows.Since(view) is not null && IsFirstInLog(view, state, first))
+        {
+            // A hub member keeps the rows that were replaced since its log begins.
+            KeptRows.Scan(view, KeptRows.Family, state.Id, default, default, (key, row) =>
+            {
+                from = row.Revision > from ? row.Revision : from;
+                policy = policy.WithPut(key, row.Value);
+                return true;
+            });
+        }
+
         var periods = new List<Period>();
         using var changes = view.OpenChanges(state.Id);
         for (var more = changes.Seek(first); more; more = changes.Next())
@@ -90,6 +108,12 @@ internal sealed class AccessHistory(AccessPolicies policies)
 
         periods.Add(new(from, LogTime.None, policy));
         return periods;
+    }
+
+    private static bool IsFirstInLog(View view, KeyspaceState state, Revision change)
+    {
+        using var log = view.OpenKeyspaceLog(state.Id);
+        return log.Seek(new(1)) && log.Revision == change;
     }
 
     private static Revision FirstChange(View view, KeyspaceState state)

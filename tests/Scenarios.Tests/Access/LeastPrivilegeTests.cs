@@ -64,7 +64,7 @@ public sealed class LeastPrivilegeTests(AuditedCluster secured)
             Assert.Contains(why, refused.Errors, StringComparison.Ordinal);
         }
 
-        foreach (var line in new[] { "audit tour", $"backup {secured.PathOf("backup")}", "dashboard", "lag", "verify", "hub list", "replication status", "node retire eu" })
+        foreach (var line in new[] { $"backup {secured.PathOf("backup")}", "dashboard", "lag", "verify", "hub list", "replication status", "node retire eu" })
         {
             var refused = await AsAsync("ada", line);
             Assert.Equal(ExitCodes.Usage, refused.ExitCode);

@@ -54,7 +54,7 @@ public sealed class OutsideTokenTests(IssuerCluster cluster) : IClassFixture<Iss
         Assert.Contains("rule of blog: needs tenant=t%201, but that claim is missing", explained);
         Assert.EndsWith("The token stands for shop.\n", explained);
         await cluster.QsAsync("access trust blog --issuer idp --claim roles=blog");
-        Assert.Contains("stands for blog, shop", await AsUserAsync(ExitCodes.Unavailable, "get shop own/a", "--token-file", file));
+        Assert.Contains("stands for blog, shop", await cluster.QsAsync($"access explain {file}"));
         Assert.Equal("1\n", await AsUserAsync(ExitCodes.Ok, "get shop own/a", "--token-file", file, "--as", "shop"));
         Assert.Contains("trust/blog\n  idp roles=blog tenant=t%201\n  idp roles=blog\n", await cluster.QsAsync("access list"));
 

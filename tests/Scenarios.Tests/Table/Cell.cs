@@ -61,6 +61,9 @@ internal enum Credential
 
     /// <summary>A valid one, whose trust rule was removed.</summary>
     DistrustedToken,
+
+    /// <summary>Of an outside issuer, for one principal that reads, one that writes, and one whose rule was removed.</summary>
+    TokenOfSeveral,
 }
 
 internal enum Node
@@ -120,7 +123,7 @@ internal readonly record struct Cell(Caller Caller, Operation Operation, Credent
 
     public bool IsRevoked => Credential is Credential.Revoked or Credential.DistrustedToken;
 
-    public bool IsOutside => Credential is Credential.OutsideToken or Credential.DistrustedToken;
+    public bool IsOutside => Credential is Credential.OutsideToken or Credential.DistrustedToken or Credential.TokenOfSeveral;
 
     public bool IsWrite => Operation is Operation.Write or Operation.WriteStaged;
 

@@ -15,8 +15,6 @@ internal sealed record Identity(string Name, string CertificateFile, string Cred
     /// <summary>Set if callers are to use the token of an outside issuer, which is then also the token and the secret.</summary>
     public string? TokenFile { get; private init; }
 
-    private string OutsideFile => Path.ChangeExtension(CredentialsFile, "token");
-
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     public static async Task<Identity> CreateAsync(TableCluster cluster, string name)
@@ -28,15 +26,17 @@ internal sealed record Identity(string Name, string CertificateFile, string Cred
         var (file, secret) = (cluster.PathOf($"{name}.key"), StaticSecret.Create());
         await File.WriteAllTextAsync(file, credentials.ToString(), Stop);
         await File.WriteAllTextAsync(Path.ChangeExtension(file, "token"), cluster.Issuer.Sign(name), Stop);
+        await File.WriteAllTextAsync(Path.ChangeExtension(file, "several"), cluster.Issuer.Sign("ada", "'roles':'staff'"), Stop);
         return new(
             name, cluster.PathOf($"ca/{name}.pem"), file, credentials.CreateToken(TimeProvider.System.GetUtcNow()), secret,
             [credentials.PublicKey, StaticSecret.KeyOf(secret)!]);
     }
 
-    public Identity AsOutside()
+    public Identity AsOutside(bool ofSeveral)
     {
-        var token = File.ReadAllText(OutsideFile);
-        return this with { TokenFile = OutsideFile, Token = token, Secret = token };
+        var file = Path.ChangeExtension(CredentialsFile, ofSeveral ? "several" : "token");
+        var token = File.ReadAllText(file);
+        return this with { TokenFile = file, Token = token, Secret = token };
     }
 
     /// <summary>Gives the principal exactly the keys, secrets and trust rules of these.</summary>
@@ -52,6 +52,11 @@ internal sealed record Identity(string Name, string CertificateFile, string Cred
         [
             Put(AccessRows.PrincipalPrefix + Principal, rule.ToString()), Put(AccessRows.IssuerPrefix + "idp", cluster.Issuer.Row),
             Put(AccessRows.TrustPrefix + Principal, string.Concat(identities.Select(identity => $"idp sub={identity.Name}\n"))),
+            Put("principal/readers", "read *\n"), Put("trust/readers", "idp roles=staff\n"),
+            Put("principal/writers", "write *\n"), Put("trust/writers", "idp roles=staff\n"),
+
+            // This rule ends together with the revoked identity.
+            Put("principal/former", "read *\nwrite *\n"), Put("trust/former", $"idp roles={(identities.Length > 1 ? "staff" : "none")}\n"),
         ];
         await cluster.Admin.Keyspace(AccessRows.Keyspace.Value).CommitAsync([], rows, cancellation: Stop);
     }

@@ -142,7 +142,7 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
     private Identity IdentityOf(Cell cell)
     {
         var identity = cell.IsRevoked ? _revoked : _rightful;
-        return cell.IsOutside ? identity.AsOutside() : identity;
+        return cell.IsOutside ? identity.AsOutside(ofSeveral: cell.Credential == Credential.TokenOfSeveral) : identity;
     }
 
     private ICaller CallerOf(Cell cell) => _callers.GetOrAdd((cell.Node, cell.Caller, cell.Credential), _ => new(() =>
