@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Quicksilver.Client;
 
 namespace Quicksilver.Cli;
@@ -37,7 +36,7 @@ internal sealed record Identity(string? Certificate, string? Credentials)
     }
 
     /// <summary>Why a command cannot run with it, or null.</summary>
-    public string? ProblemWith(Command command)
+    public string? Problem()
     {
         if (Certificate is not null && Credentials is not null)
         {
@@ -54,19 +53,6 @@ internal sealed record Identity(string? Certificate, string? Credentials)
             return "Use only one of --token-file, --token-command, --certificate and --credentials, or of their variables.";
         }
 
-        if (Credentials is null && Token is null)
-        {
-            return null;
-        }
-
-        // What the API does not offer to principals.
-        var name = NameOf(command);
-        return name is "backup" or "dashboard" or "lag" or "readers" or "verify"
-            || name.Split(' ')[0] is "hub" or "replication" or "node" or "region"
-            ? $"'qs {name}' needs a certificate of the cluster, not credentials. Use --certificate, and a gateway port in --gateway."
-            : null;
+        return null;
     }
-
-    private static string NameOf(Command command) =>
-        command.Parents.OfType<Command>().FirstOrDefault() is { } parent and not RootCommand ? $"{NameOf(parent)} {command.Name}" : command.Name;
 }

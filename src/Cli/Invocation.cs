@@ -3,6 +3,8 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Api;
+using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
@@ -19,6 +21,7 @@ internal sealed class Invocation : IAsyncDisposable
     private readonly CancellationTokenSource _end;
     private readonly Lazy<QuicksilverClient> _client;
     private readonly long _began;
+    private AdminRelay? _relay;
     private bool _endsWithReader;
 
     public Invocation(IReadOnlyList<string> gateways, bool json, TimeSpan deadline, Surroundings around)
@@ -83,9 +86,36 @@ internal sealed class Invocation : IAsyncDisposable
 
     public Stream Output => Around.Output;
 
-    public ClusterInspector Inspector => new(Gateways, Time, NullLoggerFactory.Instance) { Timeout = Deadline, Certificate = Certificate };
+    /// <summary>Null unless <see cref="IsOfPrincipal"/>.</summary>
+    public AdminRelay? Relay => _relay ??= IsOfPrincipal ? new(Gateways, () => OpenTokens()!, Time) : null;
 
-    public HubAdministrator HubAdministrator => new(Gateways, Time, NullLoggerFactory.Instance) { Certificate = Certificate };
+    /// <summary>True if <see cref="RequireAsync"/> has found that the nodes take no administration from principals.</summary>
+    public bool IsAtOldNodes { get; private set; }
+
+    public ClusterInspector Inspector =>
+        new(Gateways, Time, NullLoggerFactory.Instance) { Timeout = Deadline, Certificate = Certificate, Relay = Relay };
+
+    public HubAdministrator HubAdministrator =>
+        new(Gateways, Time, NullLoggerFactory.Instance) { Certificate = Certificate, Relay = Relay };
+
+    /// <summary>Throws <see cref="QuicksilverException"/> if a node says that the caller lacks a right.</summary>
+    public async Task RequireAsync(Needs needs)
+    {
+        try
+        {
+            foreach (var operation in IsOfPrincipal ? needs.CheckedFirst : [])
+            {
+                await Relay!.RequireAsync(operation, Deadline, Cancellation);
+            }
+        }
+        catch (QuicksilverException e) when (needs.HandlesOldNodes && AdminEntry.IsOfOldNode(e))
+        {
+            IsAtOldNodes = true;
+        }
+    }
+
+    /// <summary>For a command that does more checks if it can use <see cref="Inspector"/>.</summary>
+    public async Task<bool> MaySeeClusterAsync() => Relay is not { } relay || await relay.MaySeeAsync(Deadline, Cancellation);
 
     /// <summary>Null unless <see cref="IsOfPrincipal"/>. Owned by the caller.</summary>
     public TokenSource? OpenTokens() => ClientTokens.Open(ClientOptions(), Time, NullLoggerFactory.Instance);
@@ -99,7 +129,7 @@ internal sealed class Invocation : IAsyncDisposable
     }
 
     /// <summary>Owned by the caller.</summary>
-    public AdminConnection Connect() => new(Gateways, Certificate, Time, NullLoggerFactory.Instance);
+    public AdminConnection Connect() => new(Gateways, Certificate, Time, NullLoggerFactory.Instance) { Relay = Relay };
 
     /// <summary>For a command that only reads: it ends as soon as its reader is gone. One that writes goes on, and its exit code tells how it went.</summary>
     public void EndWithReader()
@@ -187,6 +217,8 @@ internal sealed class Invocation : IAsyncDisposable
         {
             await _client.Value.DisposeAsync();
         }
+
+        await (_relay?.DisposeAsync() ?? default);
 
         // Not the source: the thread that waits for the reader may cancel it still.
     }

@@ -154,7 +154,7 @@ public static class QsCommand
             parsed.GetValue(common.TokenFile), parsed.GetValue(common.TokenCommand), parsed.GetValue(common.Principal),
             parsed.GetValue(common.Authorities));
         var identity = Identity.Of(parsed.GetValue(common.Certificate), parsed.GetValue(common.Credentials), Variables.Find, token);
-        if (identity.ProblemWith(parsed.CommandResult.Command) is { } problem)
+        if (identity.Problem() is { } problem)
         {
             await around.Errors.WriteLineAsync($"qs: {problem}");
             return ExitCodes.Usage;
@@ -197,6 +197,7 @@ public static class QsCommand
                 invocation.Warn(ambiguity);
             }
 
+            await invocation.RequireAsync(Needs.Of(parsed));
             return await run(parsed, invocation);
         }
         catch (Exception e) when (e is ReaderGoneException || (invocation.IsReaderGone && e is OperationCanceledException))

@@ -187,6 +187,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         builder.Services.AddSingleton(time);
         GrpcHealth.AddTo(builder.Services, () => engines.Monitor.NotReady is null, time);
         builder.Services.AddQuicksilverApi(services => new ApiNode(settings, engines, silo.Answers.Calls, time, services.GetRequiredService<ILoggerFactory>()));
+        builder.Services.AddSingleton<Func<IAdminNode>>(() => silo.Services.GetRequiredService<AdminHandler>());
         builder.Services.AddOpenTelemetry().WithMetrics(metrics =>
         {
             metrics
@@ -206,6 +207,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         // After the API, whose requests need no route. By default it would come first.
         app.UseRouting();
         app.MapGrpcService<GrpcHealth>();
+        app.MapGrpcService<AdminService>();
         app.MapMethods(Health.LivePath, Health.Methods, Health.LiveAsync);
         app.MapMethods(Health.ReadyPath, Health.Methods, context => Health.ReadyAsync(context, settings, engines.Monitor.NotReady));
         app.MapPrometheusScrapingEndpoint("/metrics").AddEndpointFilter(async (call, next) =>

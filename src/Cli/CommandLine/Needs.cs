@@ -20,6 +20,17 @@ internal sealed record Needs(AdminOperation Operation, bool Changes)
 
     public bool IsLocal => Operation == AdminOperation.Unspecified;
 
+    /// <summary>True for a command that has its own way at nodes of version 0.3, which take no administration from principals.</summary>
+    public bool HandlesOldNodes { get; init; }
+
+    /// <summary>What a node is asked about first, so that a command does not stop halfway for lack of a right.</summary>
+    public AdminOperation[] CheckedFirst => Operation switch
+    {
+        AdminOperation.SteerCluster => [Operation, AdminOperation.SeeCluster],
+        AdminOperation.SeeCluster or AdminOperation.ChangeCluster or AdminOperation.TakeBackup => [Operation],
+        _ => [],
+    };
+
     /// <summary>Whether a command line needs the certificate authorities of the system, which take long to load.</summary>
     public Func<ParseResult, bool> SystemAuthorities { get; private init; } = static _ => false;
 
@@ -30,5 +41,5 @@ internal sealed record Needs(AdminOperation Operation, bool Changes)
     internal Needs WithUrls =>
         this with { SystemAuthorities = static parsed => parsed.Tokens.Any(word => word.Value.Contains("://", StringComparison.Ordinal)) };
 
-    public static Needs Of(ParseResult parsed) => ((Verb)parsed.CommandResult.Command).Needs;
+    public static Needs Of(ParseResult parsed) => (parsed.CommandResult.Command as Verb)?.Needs ?? Local;
 }

@@ -38,7 +38,7 @@ internal static class BackupCommands
             {
                 var writer = new BackupWriter(run.Gateways, run.Time, NullLoggerFactory.Instance)
                 {
-                    Timeout = run.Deadline, Certificate = run.Certificate, FollowsRestore = parsed.GetValue(follow),
+                    Timeout = run.Deadline, Certificate = run.Certificate, FollowsRestore = parsed.GetValue(follow), Relay = run.Relay,
                     FullEvery = parsed.GetValue(fullEvery) is { } period ? Durations.Parse(period) : null,
                 };
                 var next = ReportPeriod;

@@ -112,7 +112,7 @@ internal static class DismissRestoreCommand
             {
                 var inspector = new ClusterInspector(sources, TimeProvider.System, NullLoggerFactory.Instance)
                 {
-                    Certificate = run.Certificate,
+                    Certificate = run.Certificate, Relay = run.Relay,
                 };
                 nodes = [.. nodes, .. (await inspector.StatusAsync(run.Cancellation)).Nodes];
             }
@@ -132,7 +132,7 @@ internal static class DismissRestoreCommand
         {
             await using var one = new HubAdministrator([member.Gateway], TimeProvider.System, NullLoggerFactory.Instance)
             {
-                Certificate = run.Certificate,
+                Certificate = run.Certificate, Relay = run.Relay,
             };
             try
             {

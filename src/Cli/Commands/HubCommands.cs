@@ -12,7 +12,7 @@ internal static class HubCommands
 {
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var hub = new Command("hub", "Lists and changes the voting members of the hub. Needs a gateway of a hub node");
+        var hub = new Command("hub", "Lists and changes the voting members of the hub. A certificate needs a gateway of a hub node");
         hub.Subcommands.Add(List(add));
         hub.Subcommands.Add(Add(add));
         hub.Subcommands.Add(Remove(add));

@@ -8,7 +8,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
-/// <summary>What only the HTTP API tells a principal: <c>qs access whoami</c>, and <c>qs status</c> with credentials.</summary>
+/// <summary>What only the HTTP API tells a principal: <c>qs access whoami</c>, and <c>qs status</c> at nodes of version 0.3.</summary>
 internal static class PrincipalCommands
 {
     private const int MaxAnswerBytes = 1 << 20;

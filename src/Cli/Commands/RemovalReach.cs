@@ -13,10 +13,10 @@ internal static class RemovalReach
     /// <param name="isCertificate">True for a revoked certificate.</param>
     public static async Task ReportAsync(Invocation run, Revision revision, bool isCertificate = false)
     {
-        if (run.IsOfPrincipal)
+        if (!await run.MaySeeClusterAsync())
         {
             await run.Errors.WriteLineAsync(
-                "qs: A disconnected node learns of this when it reconnects. To see which are, run qs status with a certificate.");
+                "qs: A disconnected node learns of this when it reconnects. To see which are, run qs status with the right --operate.");
             return;
         }
 

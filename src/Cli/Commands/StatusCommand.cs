@@ -15,15 +15,18 @@ internal static class StatusCommand
         var disk = new Option<bool>("--disk") { Description = "Shows what uses the disk of each node, and why its change log is not shorter" };
         return add(
             new Verb(
-                "status", Needs.See, "Shows every node that can be reached: role, leader, revision, upstream, lag, state", "qs status",
+                "status", Needs.See with { HandlesOldNodes = true },
+                "Shows every node that can be reached: role, leader, revision, upstream, lag, state", "qs status",
                 "qs status --disk", "qs status --json") { disk },
             (parsed, run) => RunAsync(run, parsed.GetValue(disk)));
     }
 
     private static async Task<int> RunAsync(Invocation run, bool showsDisk)
     {
-        if (run.IsOfPrincipal)
+        if (run.IsAtOldNodes)
         {
+            run.Warn("a node of version 0.3 or older shows a principal only itself, so other nodes may be down. "
+                + "Upgrade it, or use --certificate with a gateway port.");
             return showsDisk
                 ? throw new ArgumentException("'qs status --disk' needs a certificate of the cluster (--certificate).")
                 : await PrincipalCommands.StatusAsync(run);

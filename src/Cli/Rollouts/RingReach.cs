@@ -11,10 +11,10 @@ internal static class RingReach
     /// <param name="options">For the read of the state; nodes are compared with the revision of that read.</param>
     public static async Task ReportAsync(Invocation run, string name, ReadOptions options)
     {
-        if (run.IsOfPrincipal)
+        if (!await run.MaySeeClusterAsync())
         {
             await run.Errors.WriteLineAsync(
-                "qs: A paused or disconnected node keeps its old values. To see which are, run qs status with a certificate.");
+                "qs: A paused or disconnected node keeps its old values. To see which are, run qs status with the right --operate.");
             return;
         }
 

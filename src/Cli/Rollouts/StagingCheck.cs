@@ -22,9 +22,9 @@ internal static class StagingCheck
             throw new QuicksilverException(QuicksilverErrorCode.KeyspaceNotFound, $"Keyspace '{name}' does not exist. Run 'qs keyspace create {name}' first.");
         }
 
-        if (run.IsOfPrincipal)
+        if (!await run.MaySeeClusterAsync())
         {
-            run.Warn("With credentials, it is not checked that the regions exist and that all nodes know rollouts.");
+            run.Warn("Without the right --operate, it is not checked that the regions exist and that all nodes know rollouts.");
             return [];
         }
 

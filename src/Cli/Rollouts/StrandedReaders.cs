@@ -10,8 +10,8 @@ internal static class StrandedReaders
     {
         try
         {
-            // A principal cannot ask the nodes, and learns of such a client when a ring waits for it.
-            var nodes = run.IsOfPrincipal ? [] : (await run.Inspector.StatusAsync(run.Cancellation)).Nodes
+            // A principal that may not ask the nodes learns of such a client when a ring waits for it.
+            var nodes = !await run.MaySeeClusterAsync() ? [] : (await run.Inspector.StatusAsync(run.Cancellation)).Nodes
                 .Where(node => node.Readers?.Stranded?.Contains(name) == true).Select(node => node.Node).Take(NodeReach.MaxNamed).ToList();
             if (nodes.Count > 0)
             {

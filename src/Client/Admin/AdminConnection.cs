@@ -27,6 +27,12 @@ internal sealed class AdminConnection(IReadOnlyList<string> gateways, string? ce
     /// <summary>Of calls over <see cref="Link"/>; null for that of a client.</summary>
     public TimeSpan? ResponseTimeout { get; init; }
 
+    /// <summary>For a caller without a certificate; the given gateways can then be its HTTP ports. Not owned.</summary>
+    public IAdminRelay? Relay { get; init; }
+
+    /// <summary>What an HTTP port of <see cref="Relay"/> stands for.</summary>
+    public AdminTarget Target { get; init; }
+
     /// <summary>Null without TLS.</summary>
     public PeerTransport? Transport
     {
@@ -95,9 +101,9 @@ internal sealed class AdminConnection(IReadOnlyList<string> gateways, string? ce
 
     private GatewayLink Open(GatewayLinkOptions options, GatewayPolicy? policy = null)
     {
-        var link = policy is null
-            ? new GatewayLink(options, time, loggers)
-            : new GatewayLink(GatewayLink.Checked(options, time, loggers), policy, new GatewayDialer(options, time, loggers), time, loggers);
+        options = GatewayLink.Checked(options, time, loggers);
+        var dialer = Relay?.DialerFor(options, Target) ?? new GatewayDialer(options, time, loggers);
+        var link = new GatewayLink(options, policy ?? new(() => options.Gateways, time), dialer, time, loggers);
         link.Start();
         return link;
     }

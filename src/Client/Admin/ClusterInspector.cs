@@ -73,6 +73,9 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
     /// <summary>Certificate of the caller, with its key and <c>ca.pem</c> beside it; null for a cluster without TLS.</summary>
     public string? Certificate { get; init; }
 
+    /// <inheritdoc cref="AdminConnection.Relay"/>
+    internal IAdminRelay? Relay { get; init; }
+
     /// <summary>Of more regions than these the hub is asked for the state of each node, in place of the regions.</summary>
     internal int FewRegions { get; init; } = ClusterWalk.MaxAtOnce;
 
@@ -233,7 +236,7 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         }
     }
 
-    private AdminConnection Connect() => new(gateways, Certificate, time, loggers);
+    private AdminConnection Connect() => new(gateways, Certificate, time, loggers) { Relay = Relay };
 
     /// <summary>What is wrong with a gateway that is named beside it.</summary>
     internal static string WhyNot(string gateway, string trouble) =>

@@ -28,6 +28,12 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
     /// <summary>Certificate of the caller, with its key and <c>ca.pem</c> beside it; null for a hub without TLS.</summary>
     public string? Certificate { get; init; }
 
+    /// <inheritdoc cref="AdminConnection.Relay"/>
+    internal IAdminRelay? Relay { get; init; }
+
+    /// <summary>The grains of a session that are called; the dashboard calls them on behalf of a person.</summary>
+    internal Func<LinkSession, IGrainFactory> GrainsOf { get; init; } = static session => session.Grains;
+
     /// <summary>
     /// The voting members, as the leader knows them. Tries until <paramref name="timeout"/>, because there may be no leader at the
     /// moment; then throws <see cref="QuicksilverException"/> (Unavailable, NotAGateway).
@@ -163,7 +169,7 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
     private async Task<TAnswer> RepeatAsync<TAnswer>(
         Func<IHubGrain, Task<TAnswer>> ask, Func<TAnswer, bool> isFinal, Func<TAnswer, string?> problemOf, TimeSpan timeout, CancellationToken cancellation)
     {
-        var link = (_connection ??= new(gateways, Certificate, time, loggers)).Link;
+        var link = (_connection ??= new(gateways, Certificate, time, loggers) { Relay = Relay, Target = AdminTarget.Hub }).Link;
         var start = time.GetTimestamp();
         while (true)
         {
@@ -177,7 +183,8 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
                 }
 
                 using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.Lost);
-                var answer = await ask(session.Grains.GetGrain<IHubGrain>(0)).WaitAsync(CallTimeout, time, bound.Token).ConfigureAwait(false);
+                var answer = await ask(GrainsOf(session).GetGrain<IHubGrain>(0))
+                    .WaitAsync(CallTimeout, time, bound.Token).ConfigureAwait(false);
                 if (isFinal(answer))
                 {
                     return answer;
@@ -185,7 +192,8 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
 
                 why = problemOf(answer) ?? "no reason given";
             }
-            catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.InvalidRequest or QuicksilverErrorCode.NotAGateway)
+            catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.InvalidRequest or QuicksilverErrorCode.NotAGateway
+                or QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.CredentialsNeeded)
             {
                 throw;
             }

@@ -1,4 +1,3 @@
-using Orleans.Runtime;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -8,11 +7,9 @@ namespace Quicksilver.Client;
 /// <param name="Rows">An <see cref="AccessRowBlock"/>.</param>
 internal sealed record NewestAccess(AccessVersion Version, ReadOnlyMemory<byte> Rows)
 {
-    private static readonly GrainType s_grain = GrainType.Create(IAccessGrain.Type);
-
     /// <summary>Null at a node of version 0.2 or earlier.</summary>
     public static IAccessGrain? FindSource(LinkSession session) =>
-        session.Manifests?.Current.Silos.Values.Any(node => node.Grains.ContainsKey(s_grain)) == true
+        session.HasAnywhere(IAccessGrain.Type)
             ? session.Grains.GetGrain<IAccessGrain>(0)
             : null;
 

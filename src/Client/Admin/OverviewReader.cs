@@ -29,6 +29,9 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
     /// <summary>Certificate of the caller, with its key and <c>ca.pem</c> beside it; null for a cluster without TLS.</summary>
     public string? Certificate { get; init; }
 
+    /// <inheritdoc cref="AdminConnection.Relay"/>
+    internal IAdminRelay? Relay { get; init; }
+
     /// <summary>
     /// What is known now: by the hub where it can be reached, else by a region, and then with the age of what it knows. Throws
     /// <see cref="QuicksilverException"/> (Unavailable, NotAGateway) where no gateway answers.
@@ -157,7 +160,10 @@ public sealed class OverviewReader(IReadOnlyList<string> gateways, TimeProvider 
         {
             lock (_gate)
             {
-                return _connection ??= new(gateways, Certificate, time, loggers) { HubFirst = _known, ResponseTimeout = CallTimeout };
+                return _connection ??= new(gateways, Certificate, time, loggers)
+                {
+                    HubFirst = _known, ResponseTimeout = CallTimeout, Relay = Relay,
+                };
             }
         }
     }

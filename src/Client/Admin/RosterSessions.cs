@@ -1,4 +1,3 @@
-using Orleans.Runtime;
 using Quicksilver.Contracts;
 
 namespace Quicksilver.Client;
@@ -6,10 +5,8 @@ namespace Quicksilver.Client;
 /// <summary>Finds the roster behind a gateway.</summary>
 internal static class RosterSessions
 {
-    private static readonly GrainType s_roster = GrainType.Create(IRosterGrain.Type);
-
     /// <summary>False if the nodes behind the gateway run a build without one.</summary>
-    public static bool HasRoster(this LinkSession session) => session.Manifests?.Current.Silos.Values.Any(node => node.Grains.ContainsKey(s_roster)) == true;
+    public static bool HasRoster(this LinkSession session) => session.HasAnywhere(IRosterGrain.Type);
 
     /// <summary>Null unless <see cref="HasRoster"/>.</summary>
     public static IRosterGrain? FindRoster(this LinkSession session) => session.HasRoster() ? session.Grains.GetGrain<IRosterGrain>(0) : null;

@@ -28,6 +28,9 @@ internal sealed record SteeringCommand(SteeringVerb Verb, string By)
     /// <summary>The gateway to pin to.</summary>
     public string? Source { get; init; }
 
+    /// <inheritdoc cref="HubAdministrator.GrainsOf"/>
+    public Func<LinkSession, IGrainFactory> GrainsOf { get; init; } = static session => session.Grains;
+
     /// <summary>
     /// Runs it at nodes of the region behind a session, side by side; empty if there is no such node. Throws <see cref="QuicksilverException"/> (Unavailable)
     /// if the gateway does not list its nodes; nothing was changed then.
@@ -71,7 +74,7 @@ internal sealed record SteeringCommand(SteeringVerb Verb, string By)
 
         try
         {
-            var grain = session.Grains.GetGrain<IReplicationGrain>(name);
+            var grain = GrainsOf(session).GetGrain<IReplicationGrain>(name);
             var duration = Duration ?? PullOverride.DefaultDuration;
             var call = Verb switch
             {
@@ -83,6 +86,10 @@ internal sealed record SteeringCommand(SteeringVerb Verb, string By)
             };
             var answer = await call.WaitOrAbandonAsync(session, ClusterWalk.AnswerTimeout, time, cancellation).ConfigureAwait(false);
             return new(name, answer.Status, answer.Refusal);
+        }
+        catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.CredentialsNeeded)
+        {
+            return new(name, node, e.Message);
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
         {

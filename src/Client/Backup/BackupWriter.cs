@@ -22,6 +22,9 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
     /// <summary>Certificate of the caller, with its key and <c>ca.pem</c> beside it; null for a cluster without TLS.</summary>
     public string? Certificate { get; init; }
 
+    /// <inheritdoc cref="AdminConnection.Relay"/>
+    internal IAdminRelay? Relay { get; init; }
+
     /// <summary>A run writes the whole state if the newest one is this old and has changes after it; null for never.</summary>
     internal TimeSpan? FullEvery { get; init; }
 
@@ -45,7 +48,10 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
         var place = BackupHistories.Newest(root, cancellation);
         var ends = BackupEnds.Find(place, cancellation);
         full = full || (FullEvery is { } period && BackupRetention.IsFullDue(place, period, time.GetUtcNow(), cancellation));
-        await using var connection = new AdminConnection(gateways, Certificate, time, loggers);
+        await using var connection = new AdminConnection(gateways, Certificate, time, loggers)
+        {
+            Relay = Relay, Target = AdminTarget.AllData,
+        };
         var session = await connection.Link.ConnectAsync(Timeout, cancellation).ConfigureAwait(false);
         using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.Lost);
         try

@@ -153,7 +153,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             ? new FrameCarrier(AddressOf(gateway), NewPool(gateway, followsRedirects: false), () => _credentials.Token, _time, logger)
             : null;
         var calls = new GrpcCalls(new(frames is null ? unary : unary.Intercept(frames)), _options.ResponseTimeout, _time);
-        return new Connection(found, pool, frames, calls, _options, _time);
+        return new Connection(found, pool, frames, calls, _options, _time) { Channel = unary };
     }
 
     public void Dispose() => _credentials.Dispose();
@@ -167,6 +167,8 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         private readonly CancellationTokenSource _lost = new();
         private Task _heartbeat = Task.CompletedTask;
 
+        public required CallInvoker Channel { get; init; }
+
         public async Task<LinkSession> OpenAsync(CancellationToken stop)
         {
             if (options.RequiresFrames && await frames!.StartAsync().WaitAsync(stop).ConfigureAwait(false) is { } problem)
@@ -175,7 +177,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             }
 
             _heartbeat = BeatAsync();
-            return new(calls, found.Probe!.Hello!, found.Gateway!, _lost.Token);
+            return new(calls, found.Probe!.Hello!, found.Gateway!, _lost.Token) { Channel = Channel };
         }
 
         private async Task BeatAsync()

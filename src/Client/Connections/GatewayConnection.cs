@@ -46,7 +46,8 @@ internal sealed partial class GatewayConnection(
         _heartbeat = HeartbeatAsync(cluster);
         return new(new GrainCalls(grains), hello, gateway, _lost.Token)
         {
-            Transport = options.Transport, Manifests = _host.Services.GetRequiredService<IClusterManifestProvider>(),
+            Transport = options.Transport,
+            GrainTypes = new GrainManifests(_host.Services.GetRequiredService<IClusterManifestProvider>()).Read,
         };
     }
 

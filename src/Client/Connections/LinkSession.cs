@@ -1,4 +1,4 @@
-using Orleans.Runtime;
+using Grpc.Core;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -13,30 +13,31 @@ namespace Quicksilver.Client;
 /// </param>
 public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gateway, CancellationToken Lost)
 {
-    // The client itself is in the manifest, too, and has no grains.
-    private static readonly GrainType s_overview = GrainType.Create(IOverviewGrain.Type);
-    private static readonly GrainType s_report = GrainType.Create(IReportGrain.Type);
-
     /// <summary>The grains behind the gateway, for what is asked of nodes and not by applications. Throws where the node is in this process: it has none.</summary>
     public IGrainFactory Grains => (Node as GrainCalls)?.Grains ?? throw new InvalidOperationException($"There are no grains behind {Gateway}.");
 
     /// <summary>What it is secured with; null without TLS.</summary>
     internal PeerTransport? Transport { get; init; }
 
-    /// <summary>Which grains the nodes behind the gateway have; null where the node is in this process.</summary>
-    internal IClusterManifestProvider? Manifests { get; init; }
+    /// <summary>For other gRPC services of the node; null unless the session is with its HTTP port.</summary>
+    internal CallInvoker? Channel { get; init; }
+
+    /// <summary>The grain types behind the gateway, each with true if all silos there have it; null if there is no gateway.</summary>
+    internal Func<IReadOnlyDictionary<string, bool>>? GrainTypes { get; init; }
 
     /// <summary>
     /// What gathers how the cluster is; null as long as one of its nodes is of an older build, which would write an error into its log each time that it
     /// is asked for that.
     /// </summary>
-    internal IOverviewGrain? FindOverview() => Has(s_overview) ? Grains.GetGrain<IOverviewGrain>(0) : null;
+    internal IOverviewGrain? FindOverview() => Has(IOverviewGrain.Type) ? Grains.GetGrain<IOverviewGrain>(0) : null;
 
     /// <summary>What takes the reports of readers; null as for <see cref="FindOverview"/>.</summary>
-    internal IReportGrain? FindReports() => Has(s_report) ? Grains.GetGrain<IReportGrain>(0) : null;
+    internal IReportGrain? FindReports() => Has(IReportGrain.Type) ? Grains.GetGrain<IReportGrain>(0) : null;
 
-    private bool Has(GrainType grain) =>
-        Manifests?.Current.Silos.Values.All(node => node.Grains.Count == 0 || node.Grains.ContainsKey(grain)) == true;
+    /// <summary>True if all silos behind the gateway have a grain type. There are several only during an upgrade from 0.1.</summary>
+    internal bool Has(string grainType) => GrainTypes?.Invoke().GetValueOrDefault(grainType) == true;
+
+    internal bool HasAnywhere(string grainType) => GrainTypes?.Invoke().ContainsKey(grainType) == true;
 
     /// <summary>For the node behind it: that this process may pull from it under a name.</summary>
     internal PeerProof? Prove(NodeId child) => Transport is { } transport ? PeerProof.Of(transport.Current, Hello.Node, child) : null;

@@ -19,7 +19,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
     /// Says what the node said where trying again does not help: nothing was done. All else says nothing of the fate of a write, as with Orleans, and is
     /// tried again.
     /// </summary>
-    private static async ValueTask<T> CallAsync<T>(AsyncUnaryCall<T> call)
+    public static async ValueTask<T> CallAsync<T>(AsyncUnaryCall<T> call)
     {
         using (call)
         {

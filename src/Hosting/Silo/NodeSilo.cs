@@ -83,6 +83,8 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
         builder.Services.AddSingleton(Answers);
         builder.Services.AddSingleton(Answers.Commits);
         builder.Services.AddSingleton(Answers.Calls);
+        builder.Services.AddSingleton(_settings).AddSingleton<AdminTargets>().AddSingleton<AdminArguments>().AddSingleton<AdminLog>();
+        builder.Services.AddSingleton<AdminHandler>().AddSingleton<IAdminCalls>(services => services.GetRequiredService<AdminHandler>());
         _engines.AddTo(builder.Services);
         SharedSerializer.OfSilos.AddTo(builder.Services);
         builder.UseOrleans(Configure);

@@ -17,6 +17,10 @@ public sealed record PeerProof([property: Id(0)] Payload[] Certificates, [proper
 
     private static byte[] Text(string cluster, NodeId source, NodeId child) => Encoding.ASCII.GetBytes($"quicksilver pull\n{cluster}\n{source}\n{child}");
 
+    /// <summary>True for the name of a backup that is taken without a certificate: <c>backup-</c> and a time in hex.</summary>
+    internal static bool IsOfBackup(NodeId name) =>
+        name.Value?.Split('-') is ["backup", { Length: 15 or 16 } time] && time.All(char.IsAsciiHexDigitLower);
+
     internal static PeerProof Of(PeerCertificate own, NodeId source, NodeId child)
     {
         using var ecdsa = own.Own.GetECDsaPrivateKey();
@@ -61,9 +65,13 @@ public sealed record PeerProof([property: Id(0)] Payload[] Certificates, [proper
             var name = PeerName.Of(chain[0])!;
             var text = Text(name.Cluster, source, child);
             var isSigned = ecdsa?.VerifyData(text, proof.Signature.Span, HashAlgorithmName.SHA256) ?? rsa?.VerifyData(text, proof.Signature.Span, HashAlgorithmName.SHA256, RSASignaturePadding.Pss);
+
+            // A node asks itself for the backup of a principal.
+            var isRelayed = region is null && name == own.Name && IsOfBackup(child);
             return isSigned != true
                 ? "its signature is wrong"
-                : name.MayPullAs(child) && (region is null || name.Region == region) ? null : $"its certificate is for {name}";
+                : isRelayed || (name.MayPullAs(child) && (region is null || name.Region == region)) ? null
+                : $"its certificate is for {name}";
         }
         catch (CryptographicException)
         {

@@ -57,18 +57,11 @@ public sealed class LeastPrivilegeTests(AuditedCluster secured)
         // Credentials that are made with credentials have the authority, too.
         await File.WriteAllTextAsync(secured.PathOf("bob"), await AdaAsync("access add bob --read tour"), Stop);
         Assert.Equal("bob\n  read tour\n", OutputOf(await AsAsync("bob", "access whoami")));
-        foreach (var (line, why) in new[] { ("put tour k x", "may not write"), ("status", "may not see the state"), ("access list", "--access") })
+        foreach (var (line, why) in new[] { ("put tour k x", "may not write"), ("status", "--operate"), ("access list", "--access") })
         {
             var refused = await AsAsync("bob", line);
             Assert.Equal(ExitCodes.Error, refused.ExitCode);
             Assert.Contains(why, refused.Errors, StringComparison.Ordinal);
-        }
-
-        foreach (var line in new[] { $"backup {secured.PathOf("backup")}", "dashboard", "lag", "verify", "hub list", "replication status", "node retire eu" })
-        {
-            var refused = await AsAsync("ada", line);
-            Assert.Equal(ExitCodes.Usage, refused.ExitCode);
-            Assert.Contains("needs a certificate", refused.Errors, StringComparison.Ordinal);
         }
 
         await AdaAsync("keyspace delete tour");
@@ -92,7 +85,7 @@ public sealed class LeastPrivilegeTests(AuditedCluster secured)
     {
         Assert.Equal(new Identity(null, "ada.key"), Identity.Of(null, "ada.key", _ => "set"));
         Assert.Equal(new Identity("admin.pem", null), Identity.Of("admin.pem", null, _ => "set"));
-        Assert.Contains("both set", Identity.Of(null, null, _ => "set").ProblemWith(new("get")), StringComparison.Ordinal);
+        Assert.Contains("both set", Identity.Of(null, null, _ => "set").Problem(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,0 +1,62 @@
+using Grpc.Core;
+using Quicksilver.Api.AdminProtocol;
+using Quicksilver.Client;
+using Quicksilver.Client.Protocol;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Api;
+
+/// <summary>
+/// The client of <see cref="AdminService"/> at the HTTP port of one node. Its methods throw <see cref="QuicksilverException"/>.
+/// </summary>
+internal sealed class AdminEntry(LinkSession session, TimeProvider time)
+{
+    /// <summary>More than any grain method may take. A silent node is found much earlier, by the session's heartbeat.</summary>
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(3);
+
+    private readonly Admin.AdminClient _client = new(session.Channel);
+
+    public LinkSession Session => session;
+
+    /// <summary>True for the error of a node that is older than the service.</summary>
+    public static bool IsOfOldNode(Exception e) => e.InnerException is RpcException { StatusCode: StatusCode.Unimplemented };
+
+    public Task<Reached> ReachAsync(ReachRequest request, CancellationToken cancellation) =>
+        SendAsync(options => _client.ReachAsync(request, options), cancellation);
+
+    public async Task<Payload> CallAsync(AdminCall call, CancellationToken cancellation)
+    {
+        var request = new CallRequest
+        {
+            Gateway = call.Gateway, Method = call.Method, Key = call.Key, Arguments = { call.Arguments.Select(one => one.ToBytes()) },
+        };
+        var response = await SendAsync(options => _client.CallAsync(request, options), cancellation).ConfigureAwait(false);
+
+        // As Orleans does, so that tools handle an older node in one way.
+        return response.IsUnknown
+            ? throw new TypeLoadException($"The node runs a version without the call {call.Method}. Upgrade it.")
+            : response.Result.ToPayload();
+    }
+
+    private async Task<T> SendAsync<T>(Func<CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellation)
+    {
+        using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.Lost);
+        try
+        {
+            var options = new CallOptions(deadline: (time.GetUtcNow() + CallTimeout).UtcDateTime, cancellationToken: bound.Token);
+            return await GrpcCalls.CallAsync(send(options)).ConfigureAwait(false);
+        }
+        catch (RpcException e)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var (code, message) = e.StatusCode == StatusCode.Unimplemented
+                ? (QuicksilverErrorCode.InvalidRequest,
+                    $"{session.Hello.Node} runs version 0.3 or older, where this needs a certificate of the cluster. "
+                    + "Upgrade the node, or use --certificate with a gateway port in --gateway.")
+                : (QuicksilverErrorCode.Unavailable,
+                    bound.IsCancellationRequested ? $"The connection to {session.Gateway} was lost." : e.Status.Detail);
+            throw new QuicksilverException(code, message, inner: e);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+using static Quicksilver.Model.AdminOperation;
+
+namespace Quicksilver.Api;
+
+/// <summary>The operation of each grain method that can be called from outside. A method that is not listed is refused.</summary>
+internal static class AdminMethods
+{
+    public static IReadOnlyList<AdminMethod> All { get; } =
+    [
+        .. Of<IClusterGrain>(SeeCluster, "Ping", "Health", "Status"),
+        .. Of<IOverviewGrain>(SeeCluster, "Look", "LookAtNodes"),
+        .. Of<INodeGrain>(SeeCluster, "Status", "Trend", "Pin", "StateHash", "StubHash"),
+        .. Of<IReadersGrain>(SeeCluster, "Of"),
+        .. Of<IRosterGrain>(SeeCluster, "List"),
+        .. Of<IRosterGrain>(ChangeCluster, "Exchange"),
+        .. Of<IHubGrain>(SeeCluster, "Members"),
+        .. Of<IHubGrain>(SteerCluster, "Remove", "Repair", "Transfer"),
+        .. Of<IHubGrain>(ChangeCluster, "Invite", "Upgrade", "DismissRestore"),
+        .. Of<IReplicationGrain>(SeeCluster, "Status"),
+        .. Of<IReplicationGrain>(SteerCluster, "Pause", "Resume", "Pin", "Unpin"),
+        .. Of<ILogSourceGrain>(TakeBackup, "Describe", "Open", "Next"),
+        .. Of<ISnapshotSourceGrain>(TakeBackup, "Open", "Next", "Close"),
+
+        // The dashboard asks each region for the revision of a key. That region also judges the right to read it.
+        .. Of<ICatalogGrain>(SeeCluster, "Resolve"),
+        .. Of<IKeyspaceGrain>(SeeCluster, "Scan"),
+
+        // Principals have these through the SDK's own protocol.
+        .. Of<ICatalogGrain>(Unspecified, "List", "Audit", "CommitMany"),
+        .. Of<IKeyspaceGrain>(Unspecified, "Watch", "History"),
+        .. Of<IShardGrain>(Unspecified, "GetMany", "CommitMany"),
+        .. Of<IReportGrain>(Unspecified, "Take"),
+
+        // Only nodes and dashboards with a certificate call these.
+        .. Of<IOverviewGrain>(Unspecified, "Report", "Wanted"),
+        .. Of<IHubGrain>(Unspecified, "Join", "JoinAs", "Progress"),
+        .. Of<IReadersGrain>(Unspecified, "OfRings"),
+        .. Of<IAccessGrain>(Unspecified, "Wait", "Read"),
+        .. Of<ICommitGrain>(Unspecified, "CommitMany"),
+        .. Of<IPeerGrain>(Unspecified, "Open"),
+        .. Of<IAdminGrain>(Unspecified, "Call"),
+    ];
+
+    private static readonly Dictionary<string, AdminMethod> s_byName = All.ToDictionary(method => method.Name);
+
+    public static AdminMethod? Find(string name) => s_byName.GetValueOrDefault(name);
+
+    private static IEnumerable<AdminMethod> Of<TGrain>(AdminOperation operation, params string[] methods) =>
+        methods.Select(name => new AdminMethod(typeof(TGrain).GetMethod(name)!, operation));
+}
