@@ -1,0 +1,76 @@
+using Quicksilver.Cli;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Scenarios.Tests;
+
+/// <summary>Goal: whoever is on call needs no certificate. Method: qs with a token, at one HTTP port of a secured cluster.</summary>
+public sealed class OnCallTests(IssuerCluster cluster) : IClassFixture<IssuerCluster>
+{
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Status_with_a_token_fails_and_names_a_region_that_is_dead()
+    {
+        var qs = await SignInAsync("viewers", "--operate", "hub");
+        await Eventually.TrueAsync(async () => (await cluster.RunAsync("lag")).Contains("eu", StringComparison.Ordinal), "eu", Stop);
+        await cluster.Live.StopAsync("eu");
+        try
+        {
+            Assert.Matches(@"\beu\b", (await qs("status --timeout 5", ExitCodes.Unavailable)).Errors);
+        }
+        finally
+        {
+            await cluster.Live.StartAsync("eu", Stop);
+        }
+    }
+
+    [Fact]
+    public async Task A_pause_is_shown_and_logged_with_the_name_of_its_person()
+    {
+        var qs = await SignInAsync("oncall", "--operate --access", "hub");
+
+        await qs("replication pause --region eu", 0);
+        var status = await qs("replication status", 0);
+        await qs("replication resume --region eu", 0);
+
+        Assert.Contains("oncall/ada", status.Output, StringComparison.Ordinal);
+        Assert.True(cluster.Log.Has("""{"by":"oncall/ada","asked":"pause","node":"eu","""));
+    }
+
+    [Fact]
+    public async Task A_backup_through_a_node_that_lacks_values_comes_from_the_hub_and_is_continued()
+    {
+        var (keeper, job) = (await SignInAsync("keepers", "--maintain", "eu"), await SignInAsync("job", "--backup", "eu"));
+        var backup = cluster.PathOf("backup");
+        await cluster.QsAsync("keyspace create saved");
+        await job($"backup {backup}", 0);
+        await keeper("region shard set eu --owners eu --copies 1 --cache-only", 0);
+        await cluster.QsAsync($"put saved large {new string('v', 5_000)}");
+
+        await job($"backup {backup}", 0);
+
+        var revision = cluster.Live["hub"].Status.Position.Revision;
+        Assert.Matches($@"\b{revision}\b", (await job($"backup verify {backup}", 0)).Output);
+        Assert.True(cluster.Log.Has("""{"by":"job/ada","asked":"backup","node":"eu"}"""));
+        Assert.True(cluster.Log.Has("""{"by":"job/ada","asked":"backup","node":"hub"}"""));
+        await keeper("region shard off eu", 0);
+    }
+
+    /// <summary>Returns what runs a command line at a node, and checks its exit code.</summary>
+    private async Task<Func<string, int, Task<QsRun>>> SignInAsync(string principal, string rights, string node)
+    {
+        await cluster.QsAsync($"access trust {principal} --issuer idp --claim sub={principal}");
+        await cluster.QsAsync($"access grant {principal} {rights}");
+        var token = cluster.Save(cluster.Issuer.Sign(principal, """ "name":"ada" """));
+        return async (line, code) =>
+        {
+            var run = await QsRun.StartAsync(
+            [
+                .. (line.Contains("--timeout", StringComparison.Ordinal) ? line : $"{line} --timeout 60").Split(' '),
+                "--gateway", $"127.0.0.1:{cluster.Live.HttpPort(node)}", "--token-file", token, "--authorities", cluster.Authorities,
+            ]);
+            Assert.True(run.ExitCode == code, $"qs {line} ended with {run.ExitCode}: {run.Output}{run.Errors}");
+            return run;
+        };
+    }
+}
