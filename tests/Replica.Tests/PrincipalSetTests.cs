@@ -128,14 +128,25 @@ public sealed class PrincipalSetTests : IDisposable, ICommitRouter
     [Fact]
     public async Task A_grant_hides_no_history_if_the_earlier_rights_are_older_than_the_log()
     {
-        _hub.ApplyOne(_hub.Allow("team", "read flags/own"));
-        _hub.Store.CutLog(_hub.Store.Progress.Position.Revision.Next, Stop);
-        _hub.Apply([.. new[] { "own", "own", "new", "new" }.Select(key => _hub.Commands.Put(HubStore.Flags, key, "v"))]);
-        _hub.ApplyOne(_hub.Allow("team", "read flags"));
-        await using var client = new PastNode(_hub.Store, TimeProvider.System).Connect(TimeProvider.System, "team");
+        // At its feature level this store keeps no rows from before its log, like that of a region.
+        using var region = new HubStore(_directory.Sub("eu"));
+        region.JudgePrincipals();
+        region.ApplyOne(region.Allow("in-place-of-the-issuer", ""));
+        foreach (var store in new[] { _hub, region })
+        {
+            store.ApplyOne(store.Allow("team", "read flags/own"));
+            store.Store.CutLog(store.Store.Progress.Position.Revision.Next, Stop);
+            store.Apply([.. new[] { "own", "own", "new", "new" }.Select(key => store.Commands.Put(HubStore.Flags, key, "v"))]);
+            store.ApplyOne(store.Allow("team", "read flags"));
+        }
+
+        var node = new PastNode(region.Store, TimeProvider.System, new(_hub.Store, TimeProvider.System));
+        await using var client = node.Connect(TimeProvider.System, "team");
         var history = client.Keyspace("flags").History;
         Assert.Equal(2, await history.ListAsync("own", Stop).CountAsync(Stop));
         Assert.Equal(1, await history.ListAsync("new", Stop).CountAsync(Stop));
+        node.IsCutOff = true;
+        Assert.Equal(1, await history.ListAsync("own", Stop).CountAsync(Stop));
     }
 
     ValueTask<CommitManyAnswer> ICommitRouter.CommitAsync(IReadOnlyList<ReadOnlyMemory<byte>> commands, CancellationToken cancellation)
