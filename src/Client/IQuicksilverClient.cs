@@ -129,7 +129,7 @@ public interface ICatalog
     /// <summary>
     /// Brings back the keys of the keyspace that was last deleted under a name, within the retention of the hub. It creates the keyspace if it does not exist, overwrites
     /// no key, and uses many transactions: if it fails, call it again for the rest. Fails with TooOld if the hub no longer has the keyspace, and with AccessDenied for a
-    /// client with credentials.
+    /// principal that may not both maintain the cluster and read the keyspace.
     /// </summary>
     /// <param name="into">The keyspace that gets the keys; null for one of the same name.</param>
     /// <param name="progress">Is told how many keys are done.</param>

@@ -1,5 +1,7 @@
+using System.Text;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Policies;
 using Quicksilver.Replica;
 using Quicksilver.Storage;
 
@@ -76,9 +78,18 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
     /// <summary>Whoever may not read a key now does not hear what it was.</summary>
     private HistoryAnswer? Judge(View view, KeyspaceId keyspace, HistoryRequest request) =>
-        _access.Judge(view, request.Requirement.OnBehalf, keyspace, (view, keyspace, request), AccessGate.MayReadPast) is { } refusal
+        (keyspace == KeyspaceId.Catalog && request is { Flags: HistoryFlags.DeletedKeyspace, Requirement.OnBehalf: { } principal }
+            ? JudgeDeleted(view, principal, Encoding.Latin1.GetString(request.Key.Span))
+            : _access.Judge(view, request.Requirement.OnBehalf, keyspace, (view, keyspace, request), AccessGate.MayReadPast)) is { } refusal
             ? Refuse(refusal.Status, node.Answer(view.Progress), refusal.Problem)
             : null;
+
+    /// <summary>The right to read is not enough, because the name of a deleted keyspace may belong to another team now.</summary>
+    private ReadRefusal? JudgeDeleted(View view, string principal, string name) =>
+        _access.Admit(view, principal, out var who)
+        ?? (AdminRights.Permits(who, AdminOperation.ChangeCluster) && who.May(AccessRight.Read, name, [])
+            ? null
+            : new(ReadStatus.Denied, $"To read a deleted keyspace needs the rights --maintain and --read {Names.Shown(name)}"));
 
     /// <summary>TooOld where the hub may know more.</summary>
     private HistoryAnswer Read(View view, KeyspaceId keyspace, HistoryRequest request, StubRead? stubs)
