@@ -260,6 +260,12 @@ public static class QsCommand
             message += " A keyspace in which these credentials have no right also appears not to exist.";
         }
 
+        if (e.Code == QuicksilverErrorCode.AccessDenied && Needs.Of(parsed).Operation == AdminOperation.ManageAccess
+            && !message.Contains("--access", StringComparison.Ordinal))
+        {
+            message += " This command needs the right --access.";
+        }
+
         if (e.OperationId is not { } id)
         {
             Complain(invocation, message);

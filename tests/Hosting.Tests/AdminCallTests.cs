@@ -90,11 +90,11 @@ public sealed class AdminCallTests(IssuerCluster cluster) : IClassFixture<Issuer
     public async Task A_backup_can_neither_fence_the_hub_nor_use_the_name_or_session_of_a_replica()
     {
         var log = GrainsOf(await EnterAsync("--backup"), cluster.Live.Gateway("hub")).GetGrain<ILogSourceGrain>("hub");
-        var status = cluster.Live["hub"].Status;
+        var hub = cluster.Live["hub"].Services.GetRequiredService<Grains.NodeContext>().Store.Progress;
         Assert.True(HistoryId.TryParse("ffffffff6b2c1d009f3a5c7e1b2d4f60", out var restored));
         var request = new OpenPullRequest(
-            NodeId.Parse("backup-8de1234567890ab"), RegionName.Parse("backup"), cluster.Live.Gateway("eu"), status.Cluster,
-            status.Position with { Revision = default }, default);
+            NodeId.Parse("backup-8de1234567890ab"), RegionName.Parse("backup"), cluster.Live.Gateway("eu"), hub.Cluster,
+            hub.Position, hub.Chain);
 
         var opened = await log.Open(request with { Newest = restored });
 

@@ -158,7 +158,7 @@ public sealed class LiveCluster : IAsyncDisposable
         logging.SetMinimumLevel(_log is null ? LogLevel.None : LogLevel.Warning);
         if (_log is not null)
         {
-            logging.AddProvider(_log);
+            logging.AddProvider(_log).AddFilter("Quicksilver.Audit", LogLevel.Information);
         }
     }
 

@@ -37,7 +37,7 @@ internal sealed class RelayDialer(AdminRelay relay, GatewayLinkOptions options, 
 
     private async Task<Probe> AskAsync(string gateway, string port, CancellationToken stop)
     {
-        var operation = target == AdminTarget.AllData ? AdminOperation.TakeBackup : AdminOperation.SeeCluster;
+        var operation = target == AdminTarget.AllData ? AdminOperation.TakeBackup : AdminOperation.Connect;
         try
         {
             var entry = await relay.EnterAsync(port, options.ProbeTimeout, stop).ConfigureAwait(false);

@@ -75,7 +75,7 @@ internal sealed class AdminTargets(
     {
         var status = monitor.Status;
         if (target == AdminTarget.Any || status.Role == NodeRole.Hub
-            || (target == AdminTarget.AllData && status is { Keyspaces: null, Shards: null }))
+            || (target == AdminTarget.AllData && status.Keyspaces is null && ShardCensus.PartOf(status.Shards) is null))
         {
             return "";
         }

@@ -20,6 +20,7 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
     private static readonly string[] s_forEverybody = ["dashboard", "probe", "whoami"];
 
     private readonly Dictionary<string, string> _tokens = [];
+    private Revision _beforeChange;
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
@@ -29,6 +30,7 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
     private static (string Needed, string Below) RightsOf(Verb verb) => verb.Needs.Operation switch
     {
         AdminOperation.Connect when verb.Name == "audit" => ("--audit", $"{Read} --maintain --backup"),
+        AdminOperation.Connect when verb.Name == "undelete" => ($"{Write} --maintain", $"{Write} --operate --access --audit --backup"),
         AdminOperation.Connect when verb.Needs.Changes => (Write, $"{Read} --maintain --backup --audit"),
         AdminOperation.Connect => (Read, "--backup"),
         AdminOperation.SeeCluster => ("--operate", $"{Write} --access --audit --backup"),
@@ -97,8 +99,8 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
         string[] lines =
         [
             "keyspace create flags", "put flags checkout false", "put flags shop/open on", "guard set flags --not-empty --yes",
-            "keyspace create gone", "keyspace delete gone", "keyspace create routes", "rollout set routes --ring eu",
-            "access add prometheus", $"certificates application checkout --directory {cluster.PathOf("ca")}",
+            "keyspace create gone", "keyspace delete gone", "keyspace create routes", "put routes checkout on",
+            "rollout set routes --ring eu", "access add prometheus", $"certificates application checkout --directory {cluster.PathOf("ca")}",
             $"access grant removed {Write} --maintain --access --audit --backup",
         ];
         foreach (var line in lines)
@@ -108,6 +110,8 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
 
         Assert.Equal(200, (await cluster.GetAsync((await File.ReadAllTextAsync(_tokens["removed"], Stop)).Trim(), "/status")).Status);
         await cluster.QsAsync("access set removed --evaluate none");
+        _beforeChange = cluster.Live["hub"].Status.Position.Revision;
+        await cluster.QsAsync("put flags shop/open off");
     }
 
     /// <param name="rights">Null for the administrator's certificate, at the hub.</param>
@@ -118,8 +122,9 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
             ("https://token.actions.githubusercontent.com", $"{cluster.Issuer.Url} --ca {cluster.Issuer.AuthorityFile}"), ("k8s-eu", "idp"),
             ("hub-3 --endpoint 10.0.0.4", "hub --endpoint 127.0.0.1"), ("/backups/prod", cluster.PathOf("backup")), ("'", ""),
             ("import flags flags.ndjson", $"import flags {cluster.PathOf("in.ndjson")}"), (" flags.ndjson", ""), ("eu-0", "eu"),
-            (" flags/ ", $" {cluster.PathOf("flags")} "), ("certificates/", cluster.PathOf("ca") + "/"), ("canary", "eu"),
-            ("explain token", $"explain {_tokens["none"]}"), ("watch flags", "watch flags --limit 1"), ("--to 15m", "--to 1ms"),
+            (" flags/ ", $" {cluster.PathOf("flags")} "), ("certificates/", cluster.PathOf("ca") + "/"), ("canary --ring *", "eu"),
+            ("explain token", $"explain {_tokens["none"]}"), ("watch flags", "watch flags --limit 1"),
+            ("--to 15m", $"--to {_beforeChange} --yes"),
             ("push flags", "push routes"), ("undelete flags", "undelete gone"), (" checkout.key", $" {KeyId.Of("none")}"),
         ];
         var line = names.Aggregate(verb.Examples[0].Split(" > ")[0], (text, name) => text.Replace(name.Written, name.Used));
@@ -130,6 +135,6 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
         return QsRun.StartAsync([.. line.Split(' ').Skip(1), .. identity, "--timeout", "60"]);
     }
 
-    [GeneratedRegex(@"^qs: (?!warning|A ).*(may not|needs the right|no right|takes --|needs a certificate)", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^qs: (?!warning|A ).*(may not|needs the right|no right|(takes|lack) --|not permit)", RegexOptions.Multiline)]
     private static partial Regex Refusal();
 }

@@ -50,7 +50,7 @@ public sealed class OnCallTests(IssuerCluster cluster) : IClassFixture<IssuerClu
         await job($"backup {backup}", 0);
 
         var revision = cluster.Live["hub"].Status.Position.Revision;
-        Assert.Matches($@"\b{revision}\b", (await job($"backup verify {backup}", 0)).Output);
+        Assert.Contains($"{revision.Value:d16}", (await job($"backup verify {backup}", 0)).Output, StringComparison.Ordinal);
         Assert.True(cluster.Log.Has("""{"by":"job/ada","asked":"backup","node":"eu"}"""));
         Assert.True(cluster.Log.Has("""{"by":"job/ada","asked":"backup","node":"hub"}"""));
         await keeper("region shard off eu", 0);

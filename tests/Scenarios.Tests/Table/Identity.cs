@@ -53,6 +53,7 @@ internal sealed record Identity(string Name, string CertificateFile, string Cred
             Put(AccessRows.PrincipalPrefix + Principal, rule.ToString()), Put(AccessRows.IssuerPrefix + "idp", cluster.Issuer.Row),
             Put(AccessRows.TrustPrefix + Principal, string.Concat(identities.Select(identity => $"idp sub={identity.Name}\n"))),
             Put("principal/readers", "read *\n"), Put("trust/readers", "idp roles=staff\n"),
+            Put("principal/oncall", "operate\n"), Put("trust/oncall", "idp sub=oncall\n"),
             Put("principal/writers", "write *\n"), Put("trust/writers", "idp roles=staff\n"),
 
             // This rule ends together with the revoked identity.

@@ -32,11 +32,16 @@ internal static class StatusCheck
         await Eventually.TrueAsync(
             async () =>
             {
-                var status = await cluster.QsAsync(gateway, "status", "--json", "--timeout", "2");
+                // A token must show the same, also through an edge. A node without data cannot check one.
+                string[] line = ["status", "--json", "--timeout", "2"];
+                var asked = cluster.QsAsync(gateway, line);
+                var entry = Rules.IsCutOff(state) || state == State.Fenced ? gateway : Node.Edge;
+                var (byToken, status) = (await (state == State.Empty ? asked : cluster.QsOnCallAsync(entry, line)), await asked);
                 problems.Clear();
                 foreach (var node in nodes)
                 {
-                    if ((await ProblemOfReadinessAsync(cluster, node, state, identity) ?? ProblemOf(status, node, state)) is { } problem)
+                    if ((await ProblemOfReadinessAsync(cluster, node, state, identity) ?? ProblemOf(status, node, state)
+                        ?? ProblemOfToken(byToken, status, node, state)) is { } problem)
                     {
                         problems[node] = problem;
                     }
@@ -54,6 +59,11 @@ internal static class StatusCheck
         using var response = await http.GetAsync($"https://127.0.0.1:{cluster.AddressOf(node).Http}/healthz/ready", Stop);
         return (response.StatusCode == HttpStatusCode.OK) == Rules.IsReady(node, state) ? null : $"readiness is {(int)response.StatusCode}";
     }
+
+    private static string? ProblemOfToken(QsRun byToken, QsRun status, Node node, State state) =>
+        (byToken.ExitCode, byToken.Output.AsSpan().Count('\n')) != (status.ExitCode, status.Output.AsSpan().Count('\n'))
+            ? $"a token has other nodes or another exit code, {byToken.ExitCode}: {byToken.Errors}"
+            : ProblemOf(byToken, node, state) is { } problem ? $"with a token: {problem}" : null;
 
     private static string? ProblemOf(QsRun status, Node node, State state)
     {

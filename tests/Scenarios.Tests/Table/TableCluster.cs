@@ -102,6 +102,7 @@ internal sealed class TableCluster : IAsyncDisposable
     {
         SetNetwork(isOpen: false);
         await Issuer.StartAsync();
+        await File.WriteAllTextAsync(PathOf("oncall.token"), Issuer.Sign("oncall"), Stop);
         await Task.WhenAll(Live.Hubs.Concat(Replicas.Select(NameOf)).Select(node => Task.Run(() => Live.StartAsync(node, Stop))));
         foreach (var keyspace in Rows.Keyspaces.Concat([AccessRows.Keyspace.Value, ShardTable.Keyspace.Value]))
         {
@@ -166,6 +167,10 @@ internal sealed class TableCluster : IAsyncDisposable
 
     public Task<QsRun> QsAsync(Node node, params string[] args) =>
         QsRun.StartAsync([.. args, "--gateway", $"127.0.0.1:{AddressOf(node).Gateway}", "--certificate", Certificate]);
+
+    /// <summary>With a token that has the right to see the cluster, and no other.</summary>
+    public Task<QsRun> QsOnCallAsync(Node node, params string[] args) => QsRun.StartAsync(
+        [.. args, "-g", $"127.0.0.1:{AddressOf(node).Http}", "--token-file", PathOf("oncall.token"), "--authorities", PathOf("ca/ca.pem")]);
 
     public async ValueTask DisposeAsync()
     {
