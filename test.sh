@@ -132,7 +132,7 @@ install_programs() {
 [ "$scope" = unit ] || { install_packages; install_programs; } &
 installing=$!
 export PATH="$work/programs/bin:$PATH"
-export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 QUICKSILVER_LOGIN=off
 
 # The compiler and the processes of tests live for seconds: profiles for a better second compilation would cost them a quarter of the time and
 # give nothing, as would compiling again what was called 30 times: 0x400 calls it is.

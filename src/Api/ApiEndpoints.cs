@@ -21,7 +21,8 @@ public static class ApiEndpoints
     private static readonly string[] Reads = [HttpMethods.Get, HttpMethods.Head];
 
     /// <summary>The routes of a node that are only read, beside the files of <see cref="Page"/>.</summary>
-    private static readonly HashSet<string> ReadOnly = new(["/status", "/access", Description, "/metrics", "/healthz/live", "/healthz/ready"], StringComparer.OrdinalIgnoreCase);
+    private static readonly HashSet<string> ReadOnly = new(
+        ["/status", "/access", "/login", Description, "/metrics", "/healthz/live", "/healthz/ready"], StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Services of the API of a node.</summary>
     public static IServiceCollection AddQuicksilverApi(this IServiceCollection services, Func<IServiceProvider, IApiNode> node)

@@ -432,6 +432,31 @@ paths:
                   principals: { type: array, items: { type: string }, example: [all-staff, shop] }
                   rights: { type: array, items: { type: string }, example: [read flags/shop/] }
         default: { $ref: "#/components/responses/Problem" }
+  /login:
+    get:
+      tags: [node]
+      operationId: login
+      summary: Returns the UUID of the cluster, and where people sign in. Needs no credentials
+      security: []
+      responses:
+        "200":
+          description: The issuers of this node's region
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  cluster: { type: string }
+                  issuers:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: { type: string }
+                        url: { type: string }
+                        clientId: { type: string, description: The first audience of the issuer }
+                        authorities: { type: array, items: { type: string, description: A certificate as DER in base64 } }
+        default: { $ref: "#/components/responses/Problem" }
 components:
   securitySchemes:
     token: { type: http, scheme: bearer, description: "Output of `qs access token FILE`, or over TLS of `qs access secret add`" }

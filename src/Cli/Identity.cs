@@ -10,6 +10,9 @@ internal sealed record Identity(string? Certificate, string? Credentials)
 
     public OutsideIdentity? Token { get; init; }
 
+    /// <summary>True if an option or a variable says what to connect with.</summary>
+    public bool IsExplicit => (Certificate ?? Credentials ?? Token?.File ?? Token?.Command) is not null;
+
     public string DefaultGateway => Credentials is null && Token is null ? QuicksilverClientOptions.DefaultGateway : DefaultHttpPort;
 
     /// <summary>An option replaces the variables of all kinds of identity.</summary>
@@ -43,9 +46,9 @@ internal sealed record Identity(string? Certificate, string? Credentials)
             return $"A certificate and credentials are both set. Use one of --certificate (${QsCommand.CertificateVariable}) and --credentials (${QsCommand.CredentialsVariable}).";
         }
 
-        if (Token is { File: null, Command: null })
+        if (Token is { File: null, Command: null, Login: null })
         {
-            return "--as chooses the principal of a token. Add --token-file or --token-command.";
+            return "--as chooses the principal of a token. Add --token-file or --token-command, or run 'qs login'.";
         }
 
         if (Token is not null && new[] { Certificate, Credentials, Token.File, Token.Command }.Count(way => way is not null) > 1)

@@ -1,11 +1,12 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using Quicksilver.Cli.Login;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli;
 
-/// <summary>The token of an outside issuer that <c>qs</c> connects with, from a file or from a command.</summary>
+/// <summary>The token of an outside issuer that <c>qs</c> connects with, from a file, a command or <c>qs login</c>.</summary>
 /// <param name="Principal">That it is to stand for; null for all that it matches.</param>
 /// <param name="Authorities">The file of the cluster's; null for those of the system.</param>
 internal sealed record OutsideIdentity(string? File, string? Command, string? Principal, string? Authorities)
@@ -15,10 +16,14 @@ internal sealed record OutsideIdentity(string? File, string? Command, string? Pr
     public const string PrincipalVariable = "QUICKSILVER_PRINCIPAL";
     public const string AuthoritiesVariable = "QUICKSILVER_AUTHORITIES";
 
+    /// <summary>In place of <see cref="File"/> and <see cref="Command"/>.</summary>
+    public LoginSession? Login { get; init; }
+
     public void ApplyTo(QuicksilverClientOptions options)
     {
         (options.TokenFile, options.Principal, options.Authorities) = (File, Principal, Authorities);
-        options.TokenCallback = Command is null ? null : RunAsync;
+        options.TokenCallback = Login is not null ? Login.GetTokenAsync : Command is null ? null : RunAsync;
+        options.CheckServer = Login is null ? null : Login.Cluster.CheckAsync;
     }
 
     /// <summary>The command keeps the terminal for its errors and questions. No message quotes it, as it may have a secret.</summary>

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
+using Quicksilver.Cli.Login;
 using Quicksilver.Client;
 using Quicksilver.Cli.Apply;
 using Quicksilver.Cli.CommandLine;
@@ -30,6 +31,11 @@ public static class QsCommand
         {
             // As 'qs --help | head -1'.
             return ExitCodes.Ok;
+        }
+        catch (LoginException e)
+        {
+            await around.Errors.WriteLineAsync($"qs: {e.Message}");
+            return e.ExitCode;
         }
         catch (IOException e)
         {
@@ -106,6 +112,8 @@ public static class QsCommand
             return command;
         }
 
+        root.Subcommands.Add(LoginCommand.Build(Add, common));
+        root.Subcommands.Add(LogoutCommand.Build(Add));
         root.Subcommands.Add(KeyspaceCommands.Build(Add));
         root.Subcommands.Add(ValueCommands.Put(Add));
         root.Subcommands.Add(ValueCommands.Get(Add));
@@ -154,7 +162,13 @@ public static class QsCommand
             parsed.GetValue(common.TokenFile), parsed.GetValue(common.TokenCommand), parsed.GetValue(common.Principal),
             parsed.GetValue(common.Authorities));
         var identity = Identity.Of(parsed.GetValue(common.Certificate), parsed.GetValue(common.Credentials), Variables.Find, token);
-        if (identity.Problem() is { } problem)
+        var gateways = common.GatewaysOf(parsed);
+        if (!identity.IsExplicit && await LoginSession.FindAsync(parsed, gateways, around) is { } login)
+        {
+            (identity, gateways) = (identity with { Token = login.Complete(token) }, gateways ?? login.Cluster.Gateways);
+        }
+
+        if (parsed.CommandResult.Command.Name != LoginCommand.Name && identity.Problem() is { } problem)
         {
             await around.Errors.WriteLineAsync($"qs: {problem}");
             return ExitCodes.Usage;
@@ -166,9 +180,7 @@ public static class QsCommand
             SystemAuthorities.Skip(identity.Certificate is { } certificate ? CertificateFiles.Of(certificate) : null);
         }
 
-        var gateways = parsed.GetValue(common.Gateway) is { Length: > 0 } given
-            ? given
-            : (Variables.Find(GatewayVariable) ?? identity.DefaultGateway).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        gateways ??= [identity.DefaultGateway];
         foreach (var gateway in gateways)
         {
             if (!GatewayAddress.TryParse(gateway, out _))
@@ -184,6 +196,7 @@ public static class QsCommand
         };
         var code = await RunAsync(parsed, run, invocation);
         await invocation.StagedWrites.ReportAsync();
+        await (identity.Token?.Login?.EndAsync() ?? Task.CompletedTask);
         around.Exit?.Invoke(code);
         return code;
     }
@@ -302,10 +315,16 @@ internal sealed class CommonOptions
 {
     public Option<string[]> Gateway { get; } = new("--gateway", "-g")
     {
-        Description = $"Gateway to connect to; repeat it for more, in order of preference. Default: ${QsCommand.GatewayVariable}, else {QuicksilverClientOptions.DefaultGateway}",
+        Description = $"Gateway to connect to; repeat it for more, in order of preference. "
+            + $"Default: ${QsCommand.GatewayVariable}, else that of qs login, else {QuicksilverClientOptions.DefaultGateway}",
         Recursive = true,
         HelpName = "HOST:PORT",
     };
+
+    /// <summary>Those that the option or the variable names; null if neither does.</summary>
+    public string[]? GatewaysOf(ParseResult parsed) => parsed.GetValue(Gateway) is { Length: > 0 } given
+        ? given
+        : Variables.Find(QsCommand.GatewayVariable)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     public Option<string?> Certificate { get; } = new("--certificate")
     {

@@ -82,6 +82,8 @@ public sealed class QuicksilverClientOptions
     /// <summary>Narrows the token to one of its principals. Default: it has the rights of all that it matches.</summary>
     public string? Principal { get; set; }
 
+    internal ServerCheck? CheckServer { get; set; }
+
     internal bool HasToken => TokenFile is not null || TokenCallback is not null;
 
     internal bool IsOfPrincipal => Credentials is not null || HasToken;

@@ -208,6 +208,8 @@ public sealed partial class NodeHost : IAsyncDisposable
         app.UseRouting();
         app.MapGrpcService<GrpcHealth>();
         app.MapGrpcService<AdminService>();
+        var login = new LoginRoute(engines.Node, app.Services.GetRequiredService<HttpApi>());
+        app.MapMethods(LoginRoute.Path, Health.Methods, login.AnswerAsync);
         app.MapMethods(Health.LivePath, Health.Methods, Health.LiveAsync);
         app.MapMethods(Health.ReadyPath, Health.Methods, context => Health.ReadyAsync(context, settings, engines.Monitor.NotReady));
         app.MapPrometheusScrapingEndpoint("/metrics").AddEndpointFilter(async (call, next) =>

@@ -49,6 +49,9 @@ public sealed partial class ChildProcess : IAsyncDisposable
         start.Environment.Remove("DOTNET_ENVIRONMENT");
         start.Environment.Remove("ASPNETCORE_ENVIRONMENT");
 
+        // No qs of a test uses the developer's own sign-in.
+        start.Environment["QUICKSILVER_LOGIN"] = "off";
+
         // A killed process would leave its diagnostics pipe behind.
         start.Environment["DOTNET_EnableDiagnostics"] = "0";
         foreach (var (name, value) in environment ?? new Dictionary<string, string>())

@@ -8,6 +8,9 @@ public static class NpmPackage
     {
         var directory = Repository.PathOf("artifacts", $"{name}-{version}");
         var copy = Path.Combine(directory, Path.GetFileName(script));
+        FileStream? held = null;
+        await Eventually.TrueAsync(() => (held = TryLock(directory)) is not null, $"the directory of {name}", stop, ChildProcess.Limit);
+        await using var turn = held;
         if (!File.Exists(copy))
         {
             await using var install = ChildProcess.StartFile(
@@ -23,5 +26,18 @@ public static class NpmPackage
         var process = ChildProcess.StartFile("node", [copy, .. args]);
         await process.WaitForOutputAsync("listening", stop);
         return process;
+    }
+
+    /// <summary>Several test projects use one package at the same time.</summary>
+    private static FileStream? TryLock(string directory)
+    {
+        try
+        {
+            return new(directory + ".lock", FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
     }
 }

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Net;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Dashboard;
@@ -119,7 +117,7 @@ internal static class DashboardCommand
 
         if (mayOpen && isPersonal)
         {
-            TryOpen(server.AddressForOnce());
+            Streams.Desktop.TryOpen(server.AddressForOnce());
         }
 
         await Task.Delay(Timeout.InfiniteTimeSpan, run.Cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -129,21 +127,4 @@ internal static class DashboardCommand
     /// <summary>As the system names him, as far as that is a name here.</summary>
     private static string NameOfUser() =>
         new string([.. Environment.UserName.ToLowerInvariant().Where(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')]).TrimStart('.', '_', '-') is { Length: > 0 and <= 63 } name ? name : "operator";
-
-    private static void TryOpen(Uri address)
-    {
-        if (!ThisProcess.HasDesktop)
-        {
-            return;
-        }
-
-        try
-        {
-            using var browser = Process.Start(new ProcessStartInfo(address.AbsoluteUri) { UseShellExecute = true });
-        }
-        catch (Win32Exception)
-        {
-            // There is none; the address is on the screen.
-        }
-    }
 }

@@ -29,6 +29,9 @@ internal sealed record Surroundings(Stream Output, TextWriter Errors)
     /// <summary>Whether the process is there for this run alone, which may then change what holds for all of the process.</summary>
     public bool OwnsProcess { get; init; }
 
+    /// <summary>The file of <c>qs login</c>; null for none, so that a program that runs commands never acts as its user.</summary>
+    public string? LoginPath { get; init; }
+
     public static Surroundings OfProcess(CancellationToken interrupted) => new(StandardStreams.OpenOutput(), StandardStreams.OpenErrors())
     {
         Width = Console.IsOutputRedirected ? null : TerminalWidth(),
@@ -37,6 +40,7 @@ internal sealed record Surroundings(Stream Output, TextWriter Errors)
         Interrupted = interrupted,
         Exit = Environment.Exit,
         OwnsProcess = true,
+        LoginPath = Login.LoginFile.FindPath(Variables.Find),
     };
 
     /// <summary>A terminal that does not say how wide it is, as in some containers, says 0.</summary>

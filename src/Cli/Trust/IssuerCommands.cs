@@ -24,7 +24,7 @@ internal static class IssuerCommands
         var (name, url) = (NameArgument(), new Argument<string>("url") { Description = "Exactly as in the claim 'iss' of its tokens" });
         var audiences = new Option<string[]>("--audience")
         {
-            Description = "Of the tokens; repeat it for more", HelpName = "TEXT", Required = true,
+            Description = "Of the tokens; repeat it for more. The first is the client ID of qs login", HelpName = "TEXT", Required = true,
         };
         var regions = Text("--regions", "REGIONS", "Whose nodes accept them, such as 'eu-*,hub'. Default: all");
         var keys = Text("--keys-url", "URL", "Of its keys. Default: as its discovery document says");
@@ -47,10 +47,10 @@ internal static class IssuerCommands
             }));
     }
 
-    private static Option<string?> Text(string name, string value, string description) =>
+    public static Option<string?> Text(string name, string value, string description) =>
         new(name) { Description = description, HelpName = value };
 
-    private static string[] ReadAuthorities(string file) =>
+    public static string[] ReadAuthorities(string file) =>
         [.. TextFile.Parse(file, isStrict: false, Pem.RequireCertificates).Select(authority => Convert.ToBase64String(authority.RawData))];
 
     private static string CheckUrl(string text)
@@ -83,7 +83,10 @@ internal static class IssuerCommands
 
         try
         {
-            await new IssuerClient(issuer).FetchKeysAsync(run.Cancellation);
+            if ((await new IssuerClient(issuer).FetchKeysAsync(run.Cancellation)).IsEmpty)
+            {
+                run.Warn("The issuer publishes no RSA or EC keys. Nodes reject its tokens until it does.");
+            }
         }
         catch (IssuerException e) when (e.IsWrongIssuer)
         {

@@ -18,7 +18,10 @@ internal static class ClientTokens
             return new CredentialFiles(file, options.Authorities, time, loggers);
         }
 
-        return options.HasToken ? new OutsideTokens(TokenOf(options, time), options.Principal, TrustOf(options.Authorities, time)) : null;
+        return !options.HasToken ? null : new OutsideTokens(TokenOf(options, time), options.Principal, TrustOf(options.Authorities, time))
+        {
+            CheckServer = options.CheckServer,
+        };
     }
 
     private static RenewedToken TokenOf(QuicksilverClientOptions options, TimeProvider time)

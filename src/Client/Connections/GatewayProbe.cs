@@ -181,7 +181,15 @@ public static class GatewayProbe
                 case OperationStatus.Done:
                     return new(ProbeResult.Quicksilver, hello, "");
                 case OperationStatus.InvalidData when buffer.AsSpan(0, length).StartsWith(PeerStream.Closed):
-                    return new(ProbeResult.Closed, null, "it takes only clients with a certificate of its cluster. Set the option Certificate");
+                    return new(
+                        ProbeResult.Closed, null,
+                        "it takes only clients with a certificate of its cluster. Set the option Certificate, "
+                        + "or run 'qs login' with the node's HTTP port");
+                case OperationStatus.InvalidData when buffer.AsSpan(0, length).StartsWith("HTTP/1."u8):
+                    // A node says so in the same packet, and so do most proxies.
+                    return buffer.AsSpan(0, length).IndexOf("HTTPS"u8) >= 0
+                        ? new(ProbeResult.Closed, null, "it is an HTTPS port. Sign in with 'qs login', or use credentials or a token")
+                        : new(ProbeResult.SomethingElse, null, "it uses another protocol, HTTP. Use the gateway port of the node");
                 case OperationStatus.InvalidData when GatewayStarting.TryDecode(buffer.AsSpan(0, length), out var step):
                     if (step is not null)
                     {

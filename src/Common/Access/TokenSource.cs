@@ -12,6 +12,9 @@ internal abstract class TokenSource : IDisposable
     /// <summary>Is asked for each handshake, so that replaced authorities count.</summary>
     public abstract NodeTrust Trust { get; }
 
+    /// <summary>Null if every server that <see cref="Trust"/> accepts may get the token.</summary>
+    public ServerCheck? CheckServer { get; init; }
+
     /// <summary>Adds the token, unless it is empty. Throws <see cref="NoTokenException"/>.</summary>
     public virtual ValueTask AuthorizeAsync(HttpRequestMessage request, CancellationToken cancellation)
     {
@@ -21,6 +24,10 @@ internal abstract class TokenSource : IDisposable
 
     public abstract void Dispose();
 }
+
+/// <summary>Runs for each connection, between its handshake and its first request. Throws to close it.</summary>
+/// <param name="certificate">The hash of the server's.</param>
+internal delegate Task ServerCheck(Uri node, string certificate, CancellationToken cancellation);
 
 /// <summary>The file or callback gave no token, so no request was sent.</summary>
 internal sealed class NoTokenException(string message) : IOException(message);

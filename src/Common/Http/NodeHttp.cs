@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Security.Cryptography;
 
 namespace Quicksilver.Model;
 
@@ -38,6 +39,21 @@ internal sealed record NodeHttp
                 return problem is null ? true : throw new UntrustedNodeException(problem);
             },
         });
+        if (tokens.CheckServer is { } check)
+        {
+            handler.PlaintextStreamFilter = async (connection, cancellation) =>
+            {
+                // The connection to a forward proxy comes here too, before the one through it.
+                if (connection.InitialRequestMessage is var first && (first.Method != HttpMethod.Connect || first.Version.Major > 1))
+                {
+                    var shown = (connection.PlaintextStream as SslStream)?.RemoteCertificate;
+                    await check(node, shown?.GetCertHashString(HashAlgorithmName.SHA256) ?? "", cancellation).ConfigureAwait(false);
+                }
+
+                return connection.PlaintextStream;
+            };
+        }
+
         tune?.Invoke(handler);
         return new(new TokenHandler(tokens, new ProxyErrors(handler))) { Timeout = Timeout.InfiniteTimeSpan };
     }

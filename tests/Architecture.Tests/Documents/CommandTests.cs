@@ -38,6 +38,8 @@ public sealed class CommandTests
     /// <summary>The commands of <c>qs</c>, and a test that runs each against a cluster.</summary>
     private static readonly Dictionary<string, string> RunBy = new()
     {
+        ["login"] = "A_person_signs_in_works_and_signs_out",
+        ["logout"] = "A_person_signs_in_works_and_signs_out",
         ["certificates init"] = "Certificates_are_made_listed_and_renewed",
         ["certificates node"] = "Certificates_are_made_listed_and_renewed",
         ["certificates application"] = "Certificates_are_made_listed_and_renewed",

@@ -134,6 +134,6 @@ public sealed partial class ApiDocumentTests
         // A watch is a parameter of a scan, a history one of a get, and an audit one of the list: the address is that of what is asked for. Get and put stream by
         // themselves, for which gRPC has read and write. Its get takes many keys. Only HTTP takes reports.
         Assert.Equal(calls.Where(call => call is not ("watch" or "history" or "audit" or "read" or "write"))
-            .Concat(["getMany", "report"]).Order(), operations);
+            .Concat(["getMany", "login", "report"]).Order(), operations);
     }
 }

@@ -1,0 +1,88 @@
+using System.Net;
+using Duende.IdentityModel.Client;
+using Duende.IdentityModel.OidcClient;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Quicksilver.Cli.Streams;
+using Quicksilver.Client;
+
+namespace Quicksilver.Cli.Login;
+
+/// <summary>The authorization code flow with PKCE, whose answer a browser brings to a port on loopback (RFC 8252).</summary>
+internal static class BrowserFlow
+{
+    private const string Callback = "/callback";
+
+    private static readonly TimeSpan s_limit = TimeSpan.FromMinutes(10);
+
+    /// <param name="port">0 for any free one.</param>
+    public static async Task<TokenResponse> RunAsync(IssuerCalls issuer, string scope, int port, Invocation run)
+    {
+        AuthorizeState? asked = null;
+        var answered = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var builder = WebApplication.CreateEmptyBuilder(new() { ContentRootPath = AppContext.BaseDirectory });
+        builder.Services.AddSingleton<IHostLifetime, OwnedHostLifetime>();
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port));
+        await using var server = builder.Build();
+        server.Run(async context =>
+        {
+            // Any page can send a request to this port, and must not end the sign-in by it.
+            var isOurs = context.Request.Path == Callback && asked is not null && context.Request.Query["state"] == asked.State;
+            context.Response.StatusCode = isOurs ? StatusCodes.Status200OK : StatusCodes.Status404NotFound;
+            context.Response.ContentType = "text/plain";
+            _ = isOurs && answered.TrySetResult(context.Request.QueryString.Value!);
+            await context.Response.WriteAsync(
+                isOurs ? "You can close this page. Your terminal shows the result." : "qs waits for another sign-in.", run.Cancellation);
+        });
+        await server.StartAsync(run.Cancellation);
+
+        var client = ClientOf(issuer, scope, server.Urls.Single() + Callback);
+        asked = await client.PrepareLoginAsync(ParametersOf(issuer, scope), run.Cancellation);
+        await run.Errors.WriteLineAsync($"Sign in with a browser on this machine:\n{asked.StartUrl}");
+        if (run.Around.ErrorsAreSeen)
+        {
+            Desktop.TryOpen(new(asked.StartUrl));
+        }
+
+        try
+        {
+            var query = await answered.Task.WaitAsync(s_limit, TimeProvider.System, run.Cancellation);
+
+            // The browser gets its page, but its idle connections do not delay the command.
+            using var grace = new CancellationTokenSource(TimeSpan.FromSeconds(1));
+            await server.StopAsync(grace.Token);
+            var result = await client.ProcessResponseAsync(query, asked, cancellationToken: run.Cancellation);
+            return result.IsError ? throw issuer.Refusal(result.Error, result.ErrorDescription) : result.TokenResponse;
+        }
+        catch (TimeoutException)
+        {
+            throw issuer.Refusal("expired_token", null);
+        }
+    }
+
+    /// <summary>
+    /// A refresh token needs <c>prompt=consent</c> (OpenID Connect Core, 11). Entra ID gives one without, and would ask an administrator.
+    /// </summary>
+    private static Parameters ParametersOf(IssuerCalls issuer, string scope) =>
+        scope.Split(' ').Contains("offline_access") && !issuer.Issuer.Url.StartsWith("https://login.microsoft", StringComparison.Ordinal)
+            ? new() { { "prompt", "consent" } }
+            : [];
+
+    private static OidcClient ClientOf(IssuerCalls issuer, string scope, string redirect) => new(new()
+    {
+        ClientId = issuer.Issuer.ClientId, Scope = scope, RedirectUri = redirect, LoadProfile = false, HttpClientFactory = _ => issuer.Http,
+        TokenClientCredentialStyle = ClientCredentialStyle.PostBody,
+
+        // A node checks the signature before the token is saved.
+        Policy = { RequireIdentityTokenSignature = false, Discovery = { RequireKeySet = false } },
+        ProviderInformation = new()
+        {
+            IssuerName = issuer.Issuer.Url, KeySet = new(), TokenEndpoint = IssuerCalls.HttpsUrl(issuer.Document.TokenEndpoint).AbsoluteUri,
+            AuthorizeEndpoint = IssuerCalls.HttpsUrl(
+                issuer.Document.AuthorizeEndpoint ?? throw new LoginException("The issuer offers only --device.")).AbsoluteUri,
+        },
+    });
+}

@@ -1,0 +1,54 @@
+using Duende.IdentityModel.Client;
+
+namespace Quicksilver.Cli.Login;
+
+/// <summary>The person confirms a code in a browser on any machine (RFC 8628).</summary>
+internal static class DeviceFlow
+{
+    /// <summary>What <c>slow_down</c> adds. Source: RFC 8628, 3.5.</summary>
+    private const int StepSeconds = 5;
+
+    /// <summary>Polls in a row that the issuer may leave unanswered.</summary>
+    private const int MaxFailures = 3;
+
+    public static async Task<TokenResponse> RunAsync(IssuerCalls issuer, string scope, Invocation run)
+    {
+        var endpoint = issuer.Document.DeviceAuthorizationEndpoint
+            ?? throw new LoginException("The issuer does not offer the device flow. Use --browser.");
+        using var start = issuer.To(endpoint, new DeviceAuthorizationRequest { Scope = scope });
+        var code = await issuer.Http.RequestDeviceAuthorizationAsync(start, run.Cancellation);
+        if (code.IsError || code.DeviceCode is not [_, ..])
+        {
+            throw issuer.Failure(code);
+        }
+
+        var address = IssuerCalls.HttpsUrl(code.VerificationUriComplete ?? code.VerificationUri).AbsoluteUri;
+        await run.Errors.WriteLineAsync($"Open this address, and confirm the code {LoginException.Shown(code.UserCode)}:\n{address}");
+        var end = TimeProvider.System.GetUtcNow().AddSeconds(code.ExpiresIn ?? 600);
+        var (seconds, failures) = (Math.Clamp(code.Interval, 1, 60), 0);
+        do
+        {
+            await Task.Delay(TimeSpan.FromSeconds(seconds), TimeProvider.System, run.Cancellation);
+            using var poll = issuer.To(issuer.Document.TokenEndpoint, new DeviceTokenRequest { DeviceCode = code.DeviceCode });
+            var answer = await issuer.Http.RequestDeviceTokenAsync(poll, run.Cancellation);
+            if (!answer.IsError)
+            {
+                return answer;
+            }
+
+            (seconds, failures) = IssuerCalls.ErrorOf(answer) switch
+            {
+                "authorization_pending" => (seconds, 0),
+                "slow_down" => (seconds + StepSeconds, 0),
+                null when failures < MaxFailures => (seconds + StepSeconds, failures + 1),
+
+                // An issuer may have forgotten a code that has expired.
+                _ when TimeProvider.System.GetUtcNow() >= end => (seconds, failures),
+                _ => throw issuer.Failure(answer),
+            };
+        }
+        while (TimeProvider.System.GetUtcNow() < end);
+
+        throw issuer.Refusal("expired_token", null);
+    }
+}
