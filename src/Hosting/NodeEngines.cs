@@ -85,7 +85,7 @@ internal sealed class NodeEngines : IAsyncDisposable
 
                 var locator = new HubLocator(settings, directory, registration, time);
                 (store, var hub) = await OpenHubAsync(settings, directory, locator, time, loggers, report, cancellation);
-                role = new HubRole(settings, store, hub, locator, findPeer, time);
+                role = new HubRole(settings, store, hub, locator, findPeer, time, loggers);
                 peers = new(settings, store, registration, (hub, locator), time, loggers);
             }
             else

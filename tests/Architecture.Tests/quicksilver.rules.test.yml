@@ -62,6 +62,7 @@ tests:
       - { alertname: QuicksilverValuesUnavailable, eval_time: 1h }
       - { alertname: QuicksilverValuesMismatched, eval_time: 1h }
       - { alertname: QuicksilverShardMoveUnfinished, eval_time: 1h }
+      - { alertname: QuicksilverAuditLagHigh, eval_time: 1h }
       - { alertname: QuicksilverRolloutHeld, eval_time: 1h }
       - { alertname: QuicksilverTaskFailing, eval_time: 1h }
       - { alertname: QuicksilverClockSkew, eval_time: 1h }
@@ -226,6 +227,8 @@ tests:
       - { series: 'quicksilver_clock_skew_seconds{otel_scope_node="us-0"}', values: "-60x61" }
       - { series: 'quicksilver_task_failing{otel_scope_node="eu-0", task="scrub"}', values: "0x61" }
       - { series: 'quicksilver_task_failing{otel_scope_node="eu-0", task="peers"}', values: "1x61" }
+      - { series: 'quicksilver_audit_lag_seconds{otel_scope_node="hub-0"}', values: "0+60x61" }
+      - { series: 'quicksilver_audit_lag_seconds{otel_scope_node="hub-1"}', values: "50x61" }
       - { series: 'quicksilver_rollouts_held{otel_scope_node="hub-0"}', values: "1x61" }
     alert_rule_test:
       - alertname: QuicksilverShardMoveUnfinished
@@ -236,6 +239,10 @@ tests:
         eval_time: 1h
         exp_alerts:
           - { exp_labels: { severity: warning }, exp_annotations: { summary: "A change of a staged keyspace was taken back." } }
+      - alertname: QuicksilverAuditLagHigh
+        eval_time: 1h
+        exp_alerts:
+          - { exp_labels: { severity: warning, otel_scope_node: hub-0 }, exp_annotations: { summary: "The audit trail of hub-0 lags." } }
       - alertname: QuicksilverTaskFailing
         eval_time: 1h
         exp_alerts:

@@ -71,7 +71,7 @@ public sealed class TelemetryTests
         bool Has(string signal, string text) => received.GetValueOrDefault(signal)?.Contains(text, StringComparison.Ordinal) == true;
     }
 
-    private static async Task ReceiveAsync(HttpListener collector, ConcurrentDictionary<string, string> received)
+    internal static async Task ReceiveAsync(HttpListener collector, ConcurrentDictionary<string, string> received)
     {
         try
         {

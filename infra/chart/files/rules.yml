@@ -116,6 +116,11 @@ groups:
         expr: max(quicksilver_rollouts_held) > 0
         labels: { severity: warning }
         annotations: { summary: "A change of a staged keyspace was taken back." }
+      - alert: QuicksilverAuditLagHigh
+        expr: quicksilver_audit_lag_seconds > 300
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "The audit trail of {{ $labels.otel_scope_node }} lags." }
       - alert: QuicksilverTaskFailing
         expr: quicksilver_task_failing == 1
         for: 5m

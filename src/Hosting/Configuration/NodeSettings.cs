@@ -52,6 +52,9 @@ public sealed record NodeSettings
     /// <summary>For an issuer that gives its keys only to callers with a token; null, the default, for none.</summary>
     internal DiscoveryAccess? Discovery { get; init; }
 
+    /// <summary>Null, the default, for no audit trail.</summary>
+    internal AuditOptions? Audit { get; init; }
+
     /// <summary>True for a node of the development cluster, whose ports have other settings.</summary>
     internal bool IsOfDevelopment { get; init; }
 

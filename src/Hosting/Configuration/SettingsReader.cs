@@ -154,6 +154,7 @@ public static class SettingsReader
             Ports = ports,
             Consul = ConsulPort.Read(section),
             Discovery = DiscoverySettings.Read(section),
+            Audit = Audit(section, role),
             HubMembers = role == NodeRole.Hub
                 ? Members(section, node)
                 : NotAllowed<HubMember>(section, KnownSettings.HubMembers, "only hub nodes have members. Remove it."),
@@ -165,7 +166,7 @@ public static class SettingsReader
                 : NotAllowed<string>(section, KnownSettings.Upstreams, "a hub node has no upstreams. Remove it."),
             Membership = Membership(section),
             Keyspaces = role == NodeRole.Replica
-                ? Keyspaces(section)
+                ? Patterns(section, KnownSettings.Keyspaces) ?? Subscription.All
                 : NotAllowed<Subscription>(section, KnownSettings.Keyspaces, "a hub node replicates all keyspaces. Remove it.")
                     .FirstOrDefault(Subscription.All),
             FlagOrigins = Origins(section, KnownSettings.FlagOrigins),
@@ -393,12 +394,29 @@ public static class SettingsReader
         }
     }
 
-    private static Subscription Keyspaces(IConfigurationSection section)
+    /// <summary>Null if there are none.</summary>
+    private static Subscription? Patterns(IConfigurationSection section, Setting setting)
     {
-        var patterns = section.List(KnownSettings.Keyspaces);
-        return patterns.Count == 0 ? Subscription.All
+        var patterns = section.List(setting);
+        return patterns.Count == 0 ? null
             : Subscription.TryCreate(patterns, out var subscription, out var problem) ? subscription
-            : throw new ConfigurationException(KnownSettings.Keyspaces.Name, string.Join(", ", patterns), $"{problem}.");
+            : throw new ConfigurationException(setting.Name, string.Join(", ", patterns), $"{problem}.");
+    }
+
+    private static AuditOptions? Audit(IConfigurationSection section, NodeRole role)
+    {
+        var rate = section.Read(KnownSettings.AuditLinesPerSecond);
+        if (role == NodeRole.Hub && Patterns(section, KnownSettings.AuditKeyspaces) is { } keyspaces)
+        {
+            return new(keyspaces, Patterns(section, KnownSettings.AuditValues) ?? Subscription.None, rate);
+        }
+
+        var fix = role == NodeRole.Hub
+            ? "the audit trail is off. Set Audit:Keyspaces too."
+            : "only hub members log the audit trail. Set it on them, and remove it here.";
+        NotAllowed<string>(section, KnownSettings.AuditKeyspaces, fix);
+        NotAllowed<string>(section, KnownSettings.AuditValues, fix);
+        return null;
     }
 
     private static KeyspaceName FlagKeyspace(IConfigurationSection section) => section.Text(KnownSettings.FlagKeyspace) switch

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
@@ -26,11 +27,13 @@ internal sealed class HubRole : INodeRole
     private readonly HandOverWait _handOver;
     private readonly HubRouter _router;
     private readonly RestoreDismissal _dismissal;
+    private readonly AuditTrail? _audit;
 
     /// <param name="hub">Running; disposed with this.</param>
     /// <param name="findPeer">Another member, if it can be called now.</param>
     public HubRole(
-        NodeSettings settings, NodeStore store, HubEngine hub, HubLocator locator, Func<NodeId, Peer?> findPeer, TimeProvider time)
+        NodeSettings settings, NodeStore store, HubEngine hub, HubLocator locator, Func<NodeId, Peer?> findPeer, TimeProvider time,
+        ILoggerFactory loggers)
     {
         _hub = hub;
         var runtime = settings.ToRuntime();
@@ -41,6 +44,7 @@ internal sealed class HubRole : INodeRole
         _handOver = new(() => hub.Raft.Leaderless, time);
         _router = new(Node, hub.Sequencer, findPeer, _handOver, time);
         _dismissal = new(store, locator);
+        _audit = settings.Audit is { } audit ? new(audit, store, hub.Clock, () => RaftRole == RaftRole.Leader, time, loggers) : null;
     }
 
     public NodeContext Node { get; }
@@ -141,6 +145,9 @@ internal sealed class HubRole : INodeRole
     {
         NodeInstruments.AddLag(meter, this, () => []);
         meter.CreateObservableGauge(
+            "quicksilver.audit.lag", () => NodeInstruments.Measure(_audit?.Lag.TotalSeconds), unit: "s",
+            description: "Age of the oldest change that the audit trail has not logged.");
+        meter.CreateObservableGauge(
             "quicksilver.sequencer.queue", () => _hub.Sequencer.QueuedCommands, description: "Commands that wait for a Raft entry.");
         meter.CreateObservableCounter(
             "quicksilver.sequencer.refused", () => _hub.Sequencer.RefusedCommands,
@@ -165,6 +172,7 @@ internal sealed class HubRole : INodeRole
     public void Start()
     {
         // The engine has run since it was opened: the store gets its data through Raft.
+        _audit?.Start();
     }
 
     public async Task StopAsync(CancellationToken cancellation)
@@ -177,5 +185,9 @@ internal sealed class HubRole : INodeRole
         }
     }
 
-    public ValueTask DisposeAsync() => _hub.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await (_audit?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await _hub.DisposeAsync();
+    }
 }

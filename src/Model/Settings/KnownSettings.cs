@@ -60,6 +60,10 @@ internal static class KnownSettings
     public static readonly Setting<long> RetentionMaxHoldBytes = new("Retention:MaxHoldBytes", 2L << 30, 0, 1L << 50);
     public static readonly Setting<TimeSpan> RetentionPeriod = new("Retention:Period", 10 * Second, Second / 10, 3600 * Second);
 
+    public static readonly ListSetting AuditKeyspaces = new("Audit:Keyspaces");
+    public static readonly ListSetting AuditValues = new("Audit:Values");
+    public static readonly Setting<int> AuditLinesPerSecond = new("Audit:LinesPerSecond", 200, 1, 100_000);
+
     public static readonly RangeSetting<long> MinFreeDiskBytes = new("Limits:MinFreeDiskBytes", 0, 1L << 50);
     public static readonly RangeSetting<long> BlockCacheBytes = new("Limits:BlockCacheBytes", 8L << 20, 1L << 40);
     public static readonly RangeSetting<int> HotRows = new("Limits:HotRows", 0, 10_000_000);

@@ -232,41 +232,26 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
 
         private (AuditedKey[] Keys, int Count) ReadKeys(in RecordView record, AccessScope shown)
         {
-            var reader = new ByteReader(record.MutationBytes);
             var keys = new List<AuditedKey>();
             var count = 0;
-            for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
+            RecordChanges.Visit(record, (kind, change) =>
             {
-                var mutation = MutationFormat.Read(ref reader);
-                var isShown = mutation.Kind == MutationKind.DeletePrefix ? shown.Overlaps(mutation.Key) : shown.Include(mutation.Key);
-                if (isShown && mutation.ChangesBelow([]) && (++count <= MaxKeys || request.WithAllKeys))
+                var isShown = kind == ChangeKind.PrefixDeleted ? shown.Overlaps(change.Key) : shown.Include(change.Key);
+                if (isShown && (++count <= MaxKeys || request.WithAllKeys))
                 {
-                    var kind = mutation.IsPut ? ChangeKind.Put : mutation.Kind == MutationKind.DeletePrefix ? ChangeKind.PrefixDeleted : ChangeKind.Deleted;
-                    keys.Add(new(kind, new(mutation.Key.ToArray())));
+                    keys.Add(new(kind, new(change.Key.ToArray())));
                 }
-            }
-
+            });
             return ([.. keys], count);
         }
 
         /// <summary>What was done to a keyspace. From its end on, records before it have a name again.</summary>
         private (AuditedKey[] Keys, int Count, KeyspaceName? Name) ReadCatalog(in RecordView record)
         {
-            KeyspaceName? name = null;
-            var kind = ChangeKind.Unspecified;
-            var reader = new ByteReader(record.MutationBytes);
-            for (var left = reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
+            var (kind, name, dropped) = RecordChanges.OfCatalog(record);
+            if (dropped is { } id)
             {
-                var mutation = MutationFormat.Read(ref reader);
-                if (mutation.Kind == MutationKind.DropKeyspace)
-                {
-                    _names[mutation.DroppedKeyspace] = name;
-                    continue;
-                }
-
-                name = KeyspaceName.Parse(Encoding.ASCII.GetString(mutation.Key));
-                kind = !mutation.IsPut ? ChangeKind.KeyspaceDeleted
-                    : CatalogRow.Read(mutation.Value).CreatedAt == record.Header.Revision ? ChangeKind.KeyspaceCreated : ChangeKind.KeyspaceUpdated;
+                _names[id] = name;
             }
 
             return ([new(kind, default)], 1, name);

@@ -8,6 +8,7 @@ internal sealed record LoopKind(string Name, string Effect)
     public static readonly LoopKind Expiry = new("expiry", "expired keys are not deleted");
     public static readonly LoopKind LargeValues = new("large-values", "unused parts of large values are not deleted");
     public static readonly LoopKind Rollouts = new("rollouts", "staged changes may neither advance nor be taken back");
+    public static readonly LoopKind Audit = new("audit", "this member logs no changes to the audit trail");
     public static readonly LoopKind Clocks = new("clocks", "the clocks of the hub members are not compared");
     public static readonly LoopKind RestoreCheck = new("restore-check", "a hub that was restored on other machines may not be noticed");
     public static readonly LoopKind Truncation = new("truncation", "the change log grows");
