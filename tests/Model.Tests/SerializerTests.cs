@@ -80,6 +80,12 @@ public sealed class SerializerTests : IDisposable
         Pin, Steering, Status with { Steering = Steering }, new SteeringAnswer(Status, "refusal"),
         Copy, Scrub, Status with { Condition = NodeCondition.Pulling, ReadsPerSecond = 1.5, Copy = Copy, Scrub = Scrub },
         Disk, Status with { Disk = Disk },
+        new SummaryRequest(SummaryKind.List, "sh", "shop"), new KeyspaceContents(2, 30, true, new(4), [Bytes]),
+        new KeyspaceSummary("shop", "shop.next", [Bytes], [Bytes], true)
+        {
+            IsStaged = true, State = Bytes, SeesRings = true, MaySteer = true, Contents = new(2, 30, true, new(4), [Bytes]),
+        },
+        new SummaryAnswer(ReadStatus.Ok, [new("shop", "shop", [Bytes], [], true)], "shop", true, "problem"),
         new AccessVersion(Cluster, Position, Chain), new AccessPage(new(Cluster, Position, Chain), Bytes, Bytes),
         Requirement with { Credential = "id", Region = "eu" }, new CommitManyRequest(Bytes) { Credentials = ["id", null] },
         Status with { AllKeyspaces = ["flags", "flags.ring1"], CopyProblems = ["eu-0 serves the stable copy"] },

@@ -34,6 +34,9 @@ public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gat
     /// <summary>What takes the reports of readers; null as for <see cref="FindOverview"/>.</summary>
     internal IReportGrain? FindReports() => Has(IReportGrain.Type) ? Grains.GetGrain<IReportGrain>(0) : null;
 
+    /// <summary>What says which keyspaces a caller has; null as for <see cref="FindOverview"/>.</summary>
+    internal ISummaryGrain? FindSummaries() => Has(ISummaryGrain.Type) ? Grains.GetGrain<ISummaryGrain>(0) : null;
+
     /// <summary>True if all silos behind the gateway have a grain type. There are several only during an upgrade from 0.1.</summary>
     internal bool Has(string grainType) => GrainTypes?.Invoke().GetValueOrDefault(grainType) == true;
 

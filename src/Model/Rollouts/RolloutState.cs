@@ -147,7 +147,11 @@ internal sealed record DiscardedWrites(long Start, long End);
 internal sealed record RolloutPush(IReadOnlyList<PushedKey> Keys, long Began);
 
 /// <param name="Revision">That its sender saw in the keyspace of the writers; 0 for a key that is deleted there.</param>
-internal sealed record PushedKey(byte[] Key, long Revision);
+internal sealed record PushedKey(byte[] Key, long Revision)
+{
+    /// <summary>False if the key has changed or expired since a write, so that a push would carry something else.</summary>
+    public bool IsAsWritten(Revision written, bool exists) => Revision <= written.Value && exists == (Revision > 0);
+}
 
 /// <summary>The row <c>NAME/state</c>. Only the hub writes it, and its revision fences the hub's other writes.</summary>
 internal sealed record RolloutState
@@ -253,6 +257,15 @@ internal sealed record RolloutState
         RolloutPhase.Off or RolloutPhase.Removing => 0,
         RolloutPhase.Preparing => Math.Min(FormerRings, Plan!.Rings.Count),
         _ => Plan!.Rings.Count,
+    };
+
+    /// <summary>The rings and their times, without any name of a key, application or principal: for the reader of a prefix.</summary>
+    public RolloutState Outline() => new()
+    {
+        Phase = Phase, FormerRings = FormerRings, StagedAt = StagedAt, Steps = Steps, Source = Source, Finished = Finished, Order = Order,
+        Plan = Plan is null ? null : Plan with { Required = null, Ignored = null, Reporters = null },
+        Reason = Reason is null ? null : "a change was stopped",
+        Waiting = Waiting is null ? null : "its regions or their applications",
     };
 
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, RolloutJson.Default.RolloutState);

@@ -18,6 +18,8 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
     private readonly AccessGate _access = new(node);
     private readonly AuditHandler _audit = new(node, reads);
 
+    internal SummaryHandler Summaries { get; } = new(node, reads);
+
     /// <summary>Null where nobody wants to know.</summary>
     internal RequestTimes? Times { get; set; }
 

@@ -145,6 +145,14 @@ public sealed class View : IDisposable
     public RowCursor OpenRows(KeyspaceId keyspace, scoped ReadOnlySpan<byte> prefix, scoped ReadOnlySpan<byte> from, scoped ReadOnlySpan<byte> to) =>
         new(this, keyspace, prefix, from, to);
 
+    /// <summary>About how many bytes the files have of the keys with a prefix. It reads no row.</summary>
+    internal long EstimateBytes(KeyspaceId keyspace, ReadOnlySpan<byte> prefix)
+    {
+        var start = new byte[SizeOfDataKey(prefix)];
+        StorageKeys.WriteData(start, keyspace, prefix);
+        return _database.ApproximateBytes(ColumnFamily.Data, start, KeyPrefix.Behind(start.ToArray()));
+    }
+
     /// <summary>Records of the change log in revision order.</summary>
     public LogCursor OpenLog() => new(this);
 
