@@ -104,7 +104,7 @@ internal sealed class WriteTarget(Invocation run, string keyspace, string? pushe
             var seen = await new RolloutClient(run.Client).ReadForPushAsync(name, [.. keys.Select(key => key.Key)], run.Cancellation);
             foreach (var (written, now) in keys.Zip(seen))
             {
-                if (now.Revision > revision.Value || written.Exists != (now.Revision > 0))
+                if (!now.IsAsWritten(revision, written.Exists))
                 {
                     Say($"Key '{written.Key}' was changed again in '{keyspace}', or has expired. "
                         + $"'qs rollout push {name} KEY' pushes keys as they are there now.");

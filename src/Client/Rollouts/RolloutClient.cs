@@ -13,6 +13,9 @@ internal sealed class RolloutClient(IQuicksilverClient client)
 {
     private static readonly ReadOptions WithoutLargeValues = ReadOptions.Session with { WithLargeValues = false };
 
+    /// <summary>Limits comparisons to the keys that start with it.</summary>
+    public ReadOnlyMemory<byte> Prefix { get; init; }
+
     private IKeyspace Rows => client.Keyspace(RolloutNames.Keyspace.Value);
 
     /// <summary>False if no keyspace was ever staged, or the caller has no right to know.</summary>
@@ -196,7 +199,8 @@ internal sealed class RolloutClient(IQuicksilverClient client)
         $"Keyspace '{name}' is not staged, or these credentials lack --read {RolloutNames.Keyspace}. 'qs rollout status' lists the staged ones.");
 
     private IAsyncEnumerator<Row> Scan(string keyspace, CancellationToken cancellation) =>
-        client.Keyspace(keyspace).ScanAsync(new() { Read = WithoutLargeValues }, cancellation).GetAsyncEnumerator(cancellation);
+        client.Keyspace(keyspace).ScanAsync(new() { Prefix = Prefix, Read = WithoutLargeValues }, cancellation)
+            .GetAsyncEnumerator(cancellation);
 
     private static ulong HashOf(Entry? entry) => entry switch
     {

@@ -20,18 +20,26 @@ internal static class WriteOutlook
             return null;
         }
 
+        var (course, advice) = await DescribeAsync(rollouts, name, state, keys, cancellation).ConfigureAwait(false);
+        return advice is null ? course : $"{course} {advice}";
+    }
+
+    /// <summary>The same for a caller that knows the state. The advice names commands of <c>qs</c>.</summary>
+    public static async Task<(string Course, string? Advice)> DescribeAsync(
+        RolloutClient rollouts, string name, RolloutState state, IReadOnlyList<Key> keys, CancellationToken cancellation)
+    {
         try
         {
-            return await DescribeAsync(rollouts, name, state, keys.Count > MaxKeys ? [] : keys, cancellation).ConfigureAwait(false);
+            return await CompareAsync(rollouts, name, state, keys.Count > MaxKeys ? [] : keys, cancellation).ConfigureAwait(false);
         }
         catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.KeyspaceNotFound or QuicksilverErrorCode.AccessDenied)
         {
             // To write takes no right to read the copies.
-            return $"Readers of '{name}' get this with the next rollout. Now: {RolloutWords.Describe(state)}.";
+            return ($"Readers of '{name}' get this with the next rollout. Now: {RolloutWords.Describe(state)}.", null);
         }
     }
 
-    private static async Task<string> DescribeAsync(
+    private static async Task<(string Course, string? Advice)> CompareAsync(
         RolloutClient rollouts, string name, RolloutState state, IReadOnlyList<Key> keys, CancellationToken cancellation)
     {
         string[] copies = [RolloutNames.Stable(name), RolloutNames.Ring(name, 1), RolloutNames.Next(name)];
@@ -43,18 +51,19 @@ internal static class WriteOutlook
         var bake = plan.Bake == TimeSpan.Zero ? "" : $", each of which bakes for {OverviewSummary.Duration(plan.Bake)}";
         var course = isStable
             ? $"Readers of '{name}' get no new value from this: it is what the stable copy has."
-            : $"Readers of '{name}' get this in one ring after another{bake}. Follow it with 'qs rollout wait {name}'.";
+            : $"Readers of '{name}' get this in one ring after another{bake}.";
+        var advice = isStable ? null : $"Follow it with 'qs rollout wait {name}'.";
         if (state.Reason is not null)
         {
             return await rollouts.IsHoldEndingAsync(name, state, cancellation).ConfigureAwait(false)
-                ? $"This ends the hold. {course}"
-                : $"Readers of '{name}' get no change while it is held, because {state.Reason}. {RolloutWords.AdviceFor(name, state)}";
+                ? ($"This ends the hold. {course}", advice)
+                : ($"Readers of '{name}' get no change while it is held, because {state.Reason}.", RolloutWords.AdviceFor(name, state));
         }
 
         var isRunning = state.Phase == RolloutPhase.Baking || state is { Phase: RolloutPhase.Copying, Ring: > 1 };
         if (!isRunning || (keys.Count > 0 && ring.SequenceEqual(next)))
         {
-            return course;
+            return (course, advice);
         }
 
         var rewrites = keys.Select((key, i) => Rewrite.Of(key, stable[i], next[i], next[i] == ring[i]))
@@ -62,13 +71,13 @@ internal static class WriteOutlook
         if (rewrites.Exists(rewrite => Rewrites.IsCorrection(state, rewrite)) || (rewrites.Count > 0 && isStable
             && !await rollouts.CompareAsync(copies[0], copies[2], cancellation).AnyAsync(cancellation).ConfigureAwait(false)))
         {
-            return $"This stops the running rollout, whose change is taken back. {course}";
+            return ($"This stops the running rollout, whose change is taken back. {course}", advice);
         }
 
         var later = $"Readers of '{name}' get this after the running rollout, which is in ring {state.Ring} of {plan.Rings.Count}.";
-        return keys.Count == 0 ? $"{later} If it corrects a key of that rollout, the rollout starts over with it."
-            : rewrites.Count == 0 ? later
-            : $"{later} That rollout goes on with the former content of '{Names.Shown($"{rewrites[0].Key}")}', "
-                + $"because such writes have restarted it too often. To stop it, run 'qs rollout abort {name}'.";
+        return keys.Count == 0 ? ($"{later} If it corrects a key of that rollout, the rollout starts over with it.", null)
+            : rewrites.Count == 0 ? (later, null)
+            : ($"{later} That rollout goes on with the former content of '{Names.Shown($"{rewrites[0].Key}")}', "
+                + "because such writes have restarted it too often.", $"To stop it, run 'qs rollout abort {name}'.");
     }
 }
