@@ -36,6 +36,7 @@ public static class DashboardEndpoints
         services.TryAddSingleton<IClusterView, ClusterView>();
         services.AddSingleton<OverviewFeed>();
         services.AddSingleton<RegionNodes>();
+        services.AddSingleton<KeyspaceSummaries>();
         services.AddSingleton<ClusterClients>();
         services.AddHttpApi<ClusterClients>();
         RouteTable.AddTo(services);

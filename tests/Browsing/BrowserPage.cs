@@ -155,6 +155,9 @@ public sealed class BrowserPage
     /// <summary>Writes what the page shows now to a file, as PNG.</summary>
     public Task PictureAsync(string path) => _page.ScreenshotAsync(path);
 
+    /// <summary>Changes the size of the window, in pixels.</summary>
+    public Task ResizeAsync(int width, int height) => _page.SetViewportAsync(new() { Width = width, Height = height });
+
     /// <summary>Goes to a view, which is what stands behind the <c>#</c>.</summary>
     public Task GoAsync(string view) => RunAsync($"location.hash = {JsonSerializer.Serialize(view)}");
 

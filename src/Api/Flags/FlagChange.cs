@@ -23,9 +23,6 @@ internal sealed class FlagChange(
 
     public bool OverridesGuard { get; init; }
 
-    /// <summary>Gets the flag that an attempt replaces and the one that it edits, and throws to prevent the write.</summary>
-    public Action<StoredFlag?, StoredFlag?>? Check { get; init; }
-
     private bool IsSwitchOff => edit is FlagEdit.Switch { IsOn: false };
 
     /// <summary>
@@ -42,7 +39,6 @@ internal sealed class FlagChange(
                 return null;
             }
 
-            Check?.Invoke(stored, basis);
             var edited = Apply(basis ?? Blank(stored));
             var options = OptionsFor(stored?.Entry);
             var result = await keyspace.PutAsync(edited.Flag.Name, edited.Text, options, cancellation).ConfigureAwait(false);

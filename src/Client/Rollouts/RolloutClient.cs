@@ -202,7 +202,7 @@ internal sealed class RolloutClient(IQuicksilverClient client)
         client.Keyspace(keyspace).ScanAsync(new() { Prefix = Prefix, Read = WithoutLargeValues }, cancellation)
             .GetAsyncEnumerator(cancellation);
 
-    private static ulong HashOf(Entry? entry) => entry switch
+    public static ulong HashOf(Entry? entry) => entry switch
     {
         null => ContentHash.Absent,
         { Large: { } large } => ContentHash.Of(large.Reference, entry.Metadata.Span),

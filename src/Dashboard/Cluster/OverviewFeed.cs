@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
+using Quicksilver.Model;
 using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
@@ -14,6 +15,9 @@ internal sealed class OverviewFeed : IAsyncDisposable
     /// <summary>The page takes a stream for broken that is silent for 10 s.</summary>
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(3);
 
+    /// <summary>Regions whose past is fetched, the worst first. Each takes a connection.</summary>
+    private const int MaxRecalledRegions = 16;
+
     private readonly IClusterView _view;
     private readonly DashboardOptions _options;
     private readonly KnownGateways _known;
@@ -22,6 +26,9 @@ internal sealed class OverviewFeed : IAsyncDisposable
     private readonly SharedLook<Overview> _looks;
     private volatile Told _told = new((-1, 0), default);
     private int _viewers;
+    private Task _recalling = Task.CompletedTask;
+    private bool _hasGap;
+    private volatile bool _isChartWanted;
 
     public OverviewFeed(DashboardOptions options, IClusterView view, KnownGateways known, TimeProvider time)
     {
@@ -36,8 +43,35 @@ internal sealed class OverviewFeed : IAsyncDisposable
     {
         var overview = await _view.LookAsync(cancellation).ConfigureAwait(false);
         _known.Learn(overview);
-        _trend.Add(overview);
+        _hasGap |= _trend.Add(overview);
+        if (_hasGap && _isChartWanted && _recalling.IsCompleted)
+        {
+            var regions = overview.Regions.Where(region => region.Level != HealthLevel.Silent).Take(MaxRecalledRegions);
+            var ofHub = overview.Hub is { } hub ? RecallAsync(hub.Region, isHub: true, cancellation) : Task.CompletedTask;
+            _recalling = Task.WhenAll([ofHub, .. regions.Select(region => RecallAsync(region.Region, isHub: false, cancellation))]);
+            _hasGap = false;
+        }
+
+        _isChartWanted = false;
         return overview;
+    }
+
+    /// <summary>Fills the charts for a time without viewers: from the hub's oldest node, or the node of a region that lags most.</summary>
+    private async Task RecallAsync(RegionName region, bool isHub, CancellationToken cancellation)
+    {
+        try
+        {
+            var nodes = (await _view.NodesAsync(region, cancellation).ConfigureAwait(false)).Nodes;
+            if (nodes.MaxBy(one => isHub ? one.Uptime : one.Lag) is { } node
+                && await _view.TrendAsync(region, node.Node, cancellation).ConfigureAwait(false) is { } recorded)
+            {
+                _trend.Add(recorded, isHub);
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The chart keeps its gap, and the overview says what is wrong with the region.
+        }
     }
 
     /// <summary>What was seen last; null before anything was.</summary>
@@ -48,6 +82,7 @@ internal sealed class OverviewFeed : IAsyncDisposable
 
     private async ValueTask<Told> TellAsync(CancellationToken cancellation)
     {
+        _isChartWanted = true;
         var seen = await _looks.GetAsync(cancellation).ConfigureAwait(false);
         var age = seen.Value is null ? TimeSpan.Zero : _time.GetElapsedTime(seen.At);
         var state = (seen.Number, (long)age.TotalSeconds);
@@ -87,5 +122,9 @@ internal sealed class OverviewFeed : IAsyncDisposable
         }
     }
 
-    public ValueTask DisposeAsync() => _looks.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _looks.DisposeAsync().ConfigureAwait(false);
+        await _recalling.ConfigureAwait(false);
+    }
 }

@@ -3,7 +3,7 @@ using Quicksilver.Contracts;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>Figures of the last 15 minutes, as far as somebody looked. Longer ones are for monitoring.</summary>
+/// <summary>Figures of the last 15 minutes, from overviews and from what nodes have recorded. Longer ones are for monitoring.</summary>
 internal sealed class Trend(TimeProvider time)
 {
     private const int SecondsPerSample = 5;
@@ -11,45 +11,73 @@ internal sealed class Trend(TimeProvider time)
 
     private readonly Lock _gate = new();
     private readonly long _start = time.GetTimestamp();
-    private readonly (long Slot, double Writes, double? Lag)[] _samples = new (long, double, double?)[MaxSamples];
+    private readonly Sample[] _samples = new Sample[MaxSamples];
 
-    /// <summary>From 1 on: the samples that there are not have 0.</summary>
-    private long Slot => 1 + (long)(time.GetElapsedTime(_start).TotalSeconds / SecondsPerSample);
+    private readonly record struct Sample(long Slot, double? Writes, double? Lag);
 
-    public void Add(Overview overview)
+    /// <summary>All slots that are shown are above 0, which unused samples have.</summary>
+    private long Slot => MaxSamples + (long)(time.GetElapsedTime(_start).TotalSeconds / SecondsPerSample);
+
+    /// <summary>Returns true if it is the first overview after a gap.</summary>
+    public bool Add(Overview overview)
     {
-        var lag = overview.Regions.Max(region => region.Lag?.TotalSeconds);
         lock (_gate)
         {
             var slot = Slot;
-            ref var sample = ref _samples[slot % MaxSamples];
-            sample = sample.Slot == slot
-                ? (slot, Math.Max(sample.Writes, overview.Hub?.WritesPerSecond ?? 0), sample.Lag > lag ? sample.Lag : lag)
-                : (slot, overview.Hub?.WritesPerSecond ?? 0, lag);
+            var isAfterGap = (Find(slot) ?? Find(slot - 1)) is null;
+            Add(new Sample(slot, overview.Hub?.WritesPerSecond ?? 0, overview.Regions.Max(region => region.Lag?.TotalSeconds)));
+            return isAfterGap;
         }
     }
 
-    /// <summary>The oldest first, from the first one on that there is; null where nobody looked.</summary>
+    /// <summary>Takes the writes of a hub node, or the lag of another node.</summary>
+    public void Add(NodeTrend recorded, bool isOfHub)
+    {
+        var samples = recorded.Samples;
+        lock (_gate)
+        {
+            var now = Slot;
+            for (var i = 0; i < samples.Length; i++)
+            {
+                var back = (long)((recorded.Age + (recorded.Period * (samples.Length - 1 - i))).TotalSeconds / SecondsPerSample);
+                var grown = i == 0 || !isOfHub ? -1 : samples[i].Revision.Value - samples[i - 1].Revision.Value;
+                if (back < MaxSamples)
+                {
+                    var lag = isOfHub ? null : samples[i].Lag?.TotalSeconds;
+                    Add(new Sample(now - back, grown < 0 ? null : grown / recorded.Period.TotalSeconds, lag));
+                }
+            }
+        }
+    }
+
+    private void Add(Sample sample)
+    {
+        static double? Max(double? one, double? other) => one > other ? one : other ?? one;
+        var known = Find(sample.Slot);
+        _samples[sample.Slot % MaxSamples] = new(sample.Slot, Max(known?.Writes, sample.Writes), Max(known?.Lag, sample.Lag));
+    }
+
+    /// <summary>The oldest first, from the first one on that there is; null for a figure that is not known.</summary>
     public void Write(Utf8JsonWriter json)
     {
         lock (_gate)
         {
-            var last = Slot;
-            var slots = Enumerable.Range(0, MaxSamples).Select(i => last - MaxSamples + 1 + i).SkipWhile(slot => slot < 1 || Find(slot) is null).ToList();
+            var first = Slot - MaxSamples + 1;
+            var samples = Enumerable.Range(0, MaxSamples).Select(i => Find(first + i)).SkipWhile(sample => sample is null).ToList();
             json.WriteNumber("seconds", SecondsPerSample);
-            WriteAll(json, "writes", slots, static sample => sample?.Writes);
-            WriteAll(json, "worstLag", slots, static sample => sample?.Lag);
+            WriteAll(json, "writes", samples.Select(sample => sample?.Writes));
+            WriteAll(json, "worstLag", samples.Select(sample => sample?.Lag));
         }
     }
 
-    private (long Slot, double Writes, double? Lag)? Find(long slot) => _samples[slot % MaxSamples] is var sample && sample.Slot == slot ? sample : null;
+    private Sample? Find(long slot) => _samples[slot % MaxSamples] is var sample && sample.Slot == slot ? sample : null;
 
-    private void WriteAll(Utf8JsonWriter json, string name, List<long> slots, Func<(long Slot, double Writes, double? Lag)?, double?> figure)
+    private static void WriteAll(Utf8JsonWriter json, string name, IEnumerable<double?> figures)
     {
         json.WriteStartArray(name);
-        foreach (var slot in slots)
+        foreach (var figure in figures)
         {
-            json.WriteFigure(figure(Find(slot)));
+            json.WriteFigure(figure);
         }
 
         json.WriteEndArray();

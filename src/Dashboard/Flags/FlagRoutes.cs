@@ -9,8 +9,8 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>
-/// Gives the page the model of a flag: <c>POST /api/flags/KEYSPACE/list</c>, <c>/preview</c>, <c>/describe</c> and <c>/try</c>.
-/// None of them writes. The page saves the value of a preview below <c>/v1</c>, as any other change.
+/// Gives the page the model of a flag: <c>POST /api/flags/KEYSPACE/list</c>, <c>/rings</c>, <c>/preview</c>, <c>/describe</c> and
+/// <c>/try</c>. None of them writes. The page saves the value of a preview below <c>/v1</c>, as any other change.
 /// </summary>
 internal sealed class FlagRoutes(ClusterClients clients, TimeProvider time) : IRoutes
 {
@@ -20,10 +20,14 @@ internal sealed class FlagRoutes(ClusterClients clients, TimeProvider time) : IR
     private const int MaxReadsAtOnce = 8;
 
     /// <param name="User">For whom each flag is evaluated; null for no evaluation.</param>
-    private sealed record ListRequest(KeySearch Search, ViewerZone? Zone = null, TriedUser? User = null);
+    /// <param name="Rings">How many rings a staged keyspace has; null for no <see cref="ServedFlag"/>.</param>
+    private sealed record ListRequest(KeySearch Search, ViewerZone? Zone = null, TriedUser? User = null, int? Rings = null);
+
+    private sealed record RingsRequest(byte[] Key, int Rings, ViewerZone? Zone = null);
 
     /// <param name="Result">Null without a user, and for a key outside the user's prefixes.</param>
-    private sealed record ListedFlag(ReadOnlyMemory<byte> Key, long Revision, FlagView View, TriedResult? Result);
+    /// <param name="View">Null for a flag that writers have deleted, and that a ring still has.</param>
+    private sealed record ListedFlag(ReadOnlyMemory<byte> Key, long Revision, FlagView? View, TriedResult? Result, ServedFlag[] Rings);
 
     /// <param name="Value">A version from the history of the flag.</param>
     private sealed record DescribeRequest(string Name, byte[] Value, ViewerZone? Zone = null);
@@ -43,6 +47,7 @@ internal sealed class FlagRoutes(ClusterClients clients, TimeProvider time) : IR
     public async Task<object?> AnswerAsync(PageQuery query) => query.Route switch
     {
         "list" => await ListAsync(query).ConfigureAwait(false),
+        "rings" => await ReadRingsAsync(query).ConfigureAwait(false),
         "preview" => await query.Read<FlagDraft>().PreviewAsync(query.Keyspace, time.GetUtcNow(), query.Cancellation).ConfigureAwait(false),
         "describe" => Describe(query.Read<DescribeRequest>()),
         "try" => await TryAsync(query).ConfigureAwait(false),
@@ -54,14 +59,21 @@ internal sealed class FlagRoutes(ClusterClients clients, TimeProvider time) : IR
         var request = query.Read<ListRequest>();
         request.User?.ThrowIfUnusable();
         var (now, zone) = (time.GetUtcNow(), ViewerZone.Find(request.Zone));
-        var found = await request.Search.RunAsync(query.Keyspace, query.Cancellation).ConfigureAwait(false);
+        var copies = ServedFlag.CopiesOf(query, request.Rings);
+
+        // Each ring is as the first one or as the stable copy.
+        IKeyspace[] searched = [query.Keyspace, .. copies.Take(1), .. copies.Skip(1).TakeLast(1)];
+        var found = await request.Search.RunAsync(searched, query.Cancellation).ConfigureAwait(false);
         var flags = new ListedFlag?[found.Rows.Count];
         var options = new ParallelOptions { MaxDegreeOfParallelism = MaxReadsAtOnce, CancellationToken = query.Cancellation };
         await Parallel.ForAsync(0, flags.Length, options, async (i, stop) =>
         {
             var key = found.Rows[i].Key;
-            if (await query.Keyspace.GetAsync(key, PageQuery.SmallValues, stop).ConfigureAwait(false) is not { } entry)
+            var entry = await query.Keyspace.GetAsync(key, PageQuery.SmallValues, stop).ConfigureAwait(false);
+            var rings = await ServedFlag.ReadAsync(copies, key, entry, now, zone, stop).ConfigureAwait(false);
+            if (entry is null)
             {
+                flags[i] = Array.Exists(rings, ring => ring.View is not null) ? new(key.Memory, 0, null, null, rings) : null;
                 return;
             }
 
@@ -69,9 +81,17 @@ internal sealed class FlagRoutes(ClusterClients clients, TimeProvider time) : IR
             var result = request.User is { } user && NameFor(user, key) is { Length: > 0 } name
                 ? await user.EvaluateAsync((stored with { Name = name }).Read(), time).ConfigureAwait(false)
                 : null;
-            flags[i] = new(key.Memory, entry.Revision.Value, FlagView.Of(stored.Read(), stored.Text, now, zone), result);
+            flags[i] = new(key.Memory, entry.Revision.Value, FlagView.Of(stored.Read(), stored.Text, now, zone), result, rings);
         }).ConfigureAwait(false);
         return new { Flags = flags.OfType<ListedFlag>(), Next = found.Next?.Span.ToArray() };
+    }
+
+    private async Task<ServedFlag[]> ReadRingsAsync(PageQuery query)
+    {
+        var request = query.Read<RingsRequest>();
+        var (key, copies, zone) = (Key.From(request.Key), ServedFlag.CopiesOf(query, request.Rings), ViewerZone.Find(request.Zone));
+        var latest = await query.Keyspace.GetAsync(key, PageQuery.SmallValues, query.Cancellation).ConfigureAwait(false);
+        return await ServedFlag.ReadAsync(copies, key, latest, time.GetUtcNow(), zone, query.Cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Null if the application does not read the key.</summary>

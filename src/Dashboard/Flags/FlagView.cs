@@ -14,6 +14,12 @@ internal sealed record FlagView(
 {
     private const int MaxDescriptionLength = 200;
 
+    /// <summary>As <see cref="IsFlag"/>.</summary>
+    public bool IsDefinition { get; private init; }
+
+    /// <summary>False for a value that was not meant as a flag, and for broken JSON.</summary>
+    public static bool IsFlag(Flag flag) => flag.Document is { } document && ForeignObject.FindFault(flag.Name, document) is null;
+
     /// <param name="text">What the flag was read from.</param>
     public static FlagView Of(Flag flag, string? text, DateTimeOffset now, TimeZoneInfo zone)
     {
@@ -27,7 +33,7 @@ internal sealed record FlagView(
             flag.Warnings,
             form?.Description is { Length: > MaxDescriptionLength } whole ? $"{whole[..MaxDescriptionLength]} …" : form?.Description,
             isValid ? [.. words.Later.Prepend(words.Now).Append(words.Variants).OfType<string>()] : [],
-            form?.Audience.Percent);
+            form?.Audience.Percent) { IsDefinition = IsFlag(flag) };
     }
 }
 

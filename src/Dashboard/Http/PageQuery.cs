@@ -13,7 +13,7 @@ namespace Quicksilver.Dashboard;
 /// of users are in no URL. Bytes are base64. The session is in the same header as below <c>/v1</c>, so the page reads its own writes.
 /// </summary>
 internal sealed class PageQuery(
-    IQuicksilverClient client, string keyspace, string route, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+    IQuicksilverClient client, string keyspace, string route, ReadOnlyMemory<byte> body, HttpContext request)
 {
     public static readonly ReadOptions SmallValues = new() { WithLargeValues = false };
 
@@ -34,17 +34,21 @@ internal sealed class PageQuery(
 
     public string Route => route;
 
-    public CancellationToken Cancellation => cancellation;
+    public CancellationToken Cancellation => request.RequestAborted;
+
+    public HttpContext Context => request;
 
     /// <param name="answer">Returns what is sent as JSON; null for an unknown route.</param>
-    public static async Task RunAsync(HttpContext context, IApiClients clients, RequestTarget target, Func<PageQuery, Task<object?>> answer)
+    /// <param name="writes">For a change that has the form of a query.</param>
+    public static async Task RunAsync(
+        HttpContext context, IApiClients clients, RequestTarget target, Func<PageQuery, Task<object?>> answer, int writes = 0)
     {
         var parameters = new Parameters(context, target.Query);
-        var client = await clients.OpenAsync(context, parameters.Session(), writes: 0).ConfigureAwait(false);
+        var client = await clients.OpenAsync(context, parameters.Session(), writes).ConfigureAwait(false);
         parameters.ThrowIfUnknown();
         var body = await RequestBody.ReadJsonAsync(context, MaxBodyBytes).ConfigureAwait(false);
         var result = target is { Keyspace: { } keyspace, Key: { } route }
-            ? await answer(new(client, keyspace, Encoding.UTF8.GetString(route), body, context.RequestAborted)).ConfigureAwait(false)
+            ? await answer(new(client, keyspace, Encoding.UTF8.GetString(route), body, context)).ConfigureAwait(false)
             : null;
         var json = ToJson(result);
         if (client.Session is { } session)

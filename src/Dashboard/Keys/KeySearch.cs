@@ -19,6 +19,19 @@ internal sealed record KeySearch(byte[]? Prefix = null, string? Find = null, byt
     /// <summary>Of one search, which so scans at most 50,000 keys.</summary>
     private const int MaxPages = 10;
 
+    /// <summary>For a caller who may not read all of the prefix: the longer prefixes that are searched, in order.</summary>
+    public byte[][]? Within { get; init; }
+
+    /// <summary>The keys that any copy of a staged keyspace has.</summary>
+    public async Task<FoundKeys> RunAsync(IEnumerable<IKeyspace> copies, CancellationToken cancellation)
+    {
+        var all = await Task.WhenAll(copies.Select(copy => RunAsync(copy, cancellation))).ConfigureAwait(false);
+        var next = all.Min(one => one.Next);
+        var rows = all.SelectMany(one => one.Rows).Where(row => next is not { } end || row.Key.CompareTo(end) < 0)
+            .DistinctBy(row => row.Key).OrderBy(row => row.Key).ToList();
+        return rows.Count > Limit ? new(rows[..Limit], rows[Limit].Key) : new(rows, next);
+    }
+
     public async Task<FoundKeys> RunAsync(IKeyspace keyspace, CancellationToken cancellation)
     {
         if (Limit is < 1 or > MaxKeys)
@@ -26,19 +39,42 @@ internal sealed record KeySearch(byte[]? Prefix = null, string? Find = null, byt
             throw new BadRequestException($"limit is {Limit}; it must be a number from 1 to {MaxKeys}.");
         }
 
-        var options = new ScanOptions { Prefix = Prefix, Start = Start, PageSize = string.IsNullOrEmpty(Find) ? Limit + 1 : ScanRows };
-        var (found, cursor) = (new List<RowHead>(), ReadOnlyMemory<byte>.Empty);
+        if (Within?.Any(part => part is null || !part.AsSpan().StartsWith(Prefix)) == true)
+        {
+            throw new BadRequestException("Each of 'within' must start with the prefix.");
+        }
+
+        var (found, parts) = (new List<RowHead>(), Within ?? [Prefix ?? []]);
+        var ahead = parts.Where(part => Start.AsSpan().StartsWith(part) || part.AsSpan().SequenceCompareTo(Start) > 0).ToList();
+        foreach (var (i, part) in ahead.Index())
+        {
+            var pages = Math.Max(1, MaxPages / ahead.Count);
+            if ((i == MaxPages ? Key.From(part) : await ScanAsync(keyspace, part, pages, found, cancellation).ConfigureAwait(false))
+                is { } next)
+            {
+                return new(found, next);
+            }
+        }
+
+        return new(found, null);
+    }
+
+    /// <summary>Returns the key at which the search continues; null at the end of the prefix.</summary>
+    private async Task<Key?> ScanAsync(IKeyspace keyspace, byte[] prefix, int maxPages, List<RowHead> found, CancellationToken cancellation)
+    {
+        var options = new ScanOptions { Prefix = prefix, Start = Start, PageSize = string.IsNullOrEmpty(Find) ? Limit + 1 : ScanRows };
+        var cursor = ReadOnlyMemory<byte>.Empty;
         for (var pages = 1; ; pages++)
         {
             var page = await keyspace.ScanKeysPageAsync(options, cursor, cancellation).ConfigureAwait(false);
 
             // The last key is left to the next search, which needs a key to start at.
-            var isLast = pages >= MaxPages && !page.Cursor.IsEmpty && page.Rows.Count > 0;
+            var isLast = pages >= maxPages && !page.Cursor.IsEmpty && page.Rows.Count > 0;
             foreach (var row in page.Rows.SkipLast(isLast ? 1 : 0).Where(Matches))
             {
                 if (found.Count == Limit)
                 {
-                    return new(found, row.Key);
+                    return row.Key;
                 }
 
                 found.Add(row);
@@ -46,7 +82,7 @@ internal sealed record KeySearch(byte[]? Prefix = null, string? Find = null, byt
 
             if (isLast || page.Cursor.IsEmpty)
             {
-                return new(found, isLast ? page.Rows[^1].Key : default(Key?));
+                return isLast ? page.Rows[^1].Key : default(Key?);
             }
 
             cursor = page.Cursor;

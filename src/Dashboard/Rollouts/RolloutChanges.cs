@@ -63,7 +63,7 @@ internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeP
     }
 
     /// <summary>Returns why the hub has rejected the order, or null.</summary>
-    private async Task<string?> SendAsync(RolloutClient rollouts, RolloutOrder order, UserChange change, CancellationToken cancellation)
+    public async Task<string?> SendAsync(RolloutClient rollouts, RolloutOrder order, UserChange change, CancellationToken cancellation)
     {
         using var limit = new CancellationTokenSource(Limit, time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);

@@ -1,12 +1,13 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Quicksilver.Client;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
 /// <summary>Shows rollouts: <c>GET /api/rollouts</c>, <c>/KEYSPACE</c>, <c>/KEYSPACE/difference</c> and <c>/KEYSPACE/staging</c>.</summary>
-internal sealed class RolloutRoutes(ClusterClients clients) : IRoutes
+internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries summaries, TimeProvider time) : IRoutes
 {
     public IEnumerable<Route> Routes =>
         [Route.Json("/api/rollouts/*", AdminOperation.Connect, call => AnswerAsync(call.Context, call.Target.Keyspace, call.Rest))];
@@ -17,32 +18,50 @@ internal sealed class RolloutRoutes(ClusterClients clients) : IRoutes
     /// <param name="Value">Null if it is too long to show.</param>
     private sealed record Side(int Length, byte[]? Value);
 
-    private sealed record Difference(ReadOnlyMemory<byte> Key, Side? Before, Side? After);
+    private sealed record Difference(ReadOnlyMemory<byte> Key, Side? Before, Side? After, ChangeWords Words);
 
     /// <summary>Null for an unknown route.</summary>
     public async Task<object?> AnswerAsync(HttpContext context, string? keyspace, string? route)
     {
-        var rollouts = new RolloutClient(await clients.OpenAsync(context, null, writes: 0).ConfigureAwait(false));
-        var cancellation = context.RequestAborted;
+        var client = await clients.OpenAsync(context, null, writes: 0).ConfigureAwait(false);
         if (keyspace is null)
         {
-            var all = await rollouts.ListAsync(cancellation).ToListAsync(cancellation).ConfigureAwait(false);
-            return new { Rollouts = all.Select(staged => Describe(staged.Name, staged.State)) };
+            return await ListAsync(context, client).ConfigureAwait(false);
         }
 
         var name = KeyspaceName.Parse(keyspace).Value;
+        var found = await summaries.ListAsync(context, client, new(SummaryKind.One, name, null)).ConfigureAwait(false);
+        var staged = Array.Find(found.Keyspaces, one => one.State.Length > 0);
         return route switch
         {
-            null => Describe(name, await rollouts.ReadAsync(name, ReadOptions.Eventual, cancellation).ConfigureAwait(false)),
-            "difference" => await CompareAsync(rollouts, name, cancellation).ConfigureAwait(false),
-            "staging" => new { Staged = (await rollouts.FindAsync(name, ReadOptions.Eventual, cancellation).ConfigureAwait(false))?.Name },
+            null => Describe(staged ?? throw RolloutClient.NotStaged(name)),
+            "difference" => await CompareAsync(context, client, staged ?? throw RolloutClient.NotStaged(name)).ConfigureAwait(false),
+            "staging" => new { Staged = staged?.Name },
             _ => null,
         };
     }
 
-    private static object Describe(string name, RolloutState state) => new
+    private async Task<object> ListAsync(HttpContext context, IQuicksilverClient client)
     {
-        Name = name,
+        var (all, after) = (new List<object>(), (string?)null);
+        do
+        {
+            var page = await summaries.ListAsync(context, client, new(SummaryKind.Staged, "", after)).ConfigureAwait(false);
+            all.AddRange(page.Keyspaces.Select(Describe).OfType<object>());
+            after = page.Next;
+        }
+        while (after is not null);
+
+        return new { Rollouts = all };
+    }
+
+    /// <summary>Null as for <see cref="KeyspaceSummaries.StateOf"/>.</summary>
+    public static object? Describe(KeyspaceSummary keyspace) => KeyspaceSummaries.StateOf(keyspace) is not { } state ? null : new
+    {
+        keyspace.Name,
+        state.StagedAt,
+        state.ServedRings,
+        IsHeld = state.Reason is not null,
         Phase = JsonNamingPolicy.CamelCase.ConvertName($"{state.Phase}"),
         Text = RolloutWords.Describe(state),
         IsWaiting = state.Waiting is not null,
@@ -52,25 +71,27 @@ internal sealed class RolloutRoutes(ClusterClients clients) : IRoutes
         Rings = state.Plan.Rings.Select((regions, i) => new
         {
             Regions = regions,
-            Keyspace = RolloutNames.Ring(name, i + 1),
+            Keyspace = RolloutNames.Ring(keyspace.Name, i + 1),
             State = RolloutWords.Describe(state, i + 1),
             Since = i < state.Ring ? state.Steps[i].Began : (long?)null,
         }),
         state.Ring,
         Step = state.Ring > 0 ? RolloutChanges.NameOf(state.Steps[^1]) : null,
-        Orders = RolloutChanges.OrdersFor(state),
+        Orders = keyspace.MaySteer ? RolloutChanges.OrdersFor(state) : [],
 
         // Changes when the hub has copied to or from the keyspaces that the page compares.
         Version = $"{state.Source}/{state.Finished}/{state.Order}/{state.IsSettled}",
     };
 
-    /// <summary>The first keys in which the keyspace of the writers differs from the stable copy.</summary>
-    private static async Task<object> CompareAsync(RolloutClient rollouts, string name, CancellationToken cancellation)
+    /// <summary>The first readable keys in which the keyspace of the writers differs from the stable copy.</summary>
+    private async Task<object> CompareAsync(HttpContext context, IQuicksilverClient client, KeyspaceSummary staged)
     {
-        await rollouts.ReadAsync(name, ReadOptions.Eventual, cancellation).ConfigureAwait(false);
-        var found = await rollouts.CompareAsync(RolloutNames.Stable(name), RolloutNames.Next(name), cancellation)
-            .Select(one => new Difference(one.Key.Memory, SideOf(one.Before), SideOf(one.After)))
-            .Take(MaxDifferences + 1).ToListAsync(cancellation).ConfigureAwait(false);
+        var (now, zone) = (time.GetUtcNow(), ViewerZone.Find(new($"{context.Request.Query["zone"]}", 0)));
+        var found = await staged.Readable.ToAsyncEnumerable()
+            .SelectMany(prefix => new RolloutClient(client) { Prefix = prefix.Memory }
+                .CompareAsync(RolloutNames.Stable(staged.Name), RolloutNames.Next(staged.Name), context.RequestAborted))
+            .Select(one => new Difference(one.Key.Memory, SideOf(one.Before), SideOf(one.After), ChangeWords.Of(one, now, zone)))
+            .Take(MaxDifferences + 1).ToListAsync(context.RequestAborted).ConfigureAwait(false);
         return new { Differences = found.Take(MaxDifferences), HasMore = found.Count > MaxDifferences };
     }
 

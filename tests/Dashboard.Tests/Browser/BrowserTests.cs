@@ -134,9 +134,9 @@ public sealed class BrowserTests(Browser browser, SharedCluster shared)
         var page = await browser.EnterAsync(site, "/keyspaces?prefix=board-aud");
         await page.ClickAsync("board-audit");
         await page.ClickAsync("Audit of board-audit");
-        await page.SeeAsync("set a/1");
+        await page.SeeAsync("old[0]: 12345678901234567890");
         Assert.Equal(["operator set a/2", "operator set a/1"], (await page.RunAsync(
-            "[...document.querySelectorAll('.audit tbody tr')].map(row => [...row.cells].slice(1, 3).map(cell => cell.innerText.trim()).join(' '))")).EnumerateArray().Select(row => row.GetString()));
+            "[...document.querySelectorAll('.audit tbody tr')].map(row => [...row.cells].slice(1, 3).map(cell => cell.innerText.trim().split('\\n')[0]).join(' '))")).EnumerateArray().Select(row => row.GetString()));
         await page.TypeAsync("By", "somebody");
         await page.ClickAsync("Show the newest");
         await page.SeeAsync("No such change is retained.");

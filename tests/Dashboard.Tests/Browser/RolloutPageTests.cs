@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
+using Quicksilver.Contracts;
 using Quicksilver.Testing;
 using Quicksilver.Model;
 
@@ -19,26 +20,22 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
     {
         await StageAsync("prices");
         await using var site = await EnterAsync(mayWrite: true);
-        var page = await browser.EnterAsync(site, "/keyspaces/prices/key/tea", allowed: [409, 422]);
-        await page.SeeAsync("Keyspace prices is staged: changes go to prices.next.");
+        var page = await browser.EnterAsync(site, "/keyspaces/prices/key/tea", allowed: 409);
+        await page.SeeAsync("Saved changes reach readers one ring after another.");
         await SaveAsync();
-        await page.SeeAsync("is staged: write to 'prices.next'");
-        Assert.DoesNotContain("Override the guard", await page.TextAsync(), StringComparison.Ordinal);
-        await page.ClickAsync("prices.next");
-        await page.SeeAsync("Changes here reach the readers of prices");
-        await SaveAsync();
-        await page.SeeAsync("Saved as revision");
+        await Task.WhenAll(page.SeeAsync("Readers of 'prices' get this in one ring after another"), page.SeeAsync("An earlier value"));
         await WaitForBakeAsync(site, "prices", ring: 1);
         await ReportAsync("prices", "<i>shop-1</i>", "<u>too cheap</u>");
 
         await page.ClickAsync("Rollouts");
-        await page.SeeAsync("ring 1 of 2 has the change");
+        await page.SeeAsync("The changes of a staged keyspace");
+        await page.SeeAsync("Ring 1 of 2 has the change");
         await page.ClickAsync("prices");
         await Task.WhenAll(page.SeeAsync("unhealthy: <u>too cheap</u>"), page.SeeAsync("0 of 1 healthy"), page.SeeAsync("<b>free</b>"));
         await OrderAsync("Abort", "Take the change back");
-        await page.SeeAsync("held, because it was aborted by an operator");
+        await page.SeeAsync("Held, because it was aborted by an operator");
         await OrderAsync("Resume", "End the hold");
-        await page.MissAsync("held, because");
+        await page.MissAsync("Held, because");
         await page.ClickAsync("All readers");
         await Task.WhenAll(page.SeeAsync("1 instance: 0 healthy"), page.SeeAsync("<i>shop-1</i>"));
         await page.EndAsync();
@@ -77,6 +74,13 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         foreach (var (keyspace, staged) in names)
         {
             Assert.Equal(staged, (await viewer.GetAsync($"/api/rollouts/{keyspace}/staging")).GetProperty("staged").GetString());
+        }
+
+        // As for nodes of version 0.3.
+        foreach (var request in new SummaryRequest[] { new(SummaryKind.List, "routes", null), new(SummaryKind.One, "routes.ring1", null) })
+        {
+            var plain = Assert.Single((await KeyspaceSummaries.ListPlainAsync(client, request, Stop)).Keyspaces);
+            Assert.Equal(("routes", "routes.next"), (plain.Name, plain.Source));
         }
 
         Assert.Equal(HttpStatusCode.Forbidden, await OrderAsync(viewer, "abort"));

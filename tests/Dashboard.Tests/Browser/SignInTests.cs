@@ -75,7 +75,7 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
             await page.GoAsync("/");
             await page.MissAsync("title");
             await page.WaitAsync($"control('{own}') !== undefined", "the list of keyspaces");
-            Assert.DoesNotMatch($"{other}|Audit|Overview", await page.TextAsync());
+            Assert.DoesNotMatch($"{other}|Rights|Overview", await page.TextAsync());
             await page.EndAsync();
         }
 

@@ -1,6 +1,5 @@
 // One staged keyspace whose first ring has a change, and a reader that fails with it.
 const name = 'flags';
-const side = text => ({ length: text.length, value: btoa(text) });
 
 const rollout = {
     name, phase: 'baking', text: 'ring 1 of 2 has the change, and bakes', isWaiting: false, bakeSeconds: 600, toleratePercent: 5,
@@ -11,13 +10,7 @@ const rollout = {
     ],
 };
 
-export function rollouts([keyspace, route]) {
-    switch (route) {
-        case 'staging': return { staged: keyspace.split('.')[0] === name ? name : null };
-        case 'difference': return { differences: [{ key: btoa('checkout'), before: side('off'), after: side('on') }], hasMore: false };
-        default: return keyspace === undefined ? { rollouts: [rollout] } : rollout;
-    }
-}
+export const rollouts = () => ({ rollouts: [rollout] });
 
 export function readers(keyspace) {
     const read = keyspace === name ? `${name}.ring1` : keyspace;

@@ -81,7 +81,16 @@ async function api(request, response, url, path, body) {
             'Only the real dashboard knows flags. Set DASHBOARD to the address that qs dashboard prints.');
     }
 
-    if (path[0] === 'api' && path[1] === 'keys') {
+    if (path[0] === 'api' && path[1] === 'keyspaces') {
+        const describe = name => ({
+            name, source: name, readable: [''], writable: READONLY === '' ? [''] : [], mayDelete: READONLY === '',
+            rollout: rollouts().rollouts.find(one => one.name === name) ?? null, contents: null,
+        });
+        return json(response, path[2] !== undefined ? { keyspace: describe(path[2]), reach: [] }
+            : { keyspaces: keys.list(url.searchParams).keyspaces.map(one => describe(one.name)), next: null, mayCreate: READONLY === '' });
+    }
+
+    if (path[0] === 'api' && path[1] === 'keys' && path[3] !== 'changes') {
         return json(response, keys[path[3] === 'find' ? 'find' : 'summarize'](path[2], JSON.parse(body)));
     }
 
@@ -96,13 +105,14 @@ async function api(request, response, url, path, body) {
     switch (path[1]) {
         case 'me': return json(response, {
             name: 'operator', principals: [], mayOperate: true, mayAdminister: true,
+            operations: ['SeeCluster', 'SteerCluster', 'ReadAudit', 'ManageAccess'],
             mayWrite: READONLY === '', version: '0.1.0', cluster: cluster.uuid,
         });
         case 'overview': return overview(response, url);
         case 'regions': return json(response, path[3] === undefined ? cluster.nodesOf(path[2]) : trend());
         case 'everywhere': return everywhere(response, path);
         case 'compare': return compare(response);
-        case 'rollouts': return json(response, rollouts(path.slice(2)));
+        case 'rollouts': return json(response, rollouts());
         case 'readers': return json(response, readers(path[2]));
         case 'orders': return refuse(response, 409, 'Refused', 'Only the real dashboard steers rollouts.');
         case 'hub': return refuse(response, 409, 'Refused', 'hub-1 is healthy. Nothing was changed.');

@@ -7,6 +7,7 @@ export interface Me {
     name: string;
     /** That a person may act as, the present one first. None for a user with a key, who has all rights. */
     principals: string[];
+    operations: string[];
     mayOperate: boolean;
     mayAdminister: boolean;
     mayWrite: boolean;
@@ -176,8 +177,8 @@ export interface Ask extends RequestInit {
 /** Throws `Problem` for all that is not a success. */
 export async function ask(path: string, { seconds = 15, retries = 5, signal: stop, ...init }: Ask = {}): Promise<Response> {
     const headers: Record<string, string> = { ...init.headers };
-    const isQuery = /^api\/(keys|flags)\//.test(path);
-    const isData = isQuery || path.startsWith('v1');
+    const isQuery = /^api\/(keys|keyspaces|flags)\b/.test(path);
+    const isData = isQuery || path.startsWith('api/now/') || path.startsWith('v1');
     if (isData && session !== null) {
         headers['Quicksilver-Session'] = session;
     }

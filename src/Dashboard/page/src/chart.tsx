@@ -29,7 +29,7 @@ export function Chart({ title, values, seconds, show }: { title: string; values:
         const chart = plot.current = new uPlot({
             width: box.clientWidth, height: 92, legend: { show: false }, padding: [8, 14, 0, 0],
             cursor: { y: false, points: { show: false }, drag: { x: false, y: false } },
-            scales: { x: { time: false, range: [-spanSeconds, 0] }, y: { range: (_, __, max) => [0, Math.max(max, 0.001) * 1.1] } },
+            scales: { x: { time: false, range: (_, min) => [Math.max(-spanSeconds, Math.min(min ?? 0, -60)), 0] }, y: { range: (_, __, max) => [0, Math.max(max, 0.001) * 1.1] } },
             series: [{}, { stroke: () => colour('--accent'), fill: () => colour('--wash'), width: 1.5, points: { show: false } }],
             axes: [
                 { ...axis, size: 20, grid: { show: false }, values: (_, splits) => splits.map(split => split === 0 ? 'now' : `${Math.round(-split / 60)} min`), incrs: [60, 120, 300, 600, 1800] },

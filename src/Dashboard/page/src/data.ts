@@ -2,12 +2,6 @@
 import { ask, get, Problem, query, serverTime } from './api';
 import { after, base64Of, bytesOf, field, fitsPath, idOf, idOfBase64, isEqual, type KeyId, toBase64, toText } from './bytes';
 
-export interface Keyspace {
-    name: string;
-    skipUnchanged: boolean;
-    createdAt: number;
-}
-
 /** What a key has at one revision. */
 export interface Entry {
     value: Uint8Array;
@@ -29,20 +23,6 @@ export interface KeyRow {
 export type Row = { folder: KeyId } | KeyRow;
 
 type Json = Record<string, unknown>;
-
-export interface KeyspacePage {
-    keyspaces: Keyspace[];
-
-    /** Missing on the last one. */
-    cursor?: string;
-}
-
-/**
- * The next keyspaces whose names begin with a text.
- * @param cursor Of the page before, null for the first.
- */
-export const listKeyspaces = (prefix: string, cursor: string | null, wanted: number, stop: AbortSignal): Promise<KeyspacePage> =>
-    get(`v1?limit=${wanted}&prefix=${encodeURIComponent(prefix)}${cursor === null ? '' : `&cursor=${cursor}`}`, stop);
 
 export function entryOf(json: Json): Entry {
     return { value: field(json, 'value') ?? new Uint8Array(), large: (json.length as number | undefined) ?? null, revision: json.revision as number, metadata: field(json, 'metadata'), expiresAt: (json.expiresAt as string | undefined) ?? null };
@@ -104,9 +84,11 @@ export async function list(keyspace: string, prefix: KeyId, separator: string, f
 
 /** The next keys behind a prefix whose names contain a text, in any case. One search scans a bounded number of keys. */
 export async function search(
-    keyspace: string, prefix: KeyId, find: string, from: Place | null, limit: number, stop: AbortSignal): Promise<Listing> {
+    keyspace: string, prefix: KeyId, within: KeyId[], find: string, from: Place | null, limit: number,
+    stop: AbortSignal): Promise<Listing> {
     const found = await query<{ keys: { key: string; revision: number; expiresAt: string | null }[]; next: string | null }>(
-        `api/keys/${keyspace}/find`, { prefix: base64Of(prefix), find, start: base64Of(from?.start ?? ''), limit }, stop);
+        `api/keys/${keyspace}/find`,
+        { prefix: base64Of(prefix), within: within.map(base64Of), find, start: base64Of(from?.start ?? ''), limit }, stop);
     return {
         rows: found.keys.map(({ key, revision, expiresAt }) => ({ id: idOfBase64(key), revision, expiresAt })),
         next: found.next === null ? null : { start: idOfBase64(found.next) },
@@ -194,7 +176,7 @@ export const deleteKeyspace = (name: string): Promise<Response> => ask(`v1/${nam
 
 export const isConflict = (problem: Problem): boolean => problem.status === 412;
 
-const overrideAdvice = ' If it is meant, repeat it with --override-guard';
+export const overrideAdvice = ' If it is meant, repeat it with --override-guard';
 
 /** Its message is without the advice for the command line. */
 class Guarded extends Problem {}

@@ -4,11 +4,14 @@ import 'uplot/dist/uPlot.min.css';
 import './style.css';
 import { me, Problem, whoAmI } from './api';
 import { bytesOf, idOf } from './bytes';
+import { Heading, InKeyspace, NoRight } from './frame';
+import { may, mayRead, type OpenKeyspace } from './keyspace';
 import { asProblem, LevelMark } from './parts';
 import { AuditPage } from './pages/audit';
 import { ComparePage } from './pages/compare';
 import { FlagPage } from './pages/flag';
 import { FlagsPage } from './pages/flags';
+import { HomePage, NotPermittedPage } from './pages/home';
 import { HubPage } from './pages/hub';
 import { KeyPage } from './pages/key';
 import { KeysPage } from './pages/keys';
@@ -32,14 +35,32 @@ const links: [string, string][] = [
 
 /** The server refuses these views to a person without the right. */
 function mayOpen(view: string | undefined): boolean {
-    const { mayOperate, mayAdminister } = me.value!;
-    return view === 'audit' || view === 'rights' ? mayAdminister : mayOperate || ['keyspaces', 'flags', 'rollouts'].includes(view ?? '');
+    return view === 'audit' ? may('ReadAudit') || me.value!.mayWrite
+        : view === 'rights' ? may('ManageAccess')
+        : may('SeeCluster') || ['keyspaces', 'flags', 'rollouts'].includes(view ?? '');
+}
+
+function pageIn(keyspace: OpenKeyspace) {
+    const [first, , view, ...rest] = route.value.path;
+
+    // Empty parts of the address are parts of the key.
+    const id = idOf(bytesOf(rest.join('/')));
+    const key = `${keyspace.source}/${id}`;
+    const isReadable = view === 'key' || view === 'flag' ? mayRead(keyspace, id) : keyspace.readable.length > 0;
+    return first === 'rollouts' ? <RolloutPage keyspace={keyspace} />
+        : view === 'readers' ? <ReadersPage keyspace={keyspace} />
+        : !isReadable ? <><Heading of={keyspace} tab="Keys" /><NoRight of={keyspace} /></>
+        : view === 'key' ? <KeyPage key={key} keyspace={keyspace} id={id} />
+        : view === 'flag' ? <FlagPage key={key} keyspace={keyspace} id={id} />
+        : view === 'watch' ? <WatchPage keyspace={keyspace} />
+        : view === 'flags' ? <FlagsPage key={key} keyspace={keyspace} />
+        : <KeysPage keyspace={keyspace} />;
 }
 
 function Page() {
-    const [first, second, third, ...rest] = route.value.path;
-    if (!mayOpen(first)) {
-        return <KeyspacesPage key="keyspaces" isForFlags={false} />;
+    const [first, second, third] = route.value.path;
+    if (!mayOpen(first) || (third === 'readers' && !may('SeeCluster'))) {
+        return first === '' ? <HomePage /> : <NotPermittedPage />;
     }
 
     if (first === 'rights') {
@@ -50,18 +71,12 @@ function Page() {
         return third ? <NodePage key={third} region={second} name={third} /> : <RegionPage key={second} region={second} />;
     }
 
-    if (first === 'keyspaces' && second) {
-        // Empty parts of the address are parts of the key.
-        return third === 'key' ? <KeyPage key={route.value.path.join('/')} keyspace={second} id={idOf(bytesOf(rest.join('/')))} />
-            : third === 'flag' ? <FlagPage key={route.value.path.join('/')} keyspace={second} id={idOf(bytesOf(rest.join('/')))} />
-            : third === 'watch' ? <WatchPage key={second} keyspace={second} />
-            : third === 'readers' ? <ReadersPage key={second} keyspace={second} />
-            : third === 'flags' ? <FlagsPage key={second} keyspace={second} />
-            : <KeysPage key={second} keyspace={second} />;
+    if ((first === 'keyspaces' || first === 'rollouts') && second) {
+        return <InKeyspace key={second} name={second}>{pageIn}</InKeyspace>;
     }
 
     if (first === 'rollouts') {
-        return second ? <RolloutPage key={second} name={second} /> : <RolloutsPage />;
+        return <RolloutsPage />;
     }
 
     if (first === 'keyspaces' || first === 'flags') {

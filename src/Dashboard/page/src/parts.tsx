@@ -83,7 +83,7 @@ export const Switch = ({ on, label, name, change }: { on: boolean; label: Compon
     </label>
 );
 
-/** Words of a hub operation or of a change that cannot be taken back; done only after the name was typed. */
+/** Words of a hub operation or of a change that cannot be taken back; done only after the word, if any, was typed. */
 export function Confirm({ title, children, word, action, act, close }: {
     title: string;
     children: ComponentChildren;
@@ -118,7 +118,7 @@ export function Confirm({ title, children, word, action, act, close }: {
             <form onSubmit={event => void submit(event)}>
                 <h2 id="question">{title}</h2>
                 {children}
-                <label><span>Type <b>{word}</b> to confirm</span><input value={typed} onInput={event => setTyped(event.currentTarget.value)} autocomplete="off" spellcheck={false} /></label>
+                {word !== '' && <label><span>Type <b>{word}</b> to confirm</span><input value={typed} onInput={event => setTyped(event.currentTarget.value)} autocomplete="off" spellcheck={false} /></label>}
                 <Failure problem={problem} />
                 <div class="buttons">
                     <button type="button" onClick={() => dialog.current!.close()}>Cancel</button>

@@ -148,6 +148,13 @@ export function useDraft(keyspace: string, id: KeyId, listed: number | null, onW
             update(() => ({ value: base64, text, fields: {}, isOn: null }));
             resetDates();
         },
+
+        /** After a change that was made in another way, which Undo must not offer to take back. */
+        forget() {
+            discard();
+            setWritten(null);
+            loaded.again();
+        },
         rebase: () => update(() => ({ revision })),
         save: (overridesGuard = false) => void run(false, value, entry, overridesGuard),
         undo: (overridesGuard = false) => void run(true, written!.previous?.value ?? null, written!.entry, overridesGuard),

@@ -1,17 +1,25 @@
 // A flag in words, and what a change does to it before and after it is saved.
 import { useEffect, useRef } from 'preact/hooks';
+import type { KeyId } from '../bytes';
 import { isConflict, isGuarded, isUncertain } from '../data';
 import { Difference } from '../diff';
 import { count } from '../format';
+import type { OpenKeyspace } from '../keyspace';
+import { Outlook } from '../live';
 import { Failure } from '../parts';
 import { Shown } from '../shown';
 import type { Draft } from './draft';
 import type { View } from './routes';
 
-export const Words = ({ of }: { of: View }) => (
+const lowered = (sentence: string) => sentence[0]!.toLowerCase() + sentence.slice(1);
+
+/** @param caveat Says that not all readers have this version. */
+export const Words = ({ of, caveat = null }: { of: View; caveat?: string | null }) => (
     <div class="words">
         {of.problem !== null && <p><span class="badge">Invalid</span> <Shown of={of.problem} /></p>}
-        {of.sentences.map((sentence, i) => <p key={i}><Shown of={sentence} /></p>)}
+        {of.sentences.map((sentence, i) => i === 0 && caveat !== null
+            ? <p key={i}><span class="late">{caveat}:</span> <span class="whole"><Shown of={lowered(sentence)} /></span></p>
+            : <p key={i}><Shown of={sentence} /></p>)}
     </div>
 );
 
@@ -20,13 +28,20 @@ export const Warnings = ({ of }: { of: View }) =>
 
 export const hasReview = (draft: Draft): boolean => draft.isOpen || draft.written !== null || draft.failure !== null;
 
-export function Review({ draft }: { draft: Draft }) {
+interface ReviewProps {
+    keyspace: OpenKeyspace;
+    id: KeyId;
+    draft: Draft;
+}
+
+export function Review(props: ReviewProps) {
+    const { draft } = props;
     const { entry, failure } = draft;
     const retry = failure?.isUndo ? draft.undo : draft.save;
     const canRetry = failure?.isUndo ? !draft.busy : draft.canSave;
     return (
         <div class="preview">
-            {draft.isOpen ? <Unsaved draft={draft} /> : draft.written !== null && <Saved draft={draft} />}
+            {draft.isOpen ? <Unsaved {...props} /> : draft.written !== null && <Saved {...props} />}
             {failure !== null && isConflict(failure.problem)
                 ? <p class="notice attention" role="alert">
                     The flag was changed again after your change, so nothing was undone. Its history has all versions.
@@ -59,7 +74,7 @@ export function Review({ draft }: { draft: Draft }) {
     );
 }
 
-function Unsaved({ draft }: { draft: Draft }) {
+function Unsaved({ keyspace, draft }: ReviewProps) {
     const { preview, mistake } = draft;
     if (mistake !== null || preview === null) {
         return <p class="notice attention" role="status"><Shown of={mistake ?? ''} /></p>;
@@ -76,15 +91,18 @@ function Unsaved({ draft }: { draft: Draft }) {
             )}
             <div class="sides" role="status">
                 {preview.saved !== null &&
-                    <div class={draft.hasConflict ? undefined : 'now'}><h2>Now</h2><Words of={preview.saved} /></div>}
+                    <div class={draft.hasConflict ? undefined : 'now'}>
+                        <h2>{keyspace.isStaged ? 'As saved' : 'Now'}</h2><Words of={preview.saved} />
+                    </div>}
                 <div><h2>With your change</h2><Words of={preview.draft} /></div>
             </div>
             <Warnings of={preview.draft} />
+            {keyspace.isStaged && <p class="soft">Readers get this with a rollout, not when you save.</p>}
         </>
     );
 }
 
-function Saved({ draft }: { draft: Draft }) {
+function Saved({ keyspace, id, draft }: ReviewProps) {
     const { revision, change, previous, entry } = draft.written!;
     const isUndo = change === null;
     const notice = useRef<HTMLDivElement>(null);
@@ -96,9 +114,12 @@ function Saved({ draft }: { draft: Draft }) {
         }
     }, [revision]);
     return (
-        <div class="notice ok saved" role="status" tabIndex={-1} ref={notice}>
-            {isUndo ? entry === null ? 'Undone: the flag is deleted.' : `Undone in revision ${count(revision)}.`
-                : `${previous === null ? 'Created' : 'Saved'} as revision ${count(revision)}.`}
+        <div class={`notice saved ${keyspace.isStaged ? 'staged' : 'ok'}`} role="status" tabIndex={-1} ref={notice}>
+            <p>
+                {isUndo ? entry === null ? 'Undone: the flag is deleted.' : `Undone in revision ${count(revision)}.`
+                    : `${previous === null ? 'Created' : 'Saved'} as revision ${count(revision)}.`}
+                <Outlook keyspace={keyspace} id={id} revision={revision} />
+            </p>
             {!isUndo && previous?.large == null && <button type="button" disabled={draft.busy} onClick={() => draft.undo()}>Undo</button>}
         </div>
     );

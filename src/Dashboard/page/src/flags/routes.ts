@@ -10,6 +10,9 @@ export interface View {
     isOn: boolean | null;
     canSwitchOff: boolean;
 
+    /** False for a value that was not meant as a flag, and for broken JSON. */
+    isDefinition: boolean;
+
     /** Why it is invalid; null if it is valid. */
     problem: string | null;
     warnings: string[];
@@ -42,10 +45,22 @@ export interface Result {
     problem: string | null;
 }
 
+/** A flag in one ring, or in the stable copy. */
+export interface Served {
+    revision: number;
+
+    /** Whether it is the saved version. */
+    isLatest: boolean;
+    view: View | null;
+}
+
 export interface Listed {
     key: string;
     revision: number;
-    view: View;
+
+    /** Null for a deleted flag that a ring still has. */
+    view: View | null;
+    rings: Served[];
     result: Result | null;
 }
 
@@ -70,13 +85,27 @@ export interface Preview {
 }
 
 /** The offset is for a server that has no time zone database. */
-const viewer = () => ({ name: zone, offsetMinutes: -new Date().getTimezoneOffset() });
+export const viewer = () => ({ name: zone, offsetMinutes: -new Date().getTimezoneOffset() });
 
 const pageSize = 50;
 
-export const listFlags = (keyspace: string, prefix: KeyId, find: string, start: string, user: User | null, stop: AbortSignal) =>
-    query<{ flags: Listed[]; next: string | null }>(
-        `api/flags/${keyspace}/list`, { search: { prefix: base64Of(prefix), find, start, limit: pageSize }, zone: viewer(), user }, stop);
+interface Search {
+    prefix: KeyId;
+
+    /** The parts of the prefix that may be read. */
+    within: KeyId[];
+    find: string;
+    start: string;
+}
+
+export const listFlags = (keyspace: string, search: Search, user: User | null, rings: number | null, stop: AbortSignal) =>
+    query<{ flags: Listed[]; next: string | null }>(`api/flags/${keyspace}/list`, {
+        search: { ...search, prefix: base64Of(search.prefix), within: search.within.map(base64Of), limit: pageSize },
+        zone: viewer(), user, rings,
+    }, stop);
+
+export const readRings = (keyspace: string, id: KeyId, rings: number, stop: AbortSignal) =>
+    query<Served[]>(`api/flags/${keyspace}/rings`, { key: base64Of(id), rings, zone: viewer() }, stop);
 
 export interface Edits {
     /** Replaces the saved value, as base64. */

@@ -1,5 +1,6 @@
+import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { me, Problem } from '../api';
+import { Problem } from '../api';
 import { beginningOf, fitsPath, isEqual, type KeyId, toText } from '../bytes';
 import { type Attempt, download, type Entry, fileNameOf, isConflict, isGuarded, isUncertain, newAttempt, write } from '../data';
 import { Difference } from '../diff';
@@ -23,6 +24,10 @@ interface EditorProps {
 
     /** An earlier value that somebody wants back. */
     restored: Uint8Array | null;
+    mayWrite: boolean;
+
+    /** Says what happens to a write. */
+    outlook: (revision: number) => ComponentChildren;
     refresh: () => void;
     done: (written: Entry | null, revision: number) => void;
 }
@@ -35,7 +40,7 @@ const isSame = (one: Entry | null, other: Entry | null) => one === other || (one
 
 const revisionOf = (entry: Entry | null) => entry?.revision ?? 0;
 
-export function Editor({ keyspace, id, latest, restored, refresh, done }: EditorProps) {
+export function Editor({ keyspace, id, latest, restored, mayWrite, outlook, refresh, done }: EditorProps) {
     const [edit, setEdit] = useState<Edit | null>(null);
     const [form, setForm] = useState<Form | null>(null);
     const [busy, setBusy] = useState(false);
@@ -129,11 +134,12 @@ export function Editor({ keyspace, id, latest, restored, refresh, done }: Editor
                 {choices.length > 1 && choices.map(choice => <button key={choice} type="button" class="chip" aria-pressed={choice === draft.form} onClick={() => show(choice)}>{formNames[choice]}</button>)}
                 <span class="grow" />
                 {latest !== null && <button type="button" class="quiet" onClick={() => download(id, latest.value)}>Download</button>}
-                {me.value?.mayWrite && latest !== null && <button type="button" class="quiet" onClick={() => change({ of: latest, draft: null })}>Delete</button>}
+                {mayWrite && latest !== null && <button type="button" class="quiet" onClick={() => change({ of: latest, draft: null })}>Delete</button>}
             </div>
-            {edit?.draft !== null && <Input draft={draft} value={result.value ?? value} change={text => change({ of: base, draft: { ...draft, text } })} />}
+            {edit?.draft !== null && <Input mayWrite={mayWrite} draft={draft} value={result.value ?? value} change={text => change({ of: base, draft: { ...draft, text } })} />}
             {result.problem !== null && <p class="notice attention" role="status">{result.problem}</p>}
-            {saved > 0 && edit === null && <p class="notice ok" role="status">Saved as revision {count(saved)}.</p>}
+            {saved > 0 && edit === null
+                && <p class="notice ok" role="status"><span>Saved as revision {count(saved)}.{outlook(saved)}</span></p>}
             {hasConflict
                 ? <Conflict base={base} latest={latest} mine={result.value} keep={() => change({ of: latest, draft: edit.draft })} drop={discard} />
                 : isChanged && result.problem === null && (
@@ -157,8 +163,8 @@ export function Editor({ keyspace, id, latest, restored, refresh, done }: Editor
 }
 
 /** One value in one form: a switch, an area for text, or only to read. */
-function Input({ draft, value, change }: { draft: Draft; value: Uint8Array; change: (text: string) => void }) {
-    if (!me.value?.mayWrite) {
+function Input({ mayWrite, draft, value, change }: { mayWrite: boolean; draft: Draft; value: Uint8Array; change: (text: string) => void }) {
+    if (!mayWrite) {
         return <pre class="value" tabIndex={0}>{draft.form === 'hex' ? draft.text : <Shown of={value} lines />}</pre>;
     }
 

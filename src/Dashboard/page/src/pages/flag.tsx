@@ -1,16 +1,18 @@
 // One flag: who has it, its form, what a change would do, a user to try, and its history.
 import { useRef, useState } from 'preact/hooks';
-import { me } from '../api';
 import { bytesOf, type KeyId, toBase64, toBytes, toText } from '../bytes';
 import { type Draft, refreshSeconds, useDraft } from '../flags/draft';
 import { FlagFields, OnSwitch } from '../flags/fields';
+import { KillButton, type Killed, KilledNotice } from '../flags/kill';
 import { hasReview, Review, Warnings, Words } from '../flags/review';
 import { describeFlag, tryFlag, type User } from '../flags/routes';
 import { nameOf, Outcome, prefixesOf, UserForm } from '../flags/user';
+import { Notices } from '../frame';
 import { indented } from '../json';
+import { may, mayEdit, type OpenKeyspace } from '../keyspace';
+import { caveatOf, RingState, useStandings } from '../live';
 import { useLoaded } from '../load';
 import { Fact, Failure } from '../parts';
-import { StagedNotice, useStaged } from '../rollouts';
 import { to } from '../router';
 import { plainKey, Shown, ShownKey } from '../shown';
 import { Everywhere } from './everywhere';
@@ -18,31 +20,53 @@ import { History } from './history';
 
 const dateTime = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
 
-export function FlagPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
-    const draft = useDraft(keyspace, id, null);
+export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }) {
+    const { name, source } = keyspace;
+    const draft = useDraft(source, id, null);
     const { preview } = draft;
-    const staged = useStaged(keyspace);
-    const mayWrite = me.value?.mayWrite === true;
+    const revision = draft.entry?.revision ?? 0;
+    const { standings, problem, again } = useStandings(keyspace, id, revision);
+    const [killed, setKilled] = useState<Killed | null>(null);
+    const mayWrite = mayEdit(keyspace, id);
+    const onKilled = (result: Killed) => {
+        setKilled(result);
+        draft.forget();
+        again();
+    };
     const restore = (value: Uint8Array) => {
         draft.replace(toBase64(value));
         scrollTo({ top: 0 });
     };
     return (
-        <main>
-            <nav class="crumbs" aria-label="Where this is"><a href={to.flags(keyspace)}>Flags in {keyspace}</a></nav>
+        <>
+            <nav class="crumbs" aria-label="Where this is"><a href={to.flags(name)}>Flags in {name}</a></nav>
             <div class="bar">
                 <h1 class="key"><ShownKey id={id} /></h1>
                 <span class="grow" />
-                <a href={to.key(keyspace, id)}>Open as a key</a>
+                <a href={to.key(name, id)}>Open as a key</a>
+                <KillButton keyspace={keyspace} id={id} standings={standings} done={onKilled} />
             </div>
-            <StagedNotice keyspace={keyspace} staged={staged} same={other => to.flag(other, id)} />
-            <Failure problem={draft.problem} />
+            <Notices of={keyspace} />
+            {killed !== null && <KilledNotice of={killed} standings={standings} />}
+            <Failure problem={draft.problem ?? problem} />
             {preview === null ? draft.problem === null && <p class="none">Reading …</p> : (
                 <div class="flag">
                     <section class="current" aria-label="Who has it">
                         {preview.saved === null
-                            ? <p>This flag does not exist{mayWrite ? '. Your first change creates it.' : '.'}</p>
-                            : <Words of={preview.saved} />}
+                            ? standings.some(one => one.view !== null)
+                                ? <p class="late">This flag is deleted, but readers still have it.</p>
+                                : <p>This flag does not exist{mayWrite ? '. Your first change creates it.' : '.'}</p>
+                            : <Words of={preview.saved} caveat={caveatOf(keyspace, standings, revision)} />}
+                        {keyspace.seesRings && (
+                            <dl class="rings">
+                                {standings.map(one => (
+                                    <div key={one.name} class="ring">
+                                        <dt><b>{one.name}</b> {one.regions}</dt>
+                                        <dd><RingState of={one} saved={preview.saved} /></dd>
+                                    </div>
+                                ))}
+                            </dl>
+                        )}
                         {preview.saved !== null && !draft.isOpen && <Warnings of={preview.saved} />}
                     </section>
                     {(mayWrite || preview.saved !== null) && (
@@ -63,20 +87,22 @@ export function FlagPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
                                     </div>
                                 )}
                             </fieldset>
-                            <Definition draft={draft} text={preview.text} isNeeded={preview.saved?.problem != null} />
+                            <Definition draft={draft} text={preview.text} isNeeded={preview.saved?.problem != null} mayWrite={mayWrite} />
                         </div>
                     )}
                     <aside>
-                        {hasReview(draft) && <section class="review" aria-label="Your change"><Review draft={draft} /></section>}
-                        <TryUser keyspace={keyspace} id={id} draft={draft} />
-                        {staged === null && me.value!.mayOperate
-                            && <Everywhere keyspace={keyspace} id={id} saved={draft.written?.revision ?? 0} />}
+                        {hasReview(draft) && (
+                            <section class="review" aria-label="Your change"><Review keyspace={keyspace} id={id} draft={draft} /></section>
+                        )}
+                        <TryUser keyspace={source} id={id} draft={draft} />
+                        {!keyspace.isStaged && may('SeeCluster')
+                            && <Everywhere keyspace={source} id={id} saved={draft.written?.revision ?? 0} />}
                     </aside>
-                    <History keyspace={keyspace} id={id} revision={draft.entry?.revision ?? 0} restore={mayWrite ? restore : null}
-                        describe={value => <Version keyspace={keyspace} name={plainKey(id)} value={toBase64(value)} />} />
+                    <History keyspace={source} id={id} revision={revision} restore={mayWrite ? restore : null}
+                        describe={value => <Version keyspace={source} name={plainKey(id)} value={toBase64(value)} />} />
                 </div>
             )}
-        </main>
+        </>
     );
 }
 
@@ -87,13 +113,13 @@ function Version({ keyspace, name, value }: { keyspace: string; name: string; va
 }
 
 /** For what the form has no field for. */
-function Definition({ draft, text, isNeeded }: { draft: Draft; text: string | null; isNeeded: boolean }) {
+function Definition({ draft, text, isNeeded, mayWrite }: { draft: Draft; text: string | null; isNeeded: boolean; mayWrite: boolean }) {
     const shown = draft.text ?? indented(text ?? '') ?? text ?? '';
     const wasNeeded = useRef(isNeeded);
     return (
         <details open={wasNeeded.current}>
             <summary>Definition as JSON</summary>
-            <textarea aria-label="Definition" value={shown} readOnly={!me.value?.mayWrite} rows={Math.min(24, shown.split('\n').length + 1)}
+            <textarea aria-label="Definition" value={shown} readOnly={!mayWrite} rows={Math.min(24, shown.split('\n').length + 1)}
                 spellcheck={false} autocapitalize="off"
                 onInput={event => draft.replace(toBase64(toBytes(event.currentTarget.value)), event.currentTarget.value)} />
         </details>

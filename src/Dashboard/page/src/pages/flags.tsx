@@ -1,24 +1,30 @@
 // The flags of a keyspace: who has each, and the two changes that are made most often.
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { me, type Problem } from '../api';
+import type { Problem } from '../api';
 import { fromBase64, idOfBase64, idOfText, type KeyId } from '../bytes';
 import { newAttempt, write } from '../data';
 import { refreshSeconds, useDraft } from '../flags/draft';
 import { OnSwitch, Percent } from '../flags/fields';
+import { KillButton, type Killed, KilledNotice } from '../flags/kill';
 import { hasReview, Review, Words } from '../flags/review';
 import { type Listed, listFlags, previewFlag, type User } from '../flags/routes';
 import { nameOf, Outcome, prefixesOf, UserForm } from '../flags/user';
 import { count, many, zone } from '../format';
+import { Heading, NoRight } from '../frame';
+import { editableOf, mayEdit, type OpenKeyspace, readableIn } from '../keyspace';
+import { caveatOf, copiesOf, ringsOf, RingState, standingsOf } from '../live';
 import { useLoaded } from '../load';
 import { asProblem, Failure } from '../parts';
-import { StagedNotice, useStaged } from '../rollouts';
 import { go, keyIn, route, textIn, to } from '../router';
 import { plainKey, Shown, ShownKey } from '../shown';
 import { LastChange, type Summary, useSummaries } from '../summaries';
 
-export function FlagsPage({ keyspace }: { keyspace: string }) {
+export function FlagsPage({ keyspace }: { keyspace: OpenKeyspace }) {
+    const { name, source } = keyspace;
     const prefix = keyIn(route.value, 'prefix');
     const find = textIn(route.value, 'find');
+    const within = readableIn(keyspace, prefix);
+    const [rings, copies] = [ringsOf(keyspace), copiesOf(keyspace)];
     const [user, setUser] = useState<User | null>(null);
     const [isCreating, setCreating] = useState(false);
 
@@ -34,42 +40,52 @@ export function FlagsPage({ keyspace }: { keyspace: string }) {
     // Also without a change: a time window opens. A search scans many keys, so it waits for the next letter, and is repeated less often.
     const loaded = useLoaded(async stop => {
         await new Promise(resolve => setTimeout(resolve, find === '' ? 0 : 150));
-        return { user, ...await listFlags(keyspace, prefix, find, starts.at(-1) ?? '', user, stop) };
-    }, [keyspace, search, starts, user], find === '' ? refreshSeconds : 5 * refreshSeconds);
+        return { user, ...await listFlags(source, { prefix, within, find, start: starts.at(-1) ?? '' }, user, rings, stop) };
+    }, [source, within, rings, search, starts, user], find === '' ? refreshSeconds : 5 * refreshSeconds);
 
     // The rows stay while the next ones are read, and with them what is being edited.
     const last = useRef(loaded.value);
     const page = last.current = loaded.value ?? last.current;
     const rows = page?.flags.map(flag => ({ ...flag, id: idOfBase64(flag.key) })) ?? [];
-    const summaryOf = useSummaries(keyspace, rows);
+    const summaryOf = useSummaries(source, rows);
     const tried = page?.user ?? null;
-    const staged = useStaged(keyspace);
+    const newPrefix = mayEdit(keyspace, prefix) ? prefix : editableOf(keyspace)[0];
+    if (within.length === 0) {
+        return <><Heading of={keyspace} tab="Flags" prefix={prefix} /><NoRight of={keyspace} /></>;
+    }
+
     return (
-        <main>
-            <nav class="crumbs" aria-label="Where this is"><a href="#/flags">All keyspaces</a></nav>
-            <h1>
-                Flags in <a href={to.keys(keyspace)}>{keyspace}</a>{prefix !== '' && <> <span class="soft">›</span> <ShownKey id={prefix} /></>}
-            </h1>
-            <StagedNotice keyspace={keyspace} staged={staged} same={other => to.flags(other, prefix)} />
+        <>
+            <Heading of={keyspace} tab="Flags" prefix={prefix} />
             <div class="bar">
                 <input type="search" aria-label="Find flags" placeholder="Any part of a name" value={find}
                     spellcheck={false} autocapitalize="off"
-                    onInput={event => go(to.flags(keyspace, prefix, event.currentTarget.value), true)} />
-                {me.value?.mayWrite && <button type="button" class="main" onClick={() => setCreating(true)}>New flag</button>}
+                    onInput={event => go(to.flags(name, prefix, event.currentTarget.value), true)} />
+                {newPrefix !== undefined && <button type="button" class="main" onClick={() => setCreating(true)}>New flag</button>}
                 <span class="grow" />
                 <span class="soft">Times are in {zone}</span>
             </div>
-            <details class="try" open={innerWidth > 640}>
+            <details class="try">
                 <summary>Try a user</summary>
                 <UserForm prefixes={prefixesOf(rows.map(row => plainKey(row.id)))} tryUser={setUser} />
             </details>
             <Failure problem={loaded.problem} />
+            {find === '' && 2 * rows.filter(row => row.view?.isDefinition === false).length > rows.length && (
+                <div class="notice staged">
+                    <p>Most of these values are not flags. If they are settings, <a href={to.keys(name, prefix)}>open them as keys</a>.</p>
+                </div>
+            )}
             {page === null ? loaded.problem === null && <p class="none">Reading …</p> : rows.length > 0 && (
-                <table class="flags" aria-busy={loaded.value === null}>
+                <table class={copies.length > 0 ? 'flags ringed' : 'flags'} aria-busy={loaded.value === null}>
                     <thead>
                         <tr>
-                            <th>Flag</th><th>State</th><th>Rollout</th><th>Who has it</th><th>Last change</th>
-                            {tried !== null && <th class="outcome">For <Shown of={nameOf(tried)} /></th>}
+                            <th>Flag</th><th>Switch</th><th>Users</th><th>Who has it</th>
+                            {copies.map(copy => <th key={copy.name} class="ring"><b>{copy.name}</b>{copy.regions}</th>)}
+                            {copies.length > 0
+                                ? <th class="urgent"><span class="unseen">Actions</span></th>
+                                : <th class="last">Last change</th>}
+                            {tried !== null
+                                && <th class="outcome">{keyspace.isStaged ? 'As saved, for' : 'For'} <Shown of={nameOf(tried)} /></th>}
                         </tr>
                     </thead>
                     <tbody>
@@ -93,13 +109,13 @@ export function FlagsPage({ keyspace }: { keyspace: string }) {
                     <span class="soft">Page {count(starts.length + 1)}, {many(rows.length, 'flag')}</span>
                 </div>
             )}
-            {isCreating && <NewFlag keyspace={keyspace} proposal={plainKey(prefix) + find} close={() => setCreating(false)} />}
-        </main>
+            {isCreating && <NewFlag keyspace={keyspace} proposal={plainKey(newPrefix ?? '') + find} close={() => setCreating(false)} />}
+        </>
     );
 }
 
 interface RowProps {
-    keyspace: string;
+    keyspace: OpenKeyspace;
     flag: Listed & { id: KeyId };
     summary: Summary | null;
     user: User | null;
@@ -107,20 +123,29 @@ interface RowProps {
 }
 
 function FlagRow({ keyspace, flag, summary, user, refresh }: RowProps) {
-    const draft = useDraft(keyspace, flag.id, flag.revision, refresh);
-    const { view } = flag;
-    const percent = draft.fields.audience?.percent ?? view.percent;
-    const name = plainKey(flag.id);
-    const mayWrite = me.value?.mayWrite;
+    const { id, view } = flag;
+    const draft = useDraft(keyspace.source, id, flag.revision, refresh);
+    const [killed, setKilled] = useState<Killed | null>(null);
+    const percent = draft.fields.audience?.percent ?? (view?.isDefinition ? view.percent : null);
+    const [name, address, mayWrite] = [plainKey(id), to.flag(keyspace.name, id), mayEdit(keyspace, id)];
+    const [copies, standings] = [copiesOf(keyspace), standingsOf(keyspace, flag.rings)];
+    const isOpen = hasReview(draft) || draft.problem !== null || killed !== null;
+    const onKilled = (result: Killed) => {
+        setKilled(result);
+        draft.forget();
+        refresh();
+    };
     return (
         <>
-            <tr class={hasReview(draft) ? 'open' : undefined}>
+            <tr class={isOpen ? 'open' : undefined}>
                 <th scope="row" class="long">
-                    <a href={to.flag(keyspace, flag.id)}><ShownKey id={flag.id} /></a>
-                    {view.description && <small><Shown of={view.description} /></small>}
+                    <a href={address}><ShownKey id={id} /></a>
+                    {view?.description && <small><Shown of={view.description} /></small>}
                 </th>
                 <td class="state">
-                    {mayWrite ? <OnSwitch draft={draft} view={view} name={name} /> : view.isOn !== null && (view.isOn ? 'on' : 'off')}
+                    {view !== null
+                        && (mayWrite ? <OnSwitch draft={draft} view={view} name={name} />
+                            : view.isOn !== null && (view.isOn ? 'on' : 'off'))}
                 </td>
                 <td class="rollout">
                     {percent !== null && (mayWrite
@@ -129,43 +154,61 @@ function FlagRow({ keyspace, flag, summary, user, refresh }: RowProps) {
                         : `${percent} %`)}
                 </td>
                 <td>
-                    <Words of={view} />
-                    {view.warnings.length > 0 &&
-                        <a class="warned" href={to.flag(keyspace, flag.id)}>{many(view.warnings.length, 'warning')}</a>}
+                    {view === null
+                        ? <span class="late">Deleted, but readers still have it.</span>
+                        : <Words of={view} caveat={caveatOf(keyspace, standings, flag.revision)} />}
+                    {view !== null && view.warnings.length > 0
+                        && <a class="warned" href={address}>{many(view.warnings.length, 'warning')}</a>}
+                    {copies.length > 0 && summary?.committedAt !== null && <p><small><LastChange of={summary} /></small></p>}
                 </td>
-                <td class="change"><LastChange of={summary} /></td>
+                {copies.map((copy, i) => (
+                    <td key={copy.name} class="ring" data-name={i < copies.length - 1 ? `${copy.name}: ${copy.regions}` : copy.name}>
+                        {standings[i] && <RingState of={standings[i]} saved={view} />}
+                    </td>
+                ))}
+                {copies.length > 0
+                    ? <td class="urgent"><KillButton keyspace={keyspace} id={id} standings={standings} done={onKilled} /></td>
+                    : <td class="change"><LastChange of={summary} /></td>}
                 {user !== null && <td class="outcome">
-                    {flag.result === null ? <span class="soft">another prefix</span> : <Outcome of={flag.result} />}
+                    {flag.result === null ? view && <span class="soft">another prefix</span> : <Outcome of={flag.result} />}
                 </td>}
             </tr>
-            {(hasReview(draft) || draft.problem !== null) && (
-                <tr class="inside"><td colSpan={user === null ? 5 : 6}><Failure problem={draft.problem} /><Review draft={draft} /></td></tr>
+            {isOpen && (
+                <tr class="inside">
+                    <td colSpan={copies.length + (user === null ? 5 : 6)}>
+                        <Failure problem={draft.problem} />
+                        {hasReview(draft)
+                            ? <Review keyspace={keyspace} id={id} draft={draft} />
+                            : killed !== null && <KilledNotice of={killed} standings={standings} />}
+                    </td>
+                </tr>
             )}
         </>
     );
 }
 
-function NewFlag({ keyspace, proposal, close }: { keyspace: string; proposal: string; close: () => void }) {
+function NewFlag({ keyspace, proposal, close }: { keyspace: OpenKeyspace; proposal: string; close: () => void }) {
     const dialog = useRef<HTMLDialogElement>(null);
     const [name, setName] = useState(proposal);
     const [description, setDescription] = useState('');
     const [busy, setBusy] = useState(false);
     const [problem, setProblem] = useState<Pick<Problem, 'message'> | null>(null);
     useEffect(() => dialog.current!.showModal(), []);
+    const id = idOfText(name.trim());
     const create = async () => {
-        const id = idOfText(name.trim());
         setBusy(true);
         setProblem(null);
         try {
-            const preview = await previewFlag(keyspace, id, { value: null, fields: { description: description.trim() }, isOn: null });
+            const preview = await previewFlag(
+                keyspace.source, id, { value: null, fields: { description: description.trim() }, isOn: null });
             const refusal = preview.entry === null ? preview.refusal : 'A flag with this name exists already.';
             if (refusal !== null) {
                 setProblem({ message: refusal });
                 return;
             }
 
-            await write(keyspace, id, fromBase64(preview.value), null, newAttempt(null));
-            go(to.flag(keyspace, id));
+            await write(keyspace.source, id, fromBase64(preview.value), null, newAttempt(null));
+            go(to.flag(keyspace.name, id));
         } catch (error) {
             setProblem(asProblem(error));
         } finally {
@@ -189,10 +232,12 @@ function NewFlag({ keyspace, proposal, close }: { keyspace: string; proposal: st
                     <input value={description} onInput={event => setDescription(event.currentTarget.value)} autocomplete="off" />
                 </label>
                 <p class="soft">Use the name that the application asks for. The flag is off until you switch it on.</p>
+                {!mayEdit(keyspace, id)
+                    && <p class="notice attention">The names of your flags start with {editableOf(keyspace).map(plainKey).join(' or ')}</p>}
                 {problem !== null && <p class="notice failed" role="alert"><Shown of={problem.message} /></p>}
                 <div class="buttons">
                     <button type="button" onClick={() => dialog.current!.close()}>Cancel</button>
-                    <button class="main" disabled={busy || name.trim() === ''}>Create</button>
+                    <button class="main" disabled={busy || id === '' || !mayEdit(keyspace, id)}>Create</button>
                 </div>
             </form>
         </dialog>

@@ -74,7 +74,7 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
     // What the last one changed is known with the next part.
     return (
         <section class="history" aria-labelledby="history">
-            <h2 id="history">History</h2>
+            <h2 id="history">History of saved versions</h2>
             {problem?.status === 400 ? <p class="none">The node that answers is of a version that does not tell it.</p> : <Failure problem={problem} />}
             {!fitsPath(id) && <p class="none">Browsers cannot ask for the history of a key with this name.</p>}
             <ol>
@@ -89,7 +89,7 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
                     return (
                         <li key={version.revision}>
                             <div class="bar">
-                                <b>{count(version.revision)}</b>
+                                <b>Revision {count(version.revision)}</b>
                                 <span>{version.committedAt && <time dateTime={version.committedAt}>{moment(version.committedAt)}</time>}{version.principal && <> by <Shown of={version.principal} /></>}</span>
                                 <span class="grow" />
                                 {restore !== null && value !== null && version.revision !== revision && <button type="button" class="quiet" onClick={() => restore(value)}>Put this back</button>}

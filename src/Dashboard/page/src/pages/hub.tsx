@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import { get, me, type Nodes, type NodeStatus, post } from '../api';
 import { count, duration, rate, size } from '../format';
+import { may } from '../keyspace';
 import { useLoaded } from '../load';
 import { Command, Confirm, Fact, Failure, LevelMark, NameCell, Old } from '../parts';
 import { to } from '../router';
@@ -49,7 +50,7 @@ export function HubPage() {
             <h2>Members</h2>
             {value !== null && <Old seconds={value.age} since={at} />}
             <table>
-                <thead><tr><th>Node</th><th>State</th><th class="n more">Revision</th><th class="n more">Free disk</th><th class="n more">Up</th>{me.value?.mayWrite && me.value.mayAdminister && <th><span class="unseen">Actions</span></th>}</tr></thead>
+                <thead><tr><th>Node</th><th>State</th><th class="n more">Revision</th><th class="n more">Free disk</th><th class="n more">Up</th>{me.value?.mayWrite && may('SteerCluster') && <th><span class="unseen">Actions</span></th>}</tr></thead>
                 <tbody>
                     {names.map(name => (
                         <Member key={name} name={name} region={region} node={value?.nodes.find(other => other.node === name)} isMember={hub?.members.includes(name) ?? false}
@@ -89,7 +90,7 @@ function Member({ name, region, node, isMember, isMissing, isLeader, ask }: Memb
             <td class="n more">{node ? count(node.revision) : '-'}</td>
             <td class="n more">{node?.freeBytes == null ? '-' : size(node.freeBytes)}</td>
             <td class="n more">{node ? duration(node.uptimeSeconds) : '-'}</td>
-            {me.value?.mayWrite && me.value.mayAdminister && (
+            {me.value?.mayWrite && may('SteerCluster') && (
                 <td class="actions"><div>
                     {isMember && level === 'ok' && !isLeader && <button type="button" onClick={() => ask('transfer', name)}>Make leader</button>}
                     {isMember && level !== 'ok' && <button type="button" onClick={() => ask('repair', name)}>Repair</button>}

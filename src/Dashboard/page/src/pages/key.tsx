@@ -1,12 +1,14 @@
 import { useEffect, useState } from 'preact/hooks';
-import { isForeign, me } from '../api';
+import { isForeign } from '../api';
 import { bytesOf, field, idOf, isEqual, type KeyId, toBase64, toText } from '../bytes';
 import { type Entry, entryOf, read } from '../data';
 import { follow } from '../events';
 import { count, duration, shellWord, size } from '../format';
+import { Notices } from '../frame';
+import { may, mayEdit, type OpenKeyspace } from '../keyspace';
+import { Outlook, useStandings } from '../live';
 import { type Loaded, useLoaded } from '../load';
 import { Command, Fact, Failure } from '../parts';
-import { StagedNotice, useStaged } from '../rollouts';
 import { to } from '../router';
 import { now } from '../state';
 import { Shown, ShownKey } from '../shown';
@@ -69,44 +71,65 @@ function useKey(keyspace: string, id: KeyId): Key {
     return { ...loaded, value: loaded.value !== null && isNewer ? heard : loaded.value, tell };
 }
 
-export function KeyPage({ keyspace, id }: { keyspace: string; id: KeyId }) {
+export function KeyPage({ keyspace: open, id }: { keyspace: OpenKeyspace; id: KeyId }) {
+    const { name, source: keyspace } = open;
     const { value: latest, problem, again, tell } = useKey(keyspace, id);
     const [restored, setRestored] = useState<Uint8Array | null>(null);
     const [saved, setSaved] = useState(0);
     const entry = latest?.entry ?? null;
     const folders = foldersOf(id);
-    const staged = useStaged(keyspace);
+    const mayWrite = mayEdit(open, id);
     return (
-        <main>
+        <>
             <nav class="crumbs" aria-label="Where this is">
-                <a href="#/keyspaces">Keyspaces</a><a href={to.keys(keyspace)}>{keyspace}</a>
-                {folders.map((folder, i) => <a key={folder} href={to.keys(keyspace, folder)}><ShownKey id={folder.slice(folders[i - 1]?.length ?? 0)} /></a>)}
+                <a href="#/keyspaces">Keyspaces</a><a href={to.keys(name)}>{name}</a>
+                {folders.map((folder, i) => <a key={folder} href={to.keys(name, folder)}><ShownKey id={folder.slice(folders[i - 1]?.length ?? 0)} /></a>)}
             </nav>
             <h1 class="key"><ShownKey id={id} /></h1>
-            <StagedNotice keyspace={keyspace} staged={staged} same={other => to.key(other, id)} />
+            <Notices of={open} />
             <Failure problem={problem}> <button type="button" onClick={again}>Try again</button></Failure>
             {latest === null ? problem === null && <p class="none">Reading …</p> : (
                 <div class="columns one">
                     <div>
-                        {entry === null && <p>This key does not exist{me.value?.mayWrite ? '. Write a value to create it.' : '.'}</p>}
-                        {(entry !== null || me.value?.mayWrite) && (
+                        {entry === null && <p>This key does not exist{mayWrite ? '. Write a value to create it.' : '.'}</p>}
+                        {(entry !== null || mayWrite) && (
                             <Editor key={`${keyspace}/${id}`} keyspace={keyspace} id={id} latest={entry} restored={restored} refresh={again} done={(written, revision) => {
                                 setRestored(null);
                                 setSaved(revision);
                                 tell(written);
-                            }} />
+                            }} mayWrite={mayWrite} outlook={revision => <Outlook keyspace={open} id={id} revision={revision} />} />
                         )}
                     </div>
                     <aside>
                         {entry !== null && <Facts entry={entry} />}
-                        {staged === null && me.value!.mayOperate
+                        {open.seesRings && <InRings keyspace={open} id={id} revision={entry?.revision ?? 0} />}
+                        {!open.isStaged && may('SeeCluster')
                             && <Everywhere key={`${keyspace}/${id}`} keyspace={keyspace} id={id} saved={saved} />}
                         <section><h2>On the command line</h2><Command line={commandFor(keyspace, id)} /></section>
                     </aside>
-                    <History keyspace={keyspace} id={id} revision={entry?.revision ?? 0} restore={me.value?.mayWrite ? setRestored : null} />
+                    <History keyspace={keyspace} id={id} revision={entry?.revision ?? 0} restore={mayWrite ? setRestored : null} />
                 </div>
             )}
-        </main>
+        </>
+    );
+}
+
+function InRings({ keyspace, id, revision }: { keyspace: OpenKeyspace; id: KeyId; revision: number }) {
+    const { standings, problem } = useStandings(keyspace, id, revision);
+    return (
+        <section aria-labelledby="rings">
+            <h2 id="rings">What readers have</h2>
+            <Failure problem={problem} />
+            <dl class="facts">
+                {standings.map(one => (
+                    <Fact key={one.name} name={`${one.name}: ${one.regions}`} wide>
+                        {one.view === null ? 'No such key' : one.isLatest ? 'This value' : 'An earlier value'}
+                        {one.lack !== null && <span class="late">, {one.lack}</span>}
+                        {one.due !== null && <span class="soft">; changes {one.due}</span>}
+                    </Fact>
+                ))}
+            </dl>
+        </section>
     );
 }
 

@@ -1,10 +1,11 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { me, Problem } from '../api';
+import { Problem } from '../api';
 import { bytesOf, idOf, idOfText, type KeyId } from '../bytes';
 import { type KeyRow, list, type Place, type Row, search } from '../data';
 import { moment } from '../format';
+import { Heading, NoRight } from '../frame';
+import { mayEdit, mayRead, type OpenKeyspace, readableIn } from '../keyspace';
 import { asProblem, Failure } from '../parts';
-import { StagedNotice, useStaged } from '../rollouts';
 import { go, keyIn, route, textIn, to } from '../router';
 import { plainKey, ShownKey } from '../shown';
 import { LastChange, useSummaries, ValueStart } from '../summaries';
@@ -21,8 +22,12 @@ function openFolder(prefix: KeyId, separator: string): KeyId {
     return separator === '' ? '' : idOf(bytes.subarray(0, bytes.lastIndexOf(separator.charCodeAt(0)) + 1));
 }
 
-export function KeysPage({ keyspace }: { keyspace: string }) {
-    const prefix = keyIn(route.value, 'prefix');
+export function KeysPage({ keyspace: open }: { keyspace: OpenKeyspace }) {
+    const { name: keyspace, source } = open;
+
+    // One readable part opens by itself, and several are shown as folders.
+    const within = readableIn(open, keyIn(route.value, 'prefix'));
+    const prefix = within.length === 1 ? within[0]! : keyIn(route.value, 'prefix');
     const find = textIn(route.value, 'find');
     const chosen = route.value.query.get('sep') || '/';
     const separator = chosen === 'none' ? '' : chosen;
@@ -34,9 +39,9 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
         owner.current?.abort();
         const mine = owner.current = new AbortController();
         try {
-            const listing = find === ''
-                ? await list(keyspace, prefix, separator, from, pageSize, mine.signal)
-                : await search(keyspace, prefix, find, from, pageSize, mine.signal);
+            const listing = find !== '' ? await search(source, prefix, within, find, from, pageSize, mine.signal)
+                : within.length === 1 ? await list(source, prefix, separator, from, pageSize, mine.signal)
+                : { rows: within.map(folder => ({ folder })), next: null };
             setRows(old => from === null ? listing.rows : [...old ?? [], ...listing.rows]);
             setNext(listing.next);
             setProblem(null);
@@ -53,20 +58,20 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
             clearTimeout(timer);
             owner.current?.abort();
         };
-    }, [keyspace, prefix, separator, find]);
-    const summaryOf = useSummaries(keyspace, rows?.filter((row): row is KeyRow => 'id' in row) ?? []);
+    }, [source, prefix, within.join(), separator, find]);
+    const summaryOf = useSummaries(source, rows?.filter((row): row is KeyRow => 'id' in row) ?? []);
     const see = (text: string, by: string) => go(to.keys(keyspace, prefix, by === '/' ? '' : by, text), true);
     const folder = openFolder(prefix, separator);
     const up = openFolder(idOf(bytesOf(folder).slice(0, -1)), separator);
     const typed = prefix + idOfText(find);
-    const staged = useStaged(keyspace);
+    const hasUp = folder !== '' && readableIn(open, up).join() !== within.join();
+    if (within.length === 0) {
+        return <><Heading of={open} tab="Keys" prefix={prefix} /><NoRight of={open} /></>;
+    }
+
     return (
-        <main>
-            <nav class="crumbs" aria-label="Where this is"><a href="#/keyspaces">Keyspaces</a></nav>
-            <h1>
-                <a href={to.keys(keyspace)}>{keyspace}</a>{prefix !== '' && <> <span class="soft">›</span> <ShownKey id={prefix} /></>}
-            </h1>
-            <StagedNotice keyspace={keyspace} staged={staged} same={other => to.keys(other, prefix)} />
+        <>
+            <Heading of={open} tab="Keys" prefix={prefix} />
             <form class="bar" onSubmit={event => {
                 event.preventDefault();
                 if (typed !== '') {
@@ -76,22 +81,20 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
                 <input type="search" autofocus class="key" aria-label="Find keys" value={find} spellcheck={false} autocapitalize="off"
                     placeholder={prefix === '' ? 'Any part of a name' : `Any part of a name in ${plainKey(prefix)}`}
                     onInput={event => see(event.currentTarget.value, chosen)} />
-                <button disabled={typed === ''}>{me.value?.mayWrite ? 'Open or create this key' : 'Open this key'}</button>
+                <button disabled={typed === '' || !mayRead(open, typed)}>
+                    {mayEdit(open, typed) ? 'Open or create this key' : 'Open this key'}
+                </button>
                 <span class="grow" />
                 <select aria-label="Folders" value={chosen} onChange={event => see(find, event.currentTarget.value)}>
                     {separators.map(([value, name]) => <option key={value} value={value}>{name}</option>)}
                 </select>
-                <a class="button" href={to.flags(keyspace, prefix)}>Flags</a>
-                {me.value!.mayOperate && <a class="button" href={to.readers(staged ?? keyspace)}>Readers</a>}
-                <a class="button" href={to.audit(keyspace)} aria-label={`Audit of ${keyspace}`}>Audit</a>
-                <a class="button" href={to.watch(keyspace, prefix)}>Watch changes</a>
             </form>
             <Failure problem={problem}> <button type="button" onClick={() => void load(null)}>Try again</button></Failure>
             {rows === null ? problem === null && <p class="none">Reading …</p> : (
                 <table class="keys">
-                    <thead><tr><th>Key</th><th>Value</th><th class="more">Last change</th></tr></thead>
+                    <thead><tr><th>Key</th><th>{open.isStaged ? 'Saved value' : 'Value'}</th><th class="more">Last change</th></tr></thead>
                     <tbody>
-                        {folder !== '' && <tr><th scope="row"><a class="folder" href={to.keys(keyspace, up, chosen === '/' ? '' : chosen)}>.. <span class="soft">up</span></a></th><td colSpan={2} /></tr>}
+                        {hasUp && <tr><th scope="row"><a class="folder" href={to.keys(keyspace, up, chosen === '/' ? '' : chosen)}>.. <span class="soft">up</span></a></th><td colSpan={2} /></tr>}
                         {rows.map(row => (
                             <tr key={idOfRow(row)}>
                                 <th scope="row">
@@ -116,7 +119,7 @@ export function KeysPage({ keyspace }: { keyspace: string }) {
             {next !== null && <button type="button" class="quiet" onClick={() => void load(next)}>
                 {find === '' ? 'Show more' : 'Search further'}
             </button>}
-        </main>
+        </>
     );
 }
 

@@ -1,17 +1,19 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { me, type Problem } from '../api';
-import { createKeyspace, deleteKeyspace, type Keyspace, listKeyspaces } from '../data';
-import { count, many } from '../format';
+import { type Problem, serverTime } from '../api';
+import { idOfBase64 } from '../bytes';
+import { createKeyspace, deleteKeyspace } from '../data';
+import { count, duration, many, moment, size } from '../format';
+import { editableOf, homeOf, type Keyspace, listKeyspaces } from '../keyspace';
 import { asProblem, Confirm, Failure } from '../parts';
 import { go, route, to } from '../router';
+import { plainKey } from '../shown';
 
-const pageSize = 200;
 const isName = (text: string) => /^[a-z0-9][a-z0-9._-]{0,62}$/.test(text);
 
-/** @param isForFlags Whether a keyspace leads to its flags, and not to its keys. */
+/** @param isForFlags Whether a keyspace always leads to its flags. */
 export function KeyspacesPage({ isForFlags }: { isForFlags: boolean }) {
-    const open = isForFlags ? to.flags : to.keys;
-    const mayDelete = me.value?.mayWrite && !isForFlags;
+    const open = (keyspace: Keyspace) => isForFlags ? to.flags(keyspace.name) : homeOf(keyspace);
+    const [mayCreate, setMayCreate] = useState(false);
     const [found, setFound] = useState<Keyspace[] | null>(null);
     const [next, setNext] = useState<string | null>(null);
     const [problem, setProblem] = useState<Problem | null>(null);
@@ -25,9 +27,10 @@ export function KeyspacesPage({ isForFlags }: { isForFlags: boolean }) {
         owner.current?.abort();
         const mine = owner.current = new AbortController();
         try {
-            const page = await listKeyspaces(prefix, cursor, pageSize, mine.signal);
+            const page = await listKeyspaces(prefix, cursor, mine.signal);
             setFound(old => cursor === null ? page.keyspaces : [...old ?? [], ...page.keyspaces]);
-            setNext(page.cursor ?? null);
+            setNext(page.next);
+            setMayCreate(page.mayCreate);
             setListed(prefix);
             setProblem(null);
         } catch (error) {
@@ -47,15 +50,19 @@ export function KeyspacesPage({ isForFlags }: { isForFlags: boolean }) {
 
     // The name itself comes first of all that begin with it.
     const isThere = found?.[0]?.name === prefix;
-    const canCreate = me.value?.mayWrite && isName(prefix) && found !== null && listed === prefix && !isThere;
+    const canCreate = mayCreate && isName(prefix) && found !== null && listed === prefix && !isThere;
     const create = async () => {
         try {
             await createKeyspace(prefix);
-            go(open(prefix));
+            go((isForFlags ? to.flags : to.keys)(prefix));
         } catch (error) {
             setProblem(asProblem(error));
         }
     };
+    const shown = !isForFlags ? found ?? [] : (found ?? [])
+        .filter(one => one.readable.length > 0 && !one.name.startsWith('quicksilver.'))
+        .toSorted((one, other) => Number(other.hasFlags) - Number(one.hasFlags));
+    const mayDelete = !isForFlags && shown.some(one => one.mayDelete);
     return (
         <main>
             <h1>{isForFlags ? 'Flags' : 'Keyspaces'}</h1>
@@ -63,31 +70,45 @@ export function KeyspacesPage({ isForFlags }: { isForFlags: boolean }) {
             <form class="bar" onSubmit={event => {
                 event.preventDefault();
                 if (listed === prefix && found !== null && (isThere || (found.length === 1 && next === null))) {
-                    go(open(found[0]!.name));
+                    go(open(found[0]!));
                 }
             }}>
-                <input type="search" autofocus={!isForFlags} aria-label="Names that begin with" placeholder={me.value?.mayWrite ? 'Find, or name a new one' : 'Find by name'} value={prefix} spellcheck={false} autocapitalize="off"
+                <input type="search" maxLength={63} autofocus={!isForFlags} aria-label="Names that begin with" placeholder={mayCreate ? 'Find, or name a new one' : 'Find by name'} value={prefix} spellcheck={false} autocapitalize="off"
                     onInput={event => go(`#/${isForFlags ? 'flags' : 'keyspaces'}?prefix=${encodeURIComponent(event.currentTarget.value)}`, true)} />
                 {canCreate && <button type="button" class="main" onClick={() => void create()}>Create {prefix}</button>}
                 <span class="grow" />
-                <span class="soft">{found !== null && (next === null ? many(found.length, 'keyspace') : `the first ${count(found.length)}`)}</span>
+                <span class="soft">{found !== null && (next === null ? many(shown.length, 'keyspace') : `the first ${count(shown.length)}`)}</span>
             </form>
             <Failure problem={problem} />
             {found === null ? problem === null && <p class="none">Reading …</p> : (
-                <table>
-                    <thead><tr><th>Name</th><th class="n">Since revision</th>{mayDelete && <th><span class="unseen">Actions</span></th>}</tr></thead>
+                <table class="keyspaces">
+                    <thead>
+                        <tr>
+                            <th>Name</th><th class="more">You may</th><th class="n">Keys</th><th class="n more">Size</th>
+                            <th class="n">Last change</th>{mayDelete && <th><span class="unseen">Actions</span></th>}
+                        </tr>
+                    </thead>
                     <tbody>
-                        {found.map(keyspace => (
-                            <tr key={keyspace.name}>
-                                <th scope="row"><a href={open(keyspace.name)}>{keyspace.name}</a></th>
-                                <td class="n">{count(keyspace.createdAt)}</td>
-                                {mayDelete && <td class="actions"><button type="button" class="quiet" aria-label={`Delete ${keyspace.name}`} onClick={() => setGone(keyspace.name)}>Delete</button></td>}
+                        {shown.map(one => (
+                            <tr key={one.name}>
+                                <Cells of={one} address={open(one)} />
+                                {mayDelete && <td class="actions">{one.mayDelete && (
+                                    <button type="button" class="quiet" aria-label={`Delete ${one.name}`} onClick={() => setGone(one.name)}>
+                                        Delete
+                                    </button>
+                                )}</td>}
                             </tr>
                         ))}
                     </tbody>
                 </table>
             )}
-            {found?.length === 0 && <p class="none">{listed === '' ? 'There are none yet.' : 'No name begins like that.'}</p>}
+            {found !== null && shown.length === 0 && next === null && (
+                <p class="none">
+                    {listed !== '' ? 'No name begins like that.'
+                        : mayCreate ? 'There are none yet.'
+                            : 'There is no keyspace that you may read. An administrator can give you rights.'}
+                </p>
+            )}
             {next !== null && <button type="button" class="quiet" onClick={() => void load(next)}>Show more</button>}
             {gone !== null && (
                 <Confirm title={`Delete ${gone}`} word={gone} action="Delete" close={() => setGone(null)} act={() => deleteKeyspace(gone).then(() => load(null))}>
@@ -95,5 +116,33 @@ export function KeyspacesPage({ isForFlags }: { isForFlags: boolean }) {
                 </Confirm>
             )}
         </main>
+    );
+}
+
+function rightsOf(keyspace: Keyspace): string {
+    const editable = editableOf(keyspace);
+    const readable = keyspace.readable.map(idOfBase64).filter(prefix => !editable.includes(prefix));
+    const words = (verb: string, prefixes: string[]) =>
+        prefixes.length === 0 ? [] : [`${verb} ${prefixes.includes('') ? 'all keys' : prefixes.map(plainKey).join(', ')}`];
+    return [...words('change', editable), ...words('read', readable)].join('; ') || 'see its name';
+}
+
+function Cells({ of, address }: { of: Keyspace; address: string }) {
+    const { contents, rollout } = of;
+    const age = contents?.changedAt ? (serverTime() - contents.changedAt) / 1000 : null;
+    return (
+        <>
+            <th scope="row" class="long">
+                <a href={address}>{of.name}</a>
+                {of.hasFlags && <> <span class="tag">flags</span></>}
+                {of.isStaged && <> <span class="tag">staged{rollout?.isHeld ? ', held' : rollout?.ring ? ', rolling out' : ''}</span></>}
+            </th>
+            <td class="more soft">{rightsOf(of)}</td>
+            <td class="n">{contents === null ? '-' : `${contents.isExact ? '' : 'over '}${count(contents.keys)}`}</td>
+            <td class="n more">{contents === null ? '-' : `${contents.isExact ? '' : 'about '}${size(contents.bytes)}`}</td>
+            <td class="n">
+                {age === null ? '-' : <span title={moment(contents!.changedAt)}>{age < 60 ? 'just now' : `${duration(age)} ago`}</span>}
+            </td>
+        </>
     );
 }

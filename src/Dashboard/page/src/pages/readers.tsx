@@ -1,9 +1,10 @@
 // Which instance uses which revision of a keyspace.
 import type { Level } from '../api';
 import { count, duration, many } from '../format';
+import { Heading } from '../frame';
+import type { OpenKeyspace } from '../keyspace';
 import { Command, Failure, LevelMark, Old } from '../parts';
 import { type Instance, type Readers, useReaders } from '../rollouts';
-import { to } from '../router';
 import { Shown } from '../shown';
 
 const levels: Record<Instance['health'], Level> = {
@@ -13,15 +14,13 @@ const levels: Record<Instance['health'], Level> = {
 export const totalOf = (readers: Readers, what: 'all' | 'healthy' | 'current'): number =>
     readers.counts.reduce((sum, one) => sum + one[what], 0);
 
-export function ReadersPage({ keyspace }: { keyspace: string }) {
+export function ReadersPage({ keyspace: open }: { keyspace: OpenKeyspace }) {
+    const keyspace = open.name;
     const { value: readers, at, problem } = useReaders(keyspace);
     const all = readers === null ? 0 : totalOf(readers, 'all');
     return (
-        <main>
-            <nav class="crumbs" aria-label="Where this is">
-                <a href="#/keyspaces">Keyspaces</a><a href={to.keys(keyspace)}>{keyspace}</a>
-            </nav>
-            <h1>Readers of {keyspace}</h1>
+        <>
+            <Heading of={open} tab="Readers" />
             <Failure problem={problem} />
             {readers === null ? problem === null && <p class="none">Asking the nodes …</p> : (
                 <>
@@ -40,7 +39,7 @@ export function ReadersPage({ keyspace }: { keyspace: string }) {
                     </p>
                 </>
             )}
-        </main>
+        </>
     );
 }
 

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { me, type NodeStatus, type Override, post, type Problem } from '../api';
+import { may } from '../keyspace';
 import { asProblem, Command, Confirm, Fact, Failure } from '../parts';
 
 const durations = ['1m', '10m', '30m', '1h', '4h'];
@@ -13,7 +14,7 @@ export function Replication({ region, name, nodes, again }: { region: string; na
     const [chosen, setChosen] = useState<string | null>(null);
     const [problem, setProblem] = useState<Problem | null>(null);
     const steered = nodes.flatMap(node => node.replication ?? []);
-    const mayWrite = me.value?.mayWrite === true && me.value.mayAdminister;
+    const mayWrite = me.value?.mayWrite === true && may('SteerCluster');
     const one = name === undefined ? undefined : steered[0];
     if (steered.length === 0 || (one === undefined && !mayWrite)) {
         return null;

@@ -2,11 +2,17 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
 import { get, type Level, me, post } from '../api';
 import { fromBase64, idOfBase64 } from '../bytes';
+import { Described, Parts } from '../changes';
 import { Difference } from '../diff';
-import { count, duration, many, moment, size } from '../format';
+import { count, duration, many, moment, size, zone } from '../format';
+import { Heading } from '../frame';
+import { may, type OpenKeyspace } from '../keyspace';
+import { regionsOf } from '../live';
 import { type Loaded, useLoaded } from '../load';
-import { Command, Confirm, Fact, Failure, LevelMark, NameCell, Old } from '../parts';
-import { type Differences, nextOf, type Order, type Readers, type Rollout, type Side, useReaders } from '../rollouts';
+import { Command, Confirm, Failure, LevelMark, NameCell } from '../parts';
+import {
+    type Differences, type Order, type Readers, regionsOfRing, type Rollout, secondsUntil, sentenceOf, type Side, timeLeft, useReaders,
+} from '../rollouts';
 import { to } from '../router';
 import { Shown, ShownKey } from '../shown';
 import { Instances, NotAsked, totalOf } from './readers';
@@ -15,16 +21,16 @@ const refreshSeconds = 2;
 const maxFailing = 20;
 
 const isStopped = (rollout: Rollout) => rollout.phase === 'held' || rollout.phase === 'aborting';
-const levelOf = (rollout: Rollout): Level => isStopped(rollout) ? 'attention' : rollout.isWaiting ? 'unspecified' : 'ok';
+const levelOf = (rollout: Rollout): Level => isStopped(rollout) ? 'attention' : rollout.phase !== 'idle' ? 'unspecified' : 'ok';
 
 const orders: Record<Order, { button: string; action: string; title: (of: Rollout) => string; text: (of: Rollout) => string }> = {
     abort: {
         button: 'Abort', action: 'Take the change back', title: of => `Abort the rollout of ${of.name}`,
-        text: of => `All rings get the stable copy again. The change stays in ${nextOf(of.name)}, and no rollout starts until you resume.`,
+        text: () => 'All rings get the stable copy again. The change stays saved, and no rollout starts until you resume.',
     },
     resume: {
         button: 'Resume', action: 'End the hold', title: of => `Resume ${of.name}`,
-        text: of => `All that is in ${nextOf(of.name)} now goes to ring 1. Correct the change first, or its readers get it again.`,
+        text: of => `All that is saved in ${of.name} now goes to ring 1. Correct the change first, or its readers get it again.`,
     },
     next: {
         button: 'Next', action: 'Skip the bake', title: of => `Let ring ${of.ring} of ${of.name} pass`,
@@ -44,7 +50,9 @@ export function RolloutsPage() {
             {all === undefined && problem === null && <p class="none">Reading …</p>}
             {all?.length === 0 && (
                 <p class="none">
-                    No keyspace is staged. To stage one: <Command line="qs rollout set KEYSPACE --ring REGION --ring '*' --bake 10m" />
+                    None of your keyspaces is staged.
+                    {may('SeeCluster')
+                        && <> To stage one: <Command line="qs rollout set KEYSPACE --ring REGION --ring '*' --bake 10m" /></>}
                 </p>
             )}
             {all !== undefined && all.length > 0 && (
@@ -54,8 +62,8 @@ export function RolloutsPage() {
                         {all.map(one => (
                             <tr key={one.name} class={levelOf(one)}>
                                 <NameCell name={one.name} level={levelOf(one)} address={to.rollout(one.name)} />
-                                <td><Shown of={one.text} /></td>
-                                <td class="more">{one.rings.map(ring => ring.regions).join(' › ')}</td>
+                                <td><Shown of={sentenceOf(one)} /></td>
+                                <td class="more">{one.rings.map(regionsOfRing).join(' › ')}</td>
                             </tr>
                         ))}
                     </tbody>
@@ -65,46 +73,37 @@ export function RolloutsPage() {
     );
 }
 
-export function RolloutPage({ name }: { name: string }) {
-    const { value, at, problem, again } = useLoaded(stop => get<Rollout>(`api/rollouts/${name}`, stop), [name], refreshSeconds);
-    const rollout = problem?.status === 404 ? null : value;
+export function RolloutPage({ keyspace }: { keyspace: OpenKeyspace }) {
+    const { name, rollout, refresh: again } = keyspace;
     const readers = useReaders(name);
 
     // With the state that the user saw: the rollout may advance while the dialog is open.
     const [asked, setAsked] = useState<{ order: Order; of: Rollout } | null>(null);
     return (
-        <main>
-            <nav class="crumbs" aria-label="Where this is"><a href="#/rollouts">Rollouts</a></nav>
-            <header class="headline">
-                {rollout && <LevelMark level={levelOf(rollout)} />}
-                <div>
-                    <h1>{name}</h1>
-                    {rollout && <p role="status"><Shown of={rollout.text} /> <Old seconds={0} since={at} /></p>}
-                </div>
-            </header>
-            <Failure problem={problem} />
-            {rollout === null ? problem === null && <p class="none">Reading …</p> : (
+        <>
+            <Heading of={keyspace} tab="Rollout" />
+            {rollout === null ? <p class="none">This keyspace has no rollout that you may see.</p> : (
                 <>
+                    <div class="bar">
+                        <p class="result" role="status"><LevelMark level={levelOf(rollout)} /> <Shown of={sentenceOf(rollout)} /></p>
+                        <span class="grow" />
+                        {me.value?.mayWrite && rollout.orders.map(order => (
+                            <button key={order} type="button"
+                                onClick={() => setAsked({ order, of: rollout })}>{orders[order].button}</button>
+                        ))}
+                    </div>
                     {rollout.phase === 'held' && (
                         <div class="notice attention">
                             <p>
-                                All rings have the stable copy. Correct <a href={to.keys(nextOf(name))}>{nextOf(name)}</a> and resume,
-                                or drop the change: <Command line={`qs rollout discard ${name}`} />
+                                All rings have the stable copy.{' '}
+                                {rollout.orders.length === 0 ? 'Correct the change, or ask an operator to resume.'
+                                    : <>Correct the change and resume, or drop it: <Command line={`qs rollout discard ${name}`} /></>}
                             </p>
                         </div>
                     )}
-                    {me.value?.mayWrite && rollout.orders.length > 0 && (
-                        <div class="buttons left">
-                            {rollout.orders.map(order => (
-                                <button key={order} type="button" onClick={() => setAsked({ order, of: rollout })}>
-                                    {orders[order].button}
-                                </button>
-                            ))}
-                        </div>
-                    )}
-                    <Rings of={rollout} readers={readers.value} />
-                    {me.value!.mayOperate && <Failing name={name} readers={readers} />}
-                    <Change name={name} version={rollout.version} />
+                    <Rings of={rollout} reach={keyspace.reach} readers={readers.value} />
+                    {keyspace.seesRings && keyspace.source.endsWith('.next') && <Change name={name} version={rollout.version} />}
+                    {may('SeeCluster') && <Failing name={name} readers={readers} />}
                 </>
             )}
             {asked && (
@@ -115,43 +114,52 @@ export function RolloutPage({ name }: { name: string }) {
                     <p>The same as <Command line={`qs rollout ${asked.order} ${name}`} /></p>
                 </Confirm>
             )}
-        </main>
+        </>
     );
 }
 
-function Rings({ of, readers }: { of: Rollout; readers: Readers | null }) {
+function Rings({ of, reach, readers }: { of: Rollout; reach: OpenKeyspace['reach']; readers: Readers | null }) {
+    const isRunning = of.phase === 'baking' && !of.isWaiting;
+    const delayOf = (ring: number) => {
+        const delayed = reach?.find(one => one.ring === ring)?.delayed ?? [];
+        return delayed.length > 0 && <span class="late">; delayed in {regionsOf(delayed)}</span>;
+    };
     const healthOf = (keyspace: string) => {
         const found = readers?.counts.find(one => one.keyspace === keyspace);
         return readers === null ? '-' : found === undefined ? 'none' : `${count(found.healthy)} of ${count(found.all)} healthy`;
     };
     return (
         <section aria-label="Rings">
-            <dl class="facts">
-                <Fact name="Changes go to"><a href={to.keys(nextOf(of.name))}>{nextOf(of.name)}</a></Fact>
-                <Fact name="Each ring bakes for">{duration(of.bakeSeconds)}{of.isTimed && ', also without readers'}</Fact>
-                <Fact name="Readers that may fail">{of.toleratePercent} % of an application in a region</Fact>
-            </dl>
             <table>
                 <thead>
-                    <tr><th>Ring</th><th>Regions</th><th>State</th><th class="more">Has the change since</th><th>Readers</th></tr>
+                    <tr><th>Ring</th><th>State</th><th>Has the change</th>{may('SeeCluster') && <th class="more">Readers</th>}</tr>
                 </thead>
                 <tbody>
-                    {of.rings.map(ring => (
+                    {of.rings.map((ring, i) => (
                         <tr key={ring.keyspace}>
-                            <NameCell name={ring.keyspace} address={to.keys(ring.keyspace)} />
-                            <td>{ring.regions === '-' ? 'none' : ring.regions}</td>
-                            <td>{ring.state}</td>
-                            <td class="more">{ring.since === null ? '-' : moment(ring.since)}</td>
-                            <td>{healthOf(ring.keyspace)}</td>
+                            <th scope="row" class="long"><b>Ring {i + 1}</b> {regionsOfRing(ring)}</th>
+                            <td>
+                                {ring.state}{delayOf(i + 1)}
+                                {isRunning && i + 1 === of.ring && (
+                                    <progress aria-label="Bake" max={of.bakeSeconds} value={of.bakeSeconds - secondsUntil(of, i + 2)} />
+                                )}
+                            </td>
+                            <td>{ring.since !== null ? `since ${moment(ring.since)}`
+                                : isRunning ? timeLeft(secondsUntil(of, i + 1)) : '-'}</td>
+                            {may('SeeCluster') && <td class="more">{healthOf(ring.keyspace)}</td>}
                         </tr>
                     ))}
                 </tbody>
             </table>
+            <p class="soft">
+                Each ring bakes for {duration(of.bakeSeconds)}{of.isTimed && ', also without readers'}. The change is taken back if more
+                than {of.toleratePercent} % of an application's instances fail in a region.
+            </p>
         </section>
     );
 }
 
-function Failing({ name, readers: { value, problem } }: { name: string; readers: Loaded<Readers> }) {
+function Failing({ name, readers: { value, problem } }: { name: string; readers: Loaded<Readers | null> }) {
     const failing = value?.instances.filter(one => one.health !== 'healthy').slice(0, maxFailing) ?? [];
     const [all, healthy] = value === null ? [0, 0] : [totalOf(value, 'all'), totalOf(value, 'healthy')];
     return (
@@ -171,27 +179,28 @@ function Failing({ name, readers: { value, problem } }: { name: string; readers:
 
 /** A comparison reads both keyspaces, so it is repeated only when the hub has copied something, or on request. */
 function Change({ name, version }: { name: string; version: string }) {
-    const loaded = useLoaded(stop => get<Differences>(`api/rollouts/${name}/difference`, stop), [name, version]);
+    const loaded = useLoaded(
+        stop => get<Differences>(`api/rollouts/${name}/difference?zone=${encodeURIComponent(zone)}`, stop), [name, version]);
     const last = useRef(loaded);
     const { value, at } = last.current = loaded.value === null ? last.current : loaded;
-    const next = nextOf(name);
     return (
         <section aria-label="Difference">
             <div class="bar">
-                <h2>From the stable copy to {next}</h2>
+                <h2>Saved, and not through all rings yet</h2>
                 {value !== null && <span class="soft">as of {moment(at)}</span>}
                 <button type="button" class="quiet" onClick={loaded.again}>Compare again</button>
             </div>
             <Failure problem={loaded.problem} />
             {value === null && loaded.problem === null && <p class="none">Comparing …</p>}
-            {value?.differences.length === 0 && <p class="none">They are equal.</p>}
-            {value?.differences.map(({ key, before, after }) => (
-                <div key={key} class="preview">
+            {value?.differences.length === 0 && <p class="none">Nothing.</p>}
+            {value?.differences.map(({ key, before, after, words }) => (
+                <div key={key} class="changed">
                     <p>
-                        <a href={to.key(next, idOfBase64(key))}><ShownKey id={idOfBase64(key)} /></a>{' '}
-                        <span class="soft">{before === null ? 'is created' : after === null ? 'is deleted' : 'is changed'}</span>
+                        <a href={(words.isFlag ? to.flag : to.key)(name, idOfBase64(key))}><ShownKey id={idOfBase64(key)} /></a>
+                        {' '}is to be {before === null ? 'created' : words.verb}<Described of={words} />
                     </p>
-                    <Values before={before} after={after} />
+                    <Parts of={words} />
+                    <details><summary>Difference</summary><Values before={before} after={after} /></details>
                 </div>
             ))}
             {value?.hasMore && (

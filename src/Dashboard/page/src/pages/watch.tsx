@@ -2,6 +2,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { isForeign, type Problem } from '../api';
 import { beginningOf, field, idOf, type KeyId } from '../bytes';
 import { follow } from '../events';
+import { Heading } from '../frame';
+import { type OpenKeyspace, readableIn } from '../keyspace';
 import { count, moment } from '../format';
 import { Failure } from '../parts';
 import { keyIn, route, to } from '../router';
@@ -23,8 +25,10 @@ const maxValue = 200;
 const kinds = ['put', 'delete', 'deletePrefix'] as const;
 const words = { put: 'set', delete: 'deleted', deletePrefix: 'all deleted' };
 
-export function WatchPage({ keyspace }: { keyspace: string }) {
-    const prefix = keyIn(route.value, 'prefix');
+export function WatchPage({ keyspace: open }: { keyspace: OpenKeyspace }) {
+    const { name, source: keyspace } = open;
+    const parts = readableIn(open, '');
+    const prefix = readableIn(open, keyIn(route.value, 'prefix'))[0] ?? parts[0]!;
     const [lines, setLines] = useState<Line[]>([]);
     const [paused, setPaused] = useState(false);
     const [problem, setProblem] = useState<Problem | null>(null);
@@ -89,10 +93,12 @@ export function WatchPage({ keyspace }: { keyspace: string }) {
         };
     }, [keyspace, prefix, paused]);
     return (
-        <main>
-            <nav class="crumbs" aria-label="Where this is"><a href="#/keyspaces">Keyspaces</a><a href={to.keys(keyspace, prefix)}>{keyspace}</a></nav>
+        <>
+            <Heading of={open} tab="Watch changes" prefix={prefix} />
             <div class="bar">
-                <h1>Changes{prefix !== '' && <> of <ShownKey id={prefix} />…</>}</h1>
+                <h2>Changes as they are saved</h2>
+                {parts.filter(part => !prefix.startsWith(part)).map(part =>
+                    <a key={part} class="button" href={to.watch(name, part)}>Watch <ShownKey id={part} /></a>)}
                 <span class="grow" />
                 <button type="button" aria-pressed={paused} onClick={() => setPaused(!paused)}>{paused ? 'Go on' : 'Pause'}</button>
             </div>
@@ -106,12 +112,12 @@ export function WatchPage({ keyspace }: { keyspace: string }) {
                         <tr key={line.number}>
                             <td class="n">{count(line.revision)}</td>
                             <td>{moment(line.heardAt)}</td>
-                            <td>{line.kind === 'deletePrefix' ? <><ShownKey id={line.key} />…</> : <a href={to.key(keyspace, line.key)}><ShownKey id={line.key} /></a>}</td>
+                            <td>{line.kind === 'deletePrefix' ? <><ShownKey id={line.key} />…</> : <a href={to.key(name, line.key)}><ShownKey id={line.key} /></a>}</td>
                             <td>{line.value === null ? <i>{words[line.kind]}</i> : <Shown of={beginningOf(line.value, maxValue)} />}{(line.value?.length ?? 0) > maxValue && ' …'}</td>
                         </tr>
                     ))}
                 </tbody>
             </table>
-        </main>
+        </>
     );
 }

@@ -1,0 +1,92 @@
+using Microsoft.AspNetCore.Http;
+using Quicksilver.Client;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Dashboard;
+
+/// <summary>Asks a node which keyspaces the sender of a request has, and what they may do with them.</summary>
+internal sealed class KeyspaceSummaries(ClusterClients clients, DashboardOptions options, TimeProvider time)
+{
+    /// <summary>Null if it is not staged, or the caller may not see its rollout.</summary>
+    public static RolloutState? StateOf(KeyspaceSummary keyspace) =>
+        keyspace.State.Length == 0 ? null : RolloutState.Read(keyspace.State.Span);
+
+    /// <summary>For a copy, its staged keyspace. Throws <see cref="QuicksilverException"/> (KeyspaceNotFound).</summary>
+    public async Task<KeyspaceSummary> GetAsync(HttpContext context, IQuicksilverClient client, KeyspaceName name) =>
+        (await ListAsync(context, client, new(SummaryKind.One, name.Value, null)).ConfigureAwait(false)).Keyspaces.FirstOrDefault()
+        ?? throw new QuicksilverException(
+            QuicksilverErrorCode.KeyspaceNotFound, $"Keyspace '{name}' does not exist, or you have no right to it.");
+
+    /// <param name="client">Of the same request.</param>
+    public async Task<SummaryAnswer> ListAsync(HttpContext context, IQuicksilverClient client, SummaryRequest request)
+    {
+        var answer = await AskAsync(context, client, request).ConfigureAwait(false);
+        if (answer is { Status: not (ReadStatus.Ok or ReadStatus.Invalid) })
+        {
+            // The SDK waits for another gateway, follows a restore, and throws the error that any other read would get.
+            await client.Catalog.ListPageAsync("", null, 1, ReadOptions.Session, context.RequestAborted).ConfigureAwait(false);
+            answer = await AskAsync(context, client, request).ConfigureAwait(false);
+        }
+
+        return answer switch
+        {
+            null => await ListPlainAsync(client, request, context.RequestAborted).ConfigureAwait(false),
+            { Status: ReadStatus.Ok } => answer,
+            _ => throw new QuicksilverException(
+                answer.Status == ReadStatus.Invalid ? QuicksilverErrorCode.InvalidRequest : QuicksilverErrorCode.Unavailable,
+                $"The node has not listed the keyspaces: {answer.Problem ?? $"{answer.Status}."}"),
+        };
+    }
+
+    /// <summary>Null at a node of version 0.3.</summary>
+    private async Task<SummaryAnswer?> AskAsync(HttpContext context, IQuicksilverClient client, SummaryRequest request)
+    {
+        var link = await clients.Connection.Link.ConnectAsync(options.Deadline, context.RequestAborted).ConfigureAwait(false);
+        var caller = context.Features.Get<CallerIdentity>();
+        var session = new Session(time) { OnBehalf = caller?.Principal, Credential = caller?.Credential, Token = client.Session };
+        try
+        {
+            return link.FindSummaries() is { } grain
+                ? await grain.List(request, session.Require(ReadOptions.Session), CancellationToken.None).AsTask()
+                    .WaitOrAbandonAsync(options.Deadline, time, link.Lost).ConfigureAwait(false)
+                : null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return new(ReadStatus.Unavailable, [], null, false, e.Message);
+        }
+    }
+
+    /// <summary>For nodes that do not tell rights. The page then offers everything, and the node refuses what is not permitted.</summary>
+    public static async Task<SummaryAnswer> ListPlainAsync(IQuicksilverClient client, SummaryRequest request, CancellationToken stop)
+    {
+        var rollouts = new RolloutClient(client);
+        if (request.Kind == SummaryKind.Staged)
+        {
+            var all = await rollouts.ListAsync(stop).Select(one => Plain(one.Name, one.State)).ToArrayAsync(stop).ConfigureAwait(false);
+            return new(ReadStatus.Ok, all, null, true, null);
+        }
+
+        var page = request.Kind == SummaryKind.One ? null : await client.Catalog
+            .ListPageAsync(request.Name, request.After, SummaryRequest.PageSize, ReadOptions.Session, stop).ConfigureAwait(false);
+        var found = new List<KeyspaceSummary>();
+        foreach (var name in page?.Keyspaces.Select(one => one.Name.Value) ?? [request.Name])
+        {
+            var staged = await rollouts.FindAsync(name, ReadOptions.Eventual, stop).ConfigureAwait(false);
+            if (page is null || staged is null || staged.Value.Name == name)
+            {
+                found.Add(Plain(staged?.Name ?? name, staged?.State));
+            }
+        }
+
+        return new(ReadStatus.Ok, [.. found], page?.Next, true, null);
+    }
+
+    private static KeyspaceSummary Plain(string name, RolloutState? state) => state is null
+        ? new(name, name, [default], [default], MayManage: true)
+        : new(name, RolloutNames.Next(name), [default], [default], MayManage: true)
+        {
+            IsStaged = true, State = new(state.ToBytes()), SeesRings = true, MaySteer = true,
+        };
+}

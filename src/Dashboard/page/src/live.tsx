@@ -1,0 +1,121 @@
+// Whether readers have a value. Invariant: a value counts as live only if every ring has it, and every region has reported its revision.
+import { query } from './api';
+import { base64Of, type KeyId } from './bytes';
+import { readRings, type Served, type View } from './flags/routes';
+import { many } from './format';
+import type { Delay, Keyspace, OpenKeyspace } from './keyspace';
+import { useLoaded } from './load';
+import { regionsOfRing, secondsUntil, timeLeft } from './rollouts';
+import { Shown } from './shown';
+
+const maxNamed = 3;
+
+export function regionsOf(delayed: Delay[], withStates = false): string {
+    return delayed.length > maxNamed || delayed.some(one => one.name === null)
+        ? many(delayed.length, 'region')
+        : delayed.map(one => withStates ? `${one.name} (${one.state})` : one.name).join(', ');
+}
+
+/**
+ * Says that regions of a ring lack a revision; null if none is known to.
+ * @param ring 0 for the regions without a ring.
+ * @param revision 0 for a key that does not exist, which a delayed region may still have.
+ */
+export function lackOf({ reach }: OpenKeyspace, ring: number, revision: number): string | null {
+    const regions = reach?.find(one => one.ring === ring);
+    const delayed = regions?.delayed.filter(one => revision === 0 || one.revision < revision) ?? [];
+    return delayed.length > 0 ? `${revision === 0 ? 'not known for' : 'not yet in'} ${regionsOf(delayed)}`
+        : regions !== undefined && regions.revision < revision ? 'on its way' : null;
+}
+
+/** For the server: how many rings it is to read. Null if the user sees none. */
+export const ringsOf = (keyspace: Keyspace): number | null => keyspace.seesRings ? keyspace.rollout?.servedRings ?? null : null;
+
+/** The names of the rings, and then of the stable copy. */
+export function copiesOf(keyspace: Keyspace): { name: string; regions: string }[] {
+    const rings = keyspace.rollout?.rings.slice(0, keyspace.rollout.servedRings) ?? [];
+    const has = (pattern: string) => rings.some(ring => ring.regions.split(',').includes(pattern));
+    return ringsOf(keyspace) === null ? [] : [
+        ...rings.map((ring, i) => ({ name: `Ring ${i + 1}`, regions: regionsOfRing(ring) })),
+        { name: 'Stable', regions: !has('*') ? 'other regions' : has('hub') ? 'no region' : 'hub' },
+    ];
+}
+
+/** One key in one copy. */
+export interface Standing extends Served {
+    name: string;
+    regions: string;
+
+    /** As `lackOf`. */
+    lack: string | null;
+
+    /** When the copy gets the saved value; null if it has it. */
+    due: string | null;
+}
+
+/** Empty until the answer is for the present rings. */
+export function standingsOf(keyspace: OpenKeyspace, served: Served[]): Standing[] {
+    const copies = copiesOf(keyspace);
+    const rollout = keyspace.rollout!;
+    const dueOf = (ring: number) => rollout.isHeld ? 'after the hold'
+        : rollout.isWaiting ? 'when the rollout goes on' : timeLeft(secondsUntil(rollout, ring, served[0]!.isLatest));
+    return copies.length !== served.length ? [] : served.map((one, i) => ({
+        ...one, ...copies[i]!, lack: lackOf(keyspace, (i + 1) % served.length, one.revision), due: one.isLatest ? null : dueOf(i + 1),
+    }));
+}
+
+/** Says that not all readers have what is saved; null if they have it. */
+export function caveatOf(keyspace: OpenKeyspace, standings: Standing[], revision: number): string | null {
+    if (!keyspace.isStaged) {
+        const lack = lackOf(keyspace, 0, revision);
+        return lack && `Saved, ${lack}`;
+    }
+
+    const live = standings.filter(one => one.isLatest && one.lack === null).length;
+    return standings.length === 0 ? 'Saved for the rollout'
+        : live === standings.length ? null
+        : standings.some(one => one.isLatest) ? 'Saved, not live everywhere yet' : 'Saved, not live yet';
+}
+
+/** @param revision Of the saved value. An answer for an older one would call it live. */
+export function useStandings(keyspace: OpenKeyspace, id: KeyId, revision: number) {
+    const rings = ringsOf(keyspace);
+    const { value, problem, again } = useLoaded(
+        async stop => rings === null ? [] : readRings(keyspace.source, id, rings, stop), [keyspace.source, id, rings, revision],
+        rings === null ? 0 : 2);
+    return { standings: standingsOf(keyspace, value ?? []), problem, again };
+}
+
+/** Who has a flag, in a word or two, with the class that colours it. */
+function stateOf(view: View | null): [string, string] {
+    const now = view?.sentences[0] ?? '';
+    return view === null ? ['No flag', 'absent'] : view.problem !== null ? ['Invalid', 'invalid']
+        : now.startsWith('Off') ? ['Off', 'off']
+        : now === 'On for everybody.' ? ['On', 'on']
+        : [view.percent !== null && view.percent > 0 && view.percent < 100 ? `On, ${view.percent} %` : 'On for some', 'on'];
+}
+
+/** @param saved Null for a flag that is deleted. */
+export function RingState({ of, saved }: { of: Standing; saved: View | null }) {
+    const [word, kind] = stateOf(of.view);
+    const [coming] = stateOf(saved);
+    return (
+        <>
+            <span class={`pill ${of.lack === null ? kind : 'pending'}`}
+                title={of.view?.problem ?? of.view?.sentences.join(' ')}>{word}</span>
+            {of.lack !== null && <small class="late">{of.lack}</small>}
+            {of.due !== null && <small>→ {saved === null ? 'Deleted' : coming === word ? 'Changes' : coming} {of.due}</small>}
+        </>
+    );
+}
+
+/** What happens to a write of this page now. */
+export function Outlook({ keyspace, id, revision }: { keyspace: OpenKeyspace; id: KeyId; revision: number }) {
+    const { value } = useLoaded(
+        async stop =>
+            keyspace.isStaged ? query<{ text: string }>(`api/keyspaces/${keyspace.name}/outlook`, { key: base64Of(id) }, stop) : null,
+        [id, revision, keyspace.rollout?.isHeld]);
+    const lack = keyspace.isStaged ? null : lackOf(keyspace, 0, revision);
+    return keyspace.isStaged ? <> <Shown of={value?.text ?? 'Readers get it with a rollout.'} /></>
+        : lack === null ? null : <> It is {lack}.</>;
+}

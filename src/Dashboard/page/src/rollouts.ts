@@ -1,0 +1,107 @@
+// Staged keyspaces and the readers of any keyspace: what the server says of them, and how long a change still takes.
+import { get, serverTime } from './api';
+import type { ChangeWords } from './changes';
+import { duration } from './format';
+import { may } from './keyspace';
+import { useLoaded } from './load';
+
+export type Order = 'abort' | 'resume' | 'next';
+
+export interface Ring {
+    regions: string;
+    keyspace: string;
+    state: string;
+
+    /** When it got the change, in milliseconds; null if it does not have it. */
+    since: number | null;
+}
+
+export interface Rollout {
+    name: string;
+    phase: string;
+
+    /** The state in one line, with what the bake waits for or why the keyspace is held. */
+    text: string;
+    isWaiting: boolean;
+    isHeld: boolean;
+
+    /** In milliseconds. */
+    stagedAt: number;
+    servedRings: number;
+    bakeSeconds: number;
+    toleratePercent: number;
+    isTimed: boolean;
+    rings: Ring[];
+
+    /** The last ring that has the change, from 1; 0 for none. */
+    ring: number;
+    step: string | null;
+    orders: Order[];
+    version: string;
+}
+
+/** The value is base64; null if it is too long to show. */
+export interface Side {
+    length: number;
+    value: string | null;
+}
+
+export interface Differences {
+    differences: { key: string; before: Side | null; after: Side | null; words: ChangeWords }[];
+    hasMore: boolean;
+}
+
+export interface Instance {
+    region: string;
+    name: string;
+    principal: string;
+    keyspace: string;
+    revision: number;
+    isCurrent: boolean;
+    health: 'healthy' | 'unhealthy' | 'silent' | 'starting' | 'crashed';
+    problem: string;
+    age: number;
+}
+
+export interface Readers {
+    counts: { keyspace: string; all: number; healthy: number; current: number }[];
+
+    /** The first of them; those that are not healthy come first. */
+    instances: Instance[];
+    notAsked: string[];
+    notAskedCount: number;
+}
+
+export const useReaders = (keyspace: string) =>
+    useLoaded(async stop => may('SeeCluster') ? get<Readers>(`api/readers/${keyspace}`, stop) : null, [keyspace], 5);
+
+export const regionsOfRing = ({ regions }: Ring): string =>
+    regions === '-' ? 'chosen instances' : regions.split(',').map(one => one === '*' ? 'all other regions' : one).join(', ');
+
+/**
+ * The least time until a ring gets a change: a bake can start again.
+ * @param ring From 1; the stable copy follows the last one.
+ * @param isRunning False for a change that waits for the next rollout.
+ */
+export function secondsUntil(of: Rollout, ring: number, isRunning = true): number {
+    const since = of.rings[of.ring - 1]?.since ?? null;
+    if (since === null) {
+        return (ring - 1) * of.bakeSeconds;
+    }
+
+    const left = Math.min(of.bakeSeconds, Math.max(0, of.bakeSeconds - (serverTime() - since) / 1000));
+    const bakes = ring - of.ring - 1 + (isRunning ? 0 : of.rings.length);
+    return bakes < 0 ? 0 : left + bakes * of.bakeSeconds;
+}
+
+export function timeLeft(seconds: number): string {
+    const minutes = Math.round(seconds / 60);
+    const rest = minutes > 120 && minutes < 24 * 60 && minutes % 60 > 0 ? ` ${minutes % 60} min` : '';
+    return seconds < 10 ? 'next' : `in about ${duration(seconds < 120 ? seconds : minutes * 60)}${rest}`;
+}
+
+/** The state, with the time left while that is known. */
+export function sentenceOf(of: Rollout): string {
+    const left = of.phase === 'baking' && !of.isWaiting ? secondsUntil(of, of.rings.length + 1) : 0;
+    return `${of.text[0]!.toUpperCase()}${of.text.slice(1)}.${left >= 10 ? ` The rollout ends ${timeLeft(left)}.` : ''}`;
+}
