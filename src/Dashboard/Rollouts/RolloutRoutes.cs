@@ -18,7 +18,8 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
     /// <param name="Value">Null if it is too long to show.</param>
     private sealed record Side(int Length, byte[]? Value);
 
-    private sealed record Difference(ReadOnlyMemory<byte> Key, Side? Before, Side? After, ChangeWords Words);
+    /// <param name="HasStarted">Whether the first ring has it. Otherwise it waits for another rollout.</param>
+    private sealed record Difference(ReadOnlyMemory<byte> Key, Side? Before, Side? After, ChangeWords Words, bool HasStarted);
 
     /// <summary>Null for an unknown route.</summary>
     public async Task<object?> AnswerAsync(HttpContext context, string? keyspace, string? route)
@@ -80,17 +81,21 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         Orders = keyspace.MaySteer ? RolloutChanges.OrdersFor(state) : [],
 
         // Changes when the hub has copied to or from the keyspaces that the page compares.
-        Version = $"{state.Source}/{state.Finished}/{state.Order}/{state.IsSettled}",
+        Version = $"{state.Source}/{state.Finished}/{state.Order}/{state.IsSettled}/{state.Ring > 0}",
     };
 
     /// <summary>The first readable keys in which the keyspace of the writers differs from the stable copy.</summary>
     private async Task<object> CompareAsync(HttpContext context, IQuicksilverClient client, KeyspaceSummary staged)
     {
         var (now, zone) = (time.GetUtcNow(), ViewerZone.Find(new($"{context.Request.Query["zone"]}", 0)));
+        var first = client.Keyspace(RolloutNames.Ring(staged.Name, 1));
         var found = await staged.Readable.ToAsyncEnumerable()
             .SelectMany(prefix => new RolloutClient(client) { Prefix = prefix.Memory }
                 .CompareAsync(RolloutNames.Stable(staged.Name), RolloutNames.Next(staged.Name), context.RequestAborted))
-            .Select(one => new Difference(one.Key.Memory, SideOf(one.Before), SideOf(one.After), ChangeWords.Of(one, now, zone)))
+            .Select(async (KeyDifference one, CancellationToken stop) => new Difference(
+                one.Key.Memory, SideOf(one.Before), SideOf(one.After), ChangeWords.Of(one, now, zone),
+                RolloutClient.HashOf(one.After)
+                    == RolloutClient.HashOf(await first.GetAsync(one.Key, PageQuery.SmallValues, stop).ConfigureAwait(false))))
             .Take(MaxDifferences + 1).ToListAsync(context.RequestAborted).ConfigureAwait(false);
         return new { Differences = found.Take(MaxDifferences), HasMore = found.Count > MaxDifferences };
     }

@@ -80,6 +80,7 @@ public sealed class ProductOwnerTests(CompanySite company, Browser browser) : IC
 
         await page.ClickAsync("Rollout");
         await page.SeeAsync("On for everybody. → On for 20 % of all users.");
+        await page.SeeAsync("waits for the next rollout");
         Assert.DoesNotMatch("invoices|Resume|aborted", await page.TextAsync());
         await company.QsAsync(CompanySite.LetProductSteer);
         await page.GoAsync("/keyspaces/features/flags");

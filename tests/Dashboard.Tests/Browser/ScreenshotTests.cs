@@ -46,6 +46,7 @@ public sealed class ScreenshotTests(Browser browser)
         await Task.WhenAll(owner.SeeAsync("Ring 1 of 2"), owner.SeeAsync("by cert:admin"));
         await owner.ClickAsync("If it is urgent");
         await TakeAsync(owner, "owner-may-not-steer", "the right to steer");
+        await owner.ClickAsync("Close");
         await company.QsAsync(CompanySite.LetProductSteer);
         await VisitAsync(owner, "owner", [.. s_ofAll, ("no-right", "/hub", "no right")]);
         await owner.GoAsync("/keyspaces/features/flag/shop/wishlist");

@@ -1,5 +1,5 @@
 // What a change did, in the words of the server.
-import { many } from './format';
+import { count } from './format';
 import { Shown } from './shown';
 
 export interface ChangeWords {
@@ -21,7 +21,7 @@ export const Parts = ({ of }: { of: ChangeWords }) => (
                 {after !== null && <Shown of={after || '(empty)'} />}
             </p>
         ))}
-        {of.more > 0 && <p class="soft">and {many(of.more, 'more difference')}</p>}
+        {of.more > 0 && <p class="soft">and {count(of.more)} more</p>}
     </div>
 );
 

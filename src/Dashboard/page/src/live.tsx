@@ -25,7 +25,7 @@ export function lackOf({ reach }: OpenKeyspace, ring: number, revision: number):
     const regions = reach?.find(one => one.ring === ring);
     const delayed = regions?.delayed.filter(one => revision === 0 || one.revision < revision) ?? [];
     return delayed.length > 0 ? `${revision === 0 ? 'not known for' : 'not yet in'} ${regionsOf(delayed)}`
-        : regions !== undefined && regions.revision < revision ? 'on its way' : null;
+        : regions !== undefined && regions.revision < revision ? 'not confirmed yet' : null;
 }
 
 /** For the server: how many rings it is to read. Null if the user sees none. */
@@ -65,16 +65,17 @@ export function standingsOf(keyspace: OpenKeyspace, served: Served[]): Standing[
 }
 
 /** Says that not all readers have what is saved; null if they have it. */
-export function caveatOf(keyspace: OpenKeyspace, standings: Standing[], revision: number): string | null {
+export function caveatOf(keyspace: OpenKeyspace, standings: Standing[], saved: View, revision: number): string | null {
     if (!keyspace.isStaged) {
         const lack = lackOf(keyspace, 0, revision);
         return lack && `Saved, ${lack}`;
     }
 
-    const live = standings.filter(one => one.isLatest && one.lack === null).length;
+    // After a kill switch it is off for all readers, even if its other edits still wait.
+    const isAsSaved = (one: Standing) => one.isLatest || (saved.isOn === false && one.view?.isOn === false);
     return standings.length === 0 ? 'Saved for the rollout'
-        : live === standings.length ? null
-        : standings.some(one => one.isLatest) ? 'Saved, not live everywhere yet' : 'Saved, not live yet';
+        : standings.every(one => isAsSaved(one) && one.lack === null) ? null
+        : standings.some(one => isAsSaved(one) || one.lack !== null) ? 'Saved, not live everywhere yet' : 'Saved, not live yet';
 }
 
 /** @param revision Of the saved value. An answer for an older one would call it live. */
@@ -117,5 +118,5 @@ export function Outlook({ keyspace, id, revision }: { keyspace: OpenKeyspace; id
         [id, revision, keyspace.rollout?.isHeld]);
     const lack = keyspace.isStaged ? null : lackOf(keyspace, 0, revision);
     return keyspace.isStaged ? <> <Shown of={value?.text ?? 'Readers get it with a rollout.'} /></>
-        : lack === null ? null : <> It is {lack}.</>;
+        : lack === null ? null : <> Replication: {lack}.</>;
 }

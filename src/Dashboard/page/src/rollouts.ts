@@ -47,7 +47,7 @@ export interface Side {
 }
 
 export interface Differences {
-    differences: { key: string; before: Side | null; after: Side | null; words: ChangeWords }[];
+    differences: { key: string; before: Side | null; after: Side | null; words: ChangeWords; hasStarted: boolean }[];
     hasMore: boolean;
 }
 

@@ -1,11 +1,12 @@
 // The kill switch of a flag in a staged keyspace.
-import { useState } from 'preact/hooks';
-import { post, Problem } from '../api';
+import { useRef, useState } from 'preact/hooks';
+import { me, post, Problem } from '../api';
 import { bytesOf, type KeyId, toText } from '../bytes';
 import { isGuarded, overrideAdvice } from '../data';
+import { shellWord } from '../format';
 import { mayEdit, type OpenKeyspace } from '../keyspace';
 import { regionsOf, type Standing } from '../live';
-import { Confirm } from '../parts';
+import { Command, Confirm } from '../parts';
 import { plainKey } from '../shown';
 
 export interface Killed {
@@ -28,16 +29,7 @@ export function KillButton({ keyspace, id, standings, done }: KillProps) {
     const delayed = keyspace.reach?.flatMap(ring => ring.delayed) ?? [];
     const isOffered = mayEdit(keyspace, id) && name !== null && standings.some(one => !isOff(one) && one.view!.canSwitchOff);
     if (!keyspace.maySteer) {
-        const rows = `quicksilver.rollouts/${keyspace.name}/`;
-        return !isOffered ? null : (
-            <details class="ask">
-                <summary>If it is urgent</summary>
-                <small>
-                    Switching it off without a rollout takes the right to steer. Ask an operator to do it, or an administrator for{' '}
-                    <code>--read {rows} --write {rows}</code>
-                </small>
-            </details>
-        );
+        return isOffered ? <AskForRight keyspace={keyspace.name} flag={plainKey(id)} /> : null;
     }
 
     const kill = async () => {
@@ -66,6 +58,28 @@ export function KillButton({ keyspace, id, standings, done }: KillProps) {
                     {delayed.length > 0 && <p class="notice attention">This does not reach {regionsOf(delayed, true)} at the moment.</p>}
                 </Confirm>
             )}
+        </>
+    );
+}
+
+function AskForRight({ keyspace, flag }: { keyspace: string; flag: string }) {
+    const dialog = useRef<HTMLDialogElement>(null);
+    const rows = `quicksilver.rollouts/${keyspace}/`;
+    const { principals } = me.value!;
+    const principal = principals.length === 1 ? principals[0] : 'PRINCIPAL';
+    return (
+        <>
+            <button type="button" class="quiet" onClick={() => dialog.current!.showModal()}>If it is urgent</button>
+            <dialog ref={dialog} aria-label={`Switch ${flag} off without a rollout`}>
+                <section>
+                    <h2>Switch {flag} off without a rollout</h2>
+                    <p>That takes the right to steer the rollouts of {keyspace}, which you do not have. Ask an operator to run:</p>
+                    <Command line={`qs flag off ${keyspace} ${shellWord(flag)} --now`} />
+                    <p>Or ask an administrator for the right:</p>
+                    <Command line={`qs access grant ${principal} --read ${rows} --write ${rows}`} />
+                    <div class="buttons"><button type="button" onClick={() => dialog.current!.close()}>Close</button></div>
+                </section>
+            </dialog>
         </>
     );
 }

@@ -137,7 +137,7 @@ function What({ change, origin, words }: { change: Change; origin: Origin; words
     }
 
     if (origin.isOfRollout) {
-        const what = key.id.endsWith('/state') ? 'rollout' : key.verb === 'set' ? 'gave an order' : 'took the order';
+        const what = key.id.endsWith('/state') ? 'rollout' : key.verb === 'set' ? 'steered the rollout' : 'took the order';
         return <>{what}{words?.parts[0] && <>: <Shown of={words.parts[0].after!} /></>}</>;
     }
 

@@ -56,7 +56,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
                             ? standings.some(one => one.view !== null)
                                 ? <p class="late">This flag is deleted, but readers still have it.</p>
                                 : <p>This flag does not exist{mayWrite ? '. Your first change creates it.' : '.'}</p>
-                            : <Words of={preview.saved} caveat={caveatOf(keyspace, standings, revision)} />}
+                            : <Words of={preview.saved} caveat={caveatOf(keyspace, standings, preview.saved, revision)} />}
                         {keyspace.seesRings && (
                             <dl class="rings">
                                 {standings.map(one => (

@@ -156,7 +156,7 @@ function FlagRow({ keyspace, flag, summary, user, refresh }: RowProps) {
                 <td>
                     {view === null
                         ? <span class="late">Deleted, but readers still have it.</span>
-                        : <Words of={view} caveat={caveatOf(keyspace, standings, flag.revision)} />}
+                        : <Words of={view} caveat={caveatOf(keyspace, standings, view, flag.revision)} />}
                     {view !== null && view.warnings.length > 0
                         && <a class="warned" href={address}>{many(view.warnings.length, 'warning')}</a>}
                     {copies.length > 0 && summary?.committedAt !== null && <p><small><LastChange of={summary} /></small></p>}

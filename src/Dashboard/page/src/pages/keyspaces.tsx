@@ -3,7 +3,7 @@ import { type Problem, serverTime } from '../api';
 import { idOfBase64 } from '../bytes';
 import { createKeyspace, deleteKeyspace } from '../data';
 import { count, duration, many, moment, size } from '../format';
-import { editableOf, homeOf, type Keyspace, listKeyspaces } from '../keyspace';
+import { editableOf, homeOf, type Keyspace, listKeyspaces, may } from '../keyspace';
 import { asProblem, Confirm, Failure } from '../parts';
 import { go, route, to } from '../router';
 import { plainKey } from '../shown';
@@ -59,7 +59,10 @@ export function KeyspacesPage({ isForFlags }: { isForFlags: boolean }) {
             setProblem(asProblem(error));
         }
     };
-    const shown = !isForFlags ? found ?? [] : (found ?? [])
+
+    // The right to steer shows that keyspace, for which there is the page Rollouts.
+    const own = found?.filter(one => one.name !== 'quicksilver.rollouts' || may('SeeCluster')) ?? [];
+    const shown = !isForFlags ? own : own
         .filter(one => one.readable.length > 0 && !one.name.startsWith('quicksilver.'))
         .toSorted((one, other) => Number(other.hasFlags) - Number(one.hasFlags));
     const mayDelete = !isForFlags && shown.some(one => one.mayDelete);

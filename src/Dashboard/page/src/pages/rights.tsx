@@ -52,7 +52,7 @@ export function RightsPage() {
 }
 
 const Principals = ({ of }: { of: Principal[] }) => (
-    <table>
+    <table class="principals">
         <thead><tr><th>Principal</th><th>Rights</th><th>Signs in with</th><th class="more">Roles</th></tr></thead>
         <tbody>
             {of.map(one => (

@@ -193,11 +193,12 @@ function Change({ name, version }: { name: string; version: string }) {
             <Failure problem={loaded.problem} />
             {value === null && loaded.problem === null && <p class="none">Comparing …</p>}
             {value?.differences.length === 0 && <p class="none">Nothing.</p>}
-            {value?.differences.map(({ key, before, after, words }) => (
+            {value?.differences.map(({ key, before, after, words, hasStarted }) => (
                 <div key={key} class="changed">
                     <p>
                         <a href={(words.isFlag ? to.flag : to.key)(name, idOfBase64(key))}><ShownKey id={idOfBase64(key)} /></a>
                         {' '}is to be {before === null ? 'created' : words.verb}<Described of={words} />
+                        {' '}<span class="tag">{hasStarted ? 'in this rollout' : 'waits for the next rollout'}</span>
                     </p>
                     <Parts of={words} />
                     <details><summary>Difference</summary><Values before={before} after={after} /></details>
