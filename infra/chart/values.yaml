@@ -115,6 +115,8 @@ workloadIdentity: false
 
 dashboard:
   enabled: false
+  # A sign-in is valid at all of them.
+  replicas: 1
   # For the options --issuer and --client-id: a Secret with the key "client-secret".
   clientSecret: ""
   # A Secret with the key "users". By default one with the user "admin" is generated.

@@ -28,7 +28,10 @@ public static class DashboardEndpoints
         services.AddSingleton(options);
         services.AddSingleton<PersonCookie>();
         services.AddSingleton<PersonGate>();
-        services.AddSingleton<AccessView>();
+        services.AddSingleton<PersonIssuer>();
+        services.AddSingleton<CookieSeal>();
+        services.AddSingleton<NodeVerdicts>();
+        services.AddSingleton<SignOuts>();
         services.AddSingleton<AuditLog>();
         services.AddSingleton<RefusalLog>();
         services.AddSingleton<Page>();

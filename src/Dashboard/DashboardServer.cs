@@ -31,7 +31,7 @@ public sealed class DashboardServer : IAsyncDisposable
 
     private DashboardServer(WebApplication app, PeerTransport? transport, DashboardOptions options) => (_app, _transport, _options) = (app, transport, options);
 
-    /// <summary>Where it answers.</summary>
+    /// <summary>Where it answers. If it listens on all addresses, the host is one of its certificate.</summary>
     public Uri Address { get; private set; } = null!;
 
     internal IServiceProvider Services => _app.Services;
@@ -65,7 +65,9 @@ public sealed class DashboardServer : IAsyncDisposable
         try
         {
             await server._app.StartAsync(cancellation).ConfigureAwait(false);
-            server.Address = new(server._app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First());
+            var bound = new Uri(server.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First());
+            var isOnAll = endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any);
+            server.Address = isOnAll ? new UriBuilder(bound) { Host = HostOf(transport!.Current.Own) }.Uri : bound;
             return server;
         }
         catch (Exception e)
@@ -81,6 +83,12 @@ public sealed class DashboardServer : IAsyncDisposable
             throw;
         }
     }
+
+    /// <summary>The host of a certificate by which browsers most likely reach it.</summary>
+    private static string HostOf(X509Certificate2 certificate) => certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+        .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => $"{address}")))
+        .Where(host => host is not ("0.0.0.0" or "::") && Uri.CheckHostName(host) != UriHostNameType.Unknown)
+        .OrderBy(host => host is "localhost" or "127.0.0.1" or "::1").FirstOrDefault("localhost");
 
     private static WebApplication Build(DashboardOptions options, IPEndPoint endpoint, PeerTransport? transport, Action<WebApplicationBuilder> change)
     {

@@ -2,7 +2,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>Lets people sign in at an OpenID Connect provider. Each has the rights of the principal that a trust rule gives them.</summary>
+/// <summary>Lets people sign in at an OpenID Connect provider. Each has the rights of all principals that trust rules give them.</summary>
 /// <param name="issuer">As named in <c>qs access issuer add</c>.</param>
 /// <param name="clientId">Of the dashboard at that provider. It must be an audience of the issuer.</param>
 public sealed class DashboardSignIn(string issuer, string clientId)
@@ -22,6 +22,9 @@ public sealed class DashboardSignIn(string issuer, string clientId)
     /// request has it.
     /// </summary>
     public Uri? Address { get; init; }
+
+    /// <summary>Whom a person without access is told to ask, such as a team and its address. Default: an administrator.</summary>
+    public string? Contact { get; init; }
 
     internal void ThrowIfUnusable()
     {

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
 using Quicksilver.Model;
@@ -39,8 +38,7 @@ public sealed class ClientAuthenticationTests
         };
         await issuer.StartAsync();
         using var flow = new CodeFlow(
-            Issuer.Read(Encoding.UTF8.GetBytes(issuer.Row))!, new("idp", "dashboard") { ClientSecret = secret },
-            new EphemeralDataProtectionProvider(), TimeProvider.System);
+            Issuer.Read(Encoding.UTF8.GetBytes(issuer.Row))!, new("idp", "dashboard") { ClientSecret = secret }, TimeProvider.System);
 
         var (start, callback) = (Get("/signin"), Get(CodeFlow.CallbackPath));
         await flow.StartAsync(start, "/signin");

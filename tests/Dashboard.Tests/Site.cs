@@ -23,6 +23,8 @@ internal sealed class Site : IAsyncDisposable
     /// <summary>Lets a browser in.</summary>
     public Uri Entry => new(_server.Address, $"#{Key}");
 
+    public IReadOnlyList<Route> Routes => _server.Services.GetRequiredService<RouteTable>().All;
+
     /// <summary>What it has logged.</summary>
     public IReadOnlyCollection<string> Log => _log.Lines;
 
@@ -67,7 +69,7 @@ internal sealed class Site : IAsyncDisposable
     public void ActAs(Person person)
     {
         var context = new DefaultHttpContext { Request = { Host = new(_server.Address.Authority) } };
-        _server.Services.GetRequiredService<PersonCookie>().Set(context, person);
+        _server.Services.GetRequiredService<PersonCookie>().Set(context, person, []);
         _http.DefaultRequestHeaders.Remove("Cookie");
         _http.DefaultRequestHeaders.Add("Cookie", $"{context.Response.Headers.SetCookie}".Split(';')[0]);
     }

@@ -102,4 +102,14 @@ public sealed class RevocationRuleTests : IDisposable
         static Dictionary<string, string> Rows(string lines) => new() { ["role/readers"] = "read flags\n", ["principal/web"] = Row(lines) };
         Assert.Equal(expected is null ? [] : [new PolicyChange("principal/web", Row(expected))], KeptRevocations.Between(Rows(restored), Rows(latest)));
     }
+
+    [Fact]
+    public void Restore_keeps_later_sign_outs()
+    {
+        var (again, first, same) = (SignOutRows.KeyOf("i", "a"), SignOutRows.KeyOf("i", "b"), SignOutRows.KeyOf("i", "c"));
+        var changes = KeptRevocations.Between(
+            new Dictionary<string, string> { [again] = "1", [same] = "1" },
+            new Dictionary<string, string> { [again] = "2", [first] = "3", [same] = "1" });
+        Assert.Equal([new PolicyChange(again, "2"), new PolicyChange(first, "3")], changes.OrderBy(change => change.Value));
+    }
 }

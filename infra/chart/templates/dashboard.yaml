@@ -12,7 +12,7 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quicksilver.labels" . | nindent 4 }}
 spec:
-  replicas: 1
+  replicas: {{ .Values.dashboard.replicas | default 1 }}
   selector:
     matchLabels: {{- toYaml $selector | nindent 6 }}
   template:

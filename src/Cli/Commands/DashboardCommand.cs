@@ -30,7 +30,7 @@ internal static class DashboardCommand
                 "qs dashboard --listen 0.0.0.0 --port 8443 --users users --certificate dashboard.pem")
             {
                 write, writeGuards, writeAccess, port, browser, listen, users,
-                signIn.Issuer, signIn.ClientId, signIn.ClientSecret, signIn.Scopes, signIn.Address,
+                signIn.Issuer, signIn.ClientId, signIn.ClientSecret, signIn.Scopes, signIn.Address, signIn.Contact,
             },
             (parsed, run) =>
             {
@@ -56,6 +56,8 @@ internal static class DashboardCommand
 
         public Option<string?> Address { get; } = Text("--address", "URL", "Of the dashboard for browsers, if it is behind a proxy");
 
+        public Option<string?> Contact { get; } = Text("--contact", "TEXT", "Whom a person without access is told to ask");
+
         private static Option<string?> Text(string name, string value, string about) => new(name) { Description = about, HelpName = value };
 
         public DashboardSignIn? Read(ParseResult parsed)
@@ -64,6 +66,7 @@ internal static class DashboardCommand
             if ((parsed.GetValue(Issuer), parsed.GetValue(ClientId)) is not ({ } issuer, { } id))
             {
                 return (parsed.GetValue(Issuer) ?? parsed.GetValue(ClientId) ?? secret ?? address ?? scopes.FirstOrDefault()) is null
+                    && parsed.GetValue(Contact) is null
                     ? null
                     : throw new FormatException("To sign in at an issuer takes both --issuer and --client-id.");
             }
@@ -77,7 +80,7 @@ internal static class DashboardCommand
             return new(issuer, id)
             {
                 ClientSecret = secret is null ? null : TextFile.Read(secret, isStrict: false).Trim(), Scopes = scopes,
-                Address = address is null ? null : new Uri(address, UriKind.RelativeOrAbsolute),
+                Address = address is null ? null : new Uri(address, UriKind.RelativeOrAbsolute), Contact = parsed.GetValue(Contact),
             };
         }
     }
@@ -110,6 +113,10 @@ internal static class DashboardCommand
             {
                 var root = (signIn.Address ?? server.Address).AbsoluteUri.TrimEnd('/');
                 run.WriteLine($"Its redirect URI for issuer '{signIn.Issuer}' is {root}/signin/callback");
+                if (signIn.Address is null && !IPAddress.IsLoopback(endpoint.Address))
+                {
+                    run.WriteLine("If browsers use another host or port, register the URI with these, or set --address.");
+                }
             }
 
             run.WriteLine($"{(options.MayWrite ? "It can change keys, keyspaces and hub members." : "It only reads; --write allows changes.")} Ctrl-C stops it.");

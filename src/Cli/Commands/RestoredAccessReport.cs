@@ -50,7 +50,7 @@ internal static class RestoredAccessReport
             return;
         }
 
-        foreach (var (key, value) in access.Kept)
+        foreach (var (key, value) in access.Kept.Where(change => !SignOutRows.Has(change.Key)))
         {
             run.WriteLine($"kept a later revocation: {key} {(value is null ? "is removed" : RevocationRows.KeyIdOf(key) is null ? "has fewer keys or rights" : $"({value}) is revoked")}");
         }

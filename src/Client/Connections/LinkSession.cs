@@ -34,6 +34,9 @@ public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gat
     /// <summary>What takes the reports of readers; null as for <see cref="FindOverview"/>.</summary>
     internal IReportGrain? FindReports() => Has(IReportGrain.Type) ? Grains.GetGrain<IReportGrain>(0) : null;
 
+    /// <summary>What judges the people at a dashboard; null as for <see cref="FindOverview"/>.</summary>
+    internal IIdentityGrain? FindIdentity() => Has(IIdentityGrain.Type) ? Grains.GetGrain<IIdentityGrain>(0) : null;
+
     /// <summary>What says which keyspaces a caller has; null as for <see cref="FindOverview"/>.</summary>
     internal ISummaryGrain? FindSummaries() => Has(ISummaryGrain.Type) ? Grains.GetGrain<ISummaryGrain>(0) : null;
 

@@ -2,8 +2,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
 using Quicksilver.Client;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 
@@ -13,7 +13,6 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     private readonly QuicksilverClientOptions _options;
     private readonly AdminConnection _connection;
     private readonly SignIn _signIn;
-    private readonly PersonCookie _people;
     private readonly string[] _users;
     private readonly AuditLog _log;
     private readonly RefusalLog _refusals;
@@ -21,10 +20,10 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     private readonly TimeProvider _time;
 
     public ClusterClients(
-        DashboardOptions options, KnownGateways known, SignIn signIn, PersonCookie people, AuditLog log, TimeProvider time,
+        DashboardOptions options, KnownGateways known, SignIn signIn, AuditLog log, TimeProvider time,
         ILoggerFactory loggers)
     {
-        (_signIn, _people, _log, _time) = (signIn, people, log, time);
+        (_signIn, _log, _time) = (signIn, log, time);
         _refusals = new(time, loggers);
         _limits = new(time, "dashboard");
         _users = [.. options.Users.Select(user => user.Name)];
@@ -32,7 +31,7 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
         _connection = new(options.GivenGateways, options.Certificate, time, loggers) { HubFirst = known };
     }
 
-    /// <summary>For <see cref="ReaderLists"/> alone: a connection has one walk at a time.</summary>
+    /// <summary>Only <see cref="ReaderLists"/> may walk over it: a connection has one walk at a time.</summary>
     public AdminConnection Connection => _connection;
 
     /// <inheritdoc/>
@@ -47,9 +46,9 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
         if (_signIn.NameOf(request.Request) is not { } user)
         {
             // Nodes count only the requests that they authenticate themselves.
-            var person = _people.Find(request) ?? throw SignedOut();
-            _limits.Admit(request, person.Matches[0].Principal, request.Features.Get<AccessRule>(), writes);
-            return OpenFor(person, session);
+            var (caller, rights) = (request.Features.Get<CallerIdentity>() ?? throw SignedOut(), request.Features.Get<CallerRights>()!);
+            _limits.Admit(request, caller.Principal, new() { MaxCalls = rights.MaxCalls, MaxWrites = rights.MaxWrites }, writes);
+            return OpenFor(caller, session);
         }
 
         var client = new QuicksilverClient(_connection.Link, _options, _time) { Session = session };
@@ -57,13 +56,12 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
         return new LoggedClient(client, user, _users, _log);
     }
 
-    /// <summary>The nodes enforce the rights of the person's principal, and check that its trust rule still exists.</summary>
-    private LoggedClient OpenFor(Person person, SessionToken? session)
+    /// <summary>The nodes enforce the rights of the person's principals, and check that their trust rules still exist.</summary>
+    private LoggedClient OpenFor(CallerIdentity caller, SessionToken? session)
     {
-        var (principal, credential) = person.Matches[0];
-        var state = new Session(_time) { OnBehalf = principal, Credential = credential, Writer = person.Writer };
+        var state = new Session(_time) { OnBehalf = caller.Principal, Credential = caller.Credential, Writer = () => caller.Writer };
         var client = new QuicksilverClient(_connection.Link, _options, _time, session: state) { Session = session };
-        return new(client, person.Writer(), _users, _log);
+        return new(client, caller.Writer!, _users, _log);
     }
 
     /// <summary>With all rights of the dashboard's certificate.</summary>
@@ -78,7 +76,7 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
 
     /// <inheritdoc/>
     public ValueTask CheckAsync(HttpContext request) =>
-        _signIn.NameOf(request.Request) is null && _people.Find(request) is null ? throw SignedOut() : default;
+        _signIn.NameOf(request.Request) is null && request.Features.Get<CallerIdentity>() is null ? throw SignedOut() : default;
 
     private static QuicksilverException SignedOut() =>
         new(QuicksilverErrorCode.CredentialsNeeded, "You are not signed in any more. Open the dashboard with its whole address.");
@@ -87,9 +85,9 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     public void OnRefused(HttpContext request, string why)
     {
         // DashboardSite and PersonGate log what they refuse, and the cluster refuses nothing to a certificate.
-        if (request.Features.Get<Principal>() is not null && request.Features.Get<Person>() is { } person)
+        if (request.Features.Get<CallerIdentity>() is { } caller)
         {
-            _refusals.Refused(request.Connection.RemoteIpAddress, request.Request.Method, $"'{person.Writer()}': {why}");
+            _refusals.Refused(request.Connection.RemoteIpAddress, request.Request.Method, $"'{caller.Writer}': {why}");
         }
     }
 

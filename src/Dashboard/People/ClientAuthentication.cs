@@ -1,5 +1,5 @@
 using System.Text;
-using Microsoft.AspNetCore.Authentication.OpenIdConnect;
+using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 
 namespace Quicksilver.Dashboard;
 
@@ -11,18 +11,13 @@ internal sealed class ClientAuthentication(DashboardSignIn signIn) : DelegatingH
 {
     private volatile bool _isBasic;
 
-    public async Task ChooseAsync(AuthorizationCodeReceivedContext received)
+    public void Prepare(OpenIdConnectConfiguration issuer, OpenIdConnectMessage request)
     {
-        var issuer = await received.Options.ConfigurationManager!.GetConfigurationAsync(received.HttpContext.RequestAborted)
-            .ConfigureAwait(false);
         var methods = issuer.TokenEndpointAuthMethodsSupported;
         _isBasic = signIn.ClientSecret is not null && (methods.Count == 0 || methods.Contains("client_secret_basic"));
-        if (_isBasic)
-        {
-            // Okta takes even the ID in the body for a second set of credentials.
-            var request = received.TokenEndpointRequest!;
-            (request.ClientId, request.ClientSecret) = (null, null);
-        }
+
+        // Okta takes even the ID in the body for a second set of credentials.
+        (request.ClientId, request.ClientSecret) = _isBasic ? (null, null) : (signIn.ClientId, signIn.ClientSecret);
     }
 
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
@@ -32,7 +27,7 @@ internal sealed class ClientAuthentication(DashboardSignIn signIn) : DelegatingH
             throw new HttpRequestException("The issuer's discovery document names a URL without https://.");
         }
 
-        // Only the request for the token is a POST. RFC 6749, section 2.3.1, encodes both parts.
+        // Only requests that get or revoke a token are a POST. RFC 6749, section 2.3.1, encodes both parts.
         if (_isBasic && request.Method == HttpMethod.Post)
         {
             var pair = $"{Uri.EscapeDataString(signIn.ClientId)}:{Uri.EscapeDataString(signIn.ClientSecret!)}";

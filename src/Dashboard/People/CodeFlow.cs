@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authentication.OpenIdConnect;
 using Microsoft.AspNetCore.DataProtection;
@@ -6,7 +7,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
-using Quicksilver.Api;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
@@ -20,37 +20,47 @@ internal sealed class CodeFlow : IDisposable
     public const string CallbackPath = "/signin/callback";
 
     private const string Scheme = OpenIdConnectDefaults.AuthenticationScheme;
+    private const string AsItem = "as", PromptItem = "prompt";
 
     private readonly ServiceProvider _services;
-    private readonly HttpClient _http;
-    private readonly ClientAuthentication _authentication;
+    private readonly DashboardSignIn _signIn;
+
+    /// <summary>The state of a flow is encrypted with a key that its browser keeps, so any dashboard can finish it.</summary>
+    private readonly AsyncLocal<string?> _browserKey = new();
 
     /// <summary>Of one callback. The token counts only once the handler has made all its checks.</summary>
     public sealed class Outcome
     {
-        public string? Token { get; set; }
+        public IssuerTokens? Tokens { get; set; }
+
+        public AuthenticationProperties? State { get; set; }
+
+        public string? As => State?.GetString(AsItem);
+
+        public bool IsSilent => State?.GetString(PromptItem) == OpenIdConnectPrompt.None;
 
         public bool IsValid { get; set; }
 
-        public string Problem { get; set; } = "the issuer has sent no token";
+        public string Problem { get; set; } = "The issuer has sent no token.";
     }
 
-    public CodeFlow(Issuer issuer, DashboardSignIn signIn, IDataProtectionProvider keys, TimeProvider time)
+    public CodeFlow(Issuer issuer, DashboardSignIn signIn, TimeProvider time)
     {
-        Row = issuer.ToString();
-        _http = new IssuerClient(issuer).Open(new(issuer.Url), outer: _authentication = new(signIn));
-        var services = new ServiceCollection().AddSingleton(keys).AddSingleton(time)
+        (Issuer, _signIn, Backchannel) = (issuer, signIn, new(issuer, signIn, time));
+        var keys = new SecretBox(() => Encoding.UTF8.GetBytes($"{_browserKey.Value} {signIn.ClientSecret}"), "quicksilver code flow");
+        var services = new ServiceCollection().AddSingleton<IDataProtectionProvider>(keys).AddSingleton(time)
             .AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance).AddLogging();
         services.AddAuthentication().AddOpenIdConnect(options => Configure(options, issuer, signIn));
         _services = services.BuildServiceProvider();
     }
 
-    /// <summary>Of the issuer that it was made for.</summary>
-    public string Row { get; }
+    public Issuer Issuer { get; }
+
+    public Backchannel Backchannel { get; }
 
     private void Configure(OpenIdConnectOptions options, Issuer issuer, DashboardSignIn signIn)
     {
-        (options.Authority, options.Backchannel) = (issuer.Url, _http);
+        (options.Authority, options.Backchannel, options.ConfigurationManager) = (issuer.Url, Backchannel.Http, Backchannel.Discovery);
         (options.ClientId, options.ClientSecret) = (signIn.ClientId, signIn.ClientSecret);
         (options.ResponseType, options.ResponseMode) = (OpenIdConnectResponseType.Code, OpenIdConnectResponseMode.Query);
         (options.CallbackPath, options.SignInScheme, options.DisableTelemetry) = (CallbackPath, "unused", true);
@@ -70,9 +80,11 @@ internal sealed class CodeFlow : IDisposable
             message.RedirectUri = signIn.Address is { } address ? address.AbsoluteUri.TrimEnd('/') + CallbackPath : message.RedirectUri;
             return Task.CompletedTask;
         };
-        options.Events.OnAuthorizationCodeReceived = _authentication.ChooseAsync;
-        options.Events.OnTokenValidated = validated =>
-            Note(validated.HttpContext, outcome => outcome.Token = validated.TokenEndpointResponse?.IdToken);
+        options.Events.OnAuthorizationCodeReceived = async received => Backchannel.Authentication.Prepare(
+            await Backchannel.Discovery.GetConfigurationAsync().ConfigureAwait(false), received.TokenEndpointRequest!);
+        options.Events.OnMessageReceived = received => Note(received.HttpContext, outcome => outcome.State = received.Properties);
+        options.Events.OnTokenValidated = validated => Note(validated.HttpContext, outcome => outcome.Tokens =
+            validated.TokenEndpointResponse is { } sent ? new(sent.IdToken, sent.AccessToken, sent.RefreshToken) : null);
         options.Events.OnTicketReceived = received =>
         {
             received.HandleResponse();
@@ -86,7 +98,9 @@ internal sealed class CodeFlow : IDisposable
     }
 
     private static string? ProblemOf(Exception? failure) => failure?.Data["error"] is string error
-        ? $"the issuer answers '{error}'{(failure.Data["error_description"] is string { Length: > 0 } detail ? $": {detail}" : "")}"
+        ? $"The issuer answers '{error}'{(failure.Data["error_description"] is string { Length: > 0 } detail ? $": {detail}" : "")}"
+        : failure is AuthenticationFailureException { InnerException: null }
+            ? $"This sign-in was finished already, has taken too long, or was started in another browser ({failure.Message.TrimEnd('.')})"
         : failure?.Message;
 
     private static Task Note(HttpContext context, Action<Outcome> change)
@@ -95,14 +109,34 @@ internal sealed class CodeFlow : IDisposable
         return Task.CompletedTask;
     }
 
-    /// <summary>Sends the browser to the issuer. Throws <see cref="InvalidOperationException"/> if that does not answer.</summary>
+    /// <summary>Sends the browser to the issuer. Throws <see cref="SignInException"/> if that does not answer.</summary>
     /// <param name="path">Of the request, below the dashboard's root.</param>
-    public Task StartAsync(HttpContext context, string path) =>
-        RunAsync(context, path, () => context.ChallengeAsync(Scheme, new AuthenticationProperties { RedirectUri = "/" }));
+    /// <param name="prompt">As in OpenID Connect.</param>
+    /// <param name="principal">Comes back as <see cref="Outcome.As"/>.</param>
+    public async Task StartAsync(HttpContext context, string path, string? prompt = null, string? principal = null)
+    {
+        // Flows in several tabs share it.
+        var key = _browserKey.Value = context.Request.Cookies[KeyCookieOf(context)] ?? DashboardUser.NewKey();
+        context.Response.Cookies.Append(KeyCookieOf(context), key, PersonCookie.OptionsFor(context, _signIn, SameSiteMode.Lax));
+        var state = new OpenIdConnectChallengeProperties { RedirectUri = "/", Prompt = prompt };
+        state.SetString(AsItem, principal);
+        state.SetString(PromptItem, prompt);
+        try
+        {
+            await RunAsync(context, path, () => context.ChallengeAsync(Scheme, state)).ConfigureAwait(false);
+        }
+        catch (InvalidOperationException e)
+        {
+            throw SignInException.Unavailable($"The issuer does not answer: {e.GetBaseException().Message}");
+        }
+    }
+
+    private static string KeyCookieOf(HttpContext context) => $"{SignIn.CookieOf(context.Request)}-flow";
 
     public async Task<Outcome> FinishAsync(HttpContext context)
     {
         var outcome = new Outcome();
+        _browserKey.Value = context.Request.Cookies[KeyCookieOf(context)] ?? DashboardUser.NewKey();
         context.Features.Set(outcome);
         await RunAsync(context, CallbackPath, async () =>
         {
@@ -134,7 +168,6 @@ internal sealed class CodeFlow : IDisposable
     public void Dispose()
     {
         _services.Dispose();
-        _http.Dispose();
-        _authentication.Dispose();
+        Backchannel.Dispose();
     }
 }

@@ -1,11 +1,11 @@
 using System.Reflection;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 
 /// <summary>Tells the page who its user is, and what they may do.</summary>
-internal sealed class Me(DashboardOptions options, OverviewFeed feed) : IRoutes
+internal sealed class Me(DashboardOptions options, OverviewFeed feed, TimeProvider time) : IRoutes
 {
     private static readonly string s_version =
         typeof(Me).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";
@@ -15,18 +15,19 @@ internal sealed class Me(DashboardOptions options, OverviewFeed feed) : IRoutes
     private async Task<object> DescribeAsync(RouteCall call)
     {
         var cluster = (await feed.FindAsync(call.Cancellation).ConfigureAwait(false))?.Context.Cluster;
-        var who = call.Context.Features.Get<Principal>();
-        var person = who is null ? null : call.Context.Features.Get<Person>();
-        var operations = Enum.GetValues<AdminOperation>()
-            .Where(operation => who is null ? operation != AdminOperation.Unspecified : AdminRights.Permits(who, operation)).ToList();
+        var features = call.Context.Features;
+        var (person, rights) = (features.Get<Person>(), features.Get<CallerRights>());
+        var operations = rights?.Operations ?? Array.FindAll(Enum.GetValues<AdminOperation>(), one => one != AdminOperation.Unspecified);
         return new
         {
             Name = person?.Name ?? call.By,
-            Principals = (person?.Matches ?? []).Select(match => match.Principal),
+            Principals = (features.Get<PersonVerdict>()?.Principals ?? []).OrderBy(principal => principal != person!.As),
+            ActsAs = person?.As,
+            IsRenewalDue = person is { Refresh: not null } && time.GetUtcNow() >= person.Confirmed + Person.RenewAfter,
             Operations = operations.Select(operation => $"{operation}"),
             MayOperate = operations.Contains(AdminOperation.SeeCluster),
             MayAdminister = operations.Contains(AdminOperation.ManageAccess),
-            MayWrite = options.MayWrite && (who?.IsReadOnly != true || operations.Contains(AdminOperation.SteerCluster)),
+            MayWrite = options.MayWrite && rights?.MayWrite != false,
             Version = s_version,
             Cluster = cluster is { IsNone: false } known ? known.ToString() : null,
         };

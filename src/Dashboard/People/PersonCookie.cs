@@ -1,62 +1,62 @@
-using System.Security.Cryptography;
 using System.Text.Json;
-using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.Http;
-using Quicksilver.Model;
-using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>A user who has signed in at the issuer.</summary>
-/// <param name="Name">As the issuer has it: any text.</param>
-/// <param name="Matches">The principals that they may act as. They act as the first.</param>
-internal sealed record Person(string Name, TrustMatch[] Matches, DateTimeOffset Expires)
+/// <summary>Keeps a <see cref="Person"/> in a sealed cookie, or in two if it is long.</summary>
+internal sealed class PersonCookie(DashboardOptions options, CookieSeal seal, TimeProvider time)
 {
-    /// <summary>Their name in the audit and in logs.</summary>
-    public string Writer() => Author.OfUser(Matches[0].Principal, Name);
-}
+    /// <summary>With the other headers, this fits the 4 KiB that nginx takes from a server by default.</summary>
+    private const int PreferredLength = 2_600;
 
-/// <summary>Keeps a <see cref="Person"/> in an encrypted cookie. Its keys are in memory only, so a restart ends all sign-ins.</summary>
-internal sealed class PersonCookie(DashboardOptions options, TimeProvider time)
-{
-    public static readonly TimeSpan Life = TimeSpan.FromHours(1);
+    /// <summary>Two parts fit the 8 KiB that proxies take in one header of a request.</summary>
+    private const int PartLength = 3_000;
 
-    /// <summary>So that the cookie stays below the 4 KiB of browsers.</summary>
-    public const int MaxMatches = 16, MaxNameLength = 100;
+    public static bool IsSent(HttpContext context) => context.Request.Cookies.ContainsKey(NameOf(context));
 
-    private readonly Lazy<IDataProtectionProvider> _keys = new(() => new EphemeralDataProtectionProvider());
-
-    public IDataProtectionProvider Keys => _keys.Value;
-
-    /// <summary>Null for a request without a valid one.</summary>
+    /// <summary>Null for a request without a valid one. The sign-in may need a renewal, or may have been ended.</summary>
     public Person? Find(HttpContext context)
     {
-        if (context.Features.Get<Person>() is null && options.SignIn is not null && context.Request.Cookies[NameOf(context)] is { } text)
-        {
-            try
-            {
-                context.Features.Set(JsonSerializer.Deserialize<Person>(Protector.Unprotect(text)));
-            }
-            catch (Exception e) when (e is CryptographicException or FormatException)
-            {
-                // Of an earlier process.
-            }
-        }
-
-        return context.Features.Get<Person>() is { } person && time.GetUtcNow() < person.Expires ? person : null;
+        var (cookies, name) = (context.Request.Cookies, NameOf(context));
+        return options.SignIn is not null && cookies[name] is { } first && seal.Open(first + cookies[$"{name}2"]) is ({ } text, var signer)
+            && JsonSerializer.Deserialize<Person>(text) is { } person
+            && person.Began > (time.GetUtcNow() - Person.MaxLife).ToUnixTimeMilliseconds()
+                ? person with { Signer = signer }
+                : null;
     }
 
-    public void Set(HttpContext context, Person person) =>
-        context.Response.Cookies.Append(NameOf(context), Protector.Protect(JsonSerializer.Serialize(person)), OptionsFor(context));
-
-    public void Remove(HttpContext context) => context.Response.Cookies.Delete(NameOf(context), OptionsFor(context));
-
-    private IDataProtector Protector => Keys.CreateProtector(nameof(Person));
-
-    private CookieOptions OptionsFor(HttpContext context) => new()
+    /// <summary>Leaves out what does not fit: first the claims that no rule uses now, then the refresh token.</summary>
+    /// <param name="usedValues">The values of claims that must stay.</param>
+    public void Set(HttpContext context, Person person, string[] usedValues)
     {
-        HttpOnly = true, SameSite = SameSiteMode.Strict, IsEssential = true,
-        Secure = context.Request.IsHttps || options.SignIn?.Address?.Scheme == Uri.UriSchemeHttps,
+        var reduced = person with { Claims = PersonClaims.Reduce(person.Claims, usedValues) };
+        var text = Seal(person, PreferredLength) ?? Seal(reduced, 2 * PartLength) ?? Seal(reduced with { Refresh = null }, 2 * PartLength)
+            ?? throw new SignInException($"Trust rules match {usedValues.Length} values of your claims, which do not fit into a cookie.");
+        var (cookies, name) = (context.Response.Cookies, NameOf(context));
+        cookies.Append(name, text[..Math.Min(text.Length, PartLength)], OptionsFor(context, options.SignIn));
+        if (text.Length > PartLength)
+        {
+            cookies.Append($"{name}2", text[PartLength..], OptionsFor(context, options.SignIn));
+        }
+        else
+        {
+            cookies.Delete($"{name}2", OptionsFor(context, options.SignIn));
+        }
+    }
+
+    private string? Seal(Person person, int maxLength) =>
+        seal.Seal(JsonSerializer.Serialize(person)) is var text && text.Length <= maxLength ? text : null;
+
+    public void Remove(HttpContext context)
+    {
+        context.Response.Cookies.Delete($"{NameOf(context)}2", OptionsFor(context, options.SignIn));
+        context.Response.Cookies.Delete(NameOf(context), OptionsFor(context, options.SignIn));
+    }
+
+    public static CookieOptions OptionsFor(HttpContext context, DashboardSignIn? signIn, SameSiteMode sites = SameSiteMode.Strict) => new()
+    {
+        HttpOnly = true, SameSite = sites, IsEssential = true,
+        Secure = context.Request.IsHttps || signIn?.Address?.Scheme == Uri.UriSchemeHttps,
     };
 
     private static string NameOf(HttpContext context) => $"{SignIn.CookieOf(context.Request)}-person";

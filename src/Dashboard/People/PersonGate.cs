@@ -1,33 +1,42 @@
 using Quicksilver.Api;
-using Quicksilver.Client;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>Checks that a <see cref="Person"/> may do the operation of a route.</summary>
-internal sealed class PersonGate(AccessView view, ClusterClients clients, PersonCookie cookie, RefusalLog refusals, TimeProvider time)
+/// <summary>
+/// Lets a person use a route if a node permits its operation. The features of the request then have the <see cref="Person"/>, the
+/// <see cref="PersonVerdict"/>, and its <see cref="CallerIdentity"/> and <see cref="CallerRights"/>.
+/// </summary>
+internal sealed class PersonGate(NodeVerdicts nodes, PersonCookie cookie, RefusalLog refusals, TimeProvider time)
 {
+    /// <summary>How often a stream is judged again.</summary>
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(2);
+
     /// <summary>Answers a request if its sender may make it, and ends it when they no longer may. False if no person sent it.</summary>
     public async Task<bool> TryRunAsync(RouteCall call, Func<RouteCall, Task> answer)
     {
         var context = call.Context;
-        if (cookie.Find(context) is null)
+        if (cookie.Find(context) is not { } person)
         {
             return false;
         }
 
-        await RequireAsync(call).ConfigureAwait(false);
+        var verdict = await RequireAsync(call, person).ConfigureAwait(false);
+        context.Features.Set(person);
+        context.Features.Set(verdict);
+        context.Features.Set(verdict.Caller);
+        context.Features.Set(verdict.Rights);
+        call.By = verdict.Caller!.Writer!;
         var answering = answer(call);
         try
         {
-            while (!answering.IsCompleted)
+            // A change that has started gets its answer.
+            while (!answering.IsCompleted && !call.Route.IsChange(call))
             {
-                await answering.WaitAsync(AccessView.MaxAge, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-                // A change that has started gets its answer.
-                await (answering.IsCompleted || !Guard.IsRead(context.Request) ? Task.CompletedTask : RequireAsync(call))
-                    .ConfigureAwait(false);
+                await answering.WaitAsync(s_period, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await (answering.IsCompleted ? Task.CompletedTask : RequireAsync(call, person)).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
@@ -39,39 +48,25 @@ internal sealed class PersonGate(AccessView view, ClusterClients clients, Person
         return true;
     }
 
-    private async Task RequireAsync(RouteCall call)
+    private async Task<PersonVerdict> RequireAsync(RouteCall call, Person person)
     {
-        var (context, operation) = (call.Context, call.Route.Operation!.Value);
-        var isForNodes = operation == AdminOperation.Connect;
-        var policy = await view.GetAsync(mayBeOld: isForNodes || Guard.IsRead(context.Request), context.RequestAborted)
-            .ConfigureAwait(false);
-        if (cookie.Find(context) is not { Matches: [var (name, credential), ..] } person || !policy.HasCredential(name, credential))
+        var (operation, isChange) = (call.Route.Operation!.Value, call.Route.IsChange(call));
+        var outcome = isChange ? WriteOutcome.NotCommitted : WriteOutcome.NotAWrite;
+        var verdict = person.IsConfirmedAt(time.GetUtcNow())
+            ? await nodes.JudgeAsync(person, mayBeOld: !isChange, call.Cancellation).ConfigureAwait(false)
+            : null;
+        if (verdict is not { Caller: { } caller, Rights: { } rights } || person.HasEnded(verdict))
         {
-            throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "Your sign-in has ended. Load the page again.");
+            throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, "Your sign-in has ended. Load the page again.", outcome);
         }
 
-        var who = policy.Of(name, new(time.GetUtcNow().ToUnixTimeMilliseconds()));
-        if (context.Features.Get<Principal>() is null)
+        if (!rights.Operations.Contains(operation))
         {
-            context.Features.Set(who);
-            context.Features.Set(CallerIdentity.OfUser([.. person.Matches.Select(one => (one.Principal, one.Credential))], person.Name));
-            call.By = person.Writer();
-            context.Features.Set(policy.FindRule(name));
+            var refusal = AdminRights.RefusalOf(caller.Principal, operation);
+            refusals.Refused(call.Context.Connection.RemoteIpAddress, call.Context.Request.Method, $"'{caller.Writer}': {refusal}");
+            throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, refusal, outcome);
         }
 
-        if (!AdminRights.Permits(who, operation))
-        {
-            var refusal = AdminRights.RefusalOf(name, operation);
-            refusals.Refused(context.Connection.RemoteIpAddress, context.Request.Method, $"'{call.By}': {refusal}");
-            throw new QuicksilverException(
-                QuicksilverErrorCode.AccessDenied, refusal, call.Route.IsChange(call) ? WriteOutcome.NotCommitted : WriteOutcome.NotAWrite);
-        }
-
-        if (!isForNodes && call.Route.IsChange(call))
-        {
-            // Throws if the person's rule was removed, or if they need newer data than the node has.
-            var client = await clients.OpenAsync(context, null, writes: 1).ConfigureAwait(false);
-            await client.Catalog.FindAsync(AccessRows.Keyspace.Value, ReadOptions.Eventual, call.Cancellation).ConfigureAwait(false);
-        }
+        return verdict;
     }
 }

@@ -5,127 +5,81 @@ using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 
-/// <summary>Answers the routes below <c>/signin/</c>, by which people sign in at the issuer, choose a principal, and sign out.</summary>
-internal sealed class PersonSignIn(DashboardOptions options, AccessView view, PersonCookie cookie, RefusalLog refusals, TimeProvider time)
-    : IDisposable, IRoutes
+/// <summary>Sends people to the issuer, and gives those who come back their cookie or a <see cref="RefusalPage"/>.</summary>
+internal sealed class PersonSignIn(
+    DashboardOptions options, PersonIssuer issuer, NodeVerdicts nodes, PersonCookie cookie, RefusalLog refusals) : IRoutes
 {
-    private readonly Lock _gate = new();
-    private CodeFlow? _flow;
+    private const string StartPath = "/signin/start";
 
     public IEnumerable<Route> Routes =>
     [
-        Route.Public(
-            "GET", "/signin/issuer",
-            context => HttpApi.WriteJsonAsync(context, HttpApi.Json, json => json.WriteString("issuer", options.SignIn?.Issuer))),
-        FlowRoute("/signin/start"),
-        FlowRoute(CodeFlow.CallbackPath) with { IsForOtherSites = true },
-        Route.Public("POST", "/signin/as", ChooseAsync),
-        Route.Public("POST", "/signin/out", SignOutAsync),
+        Route.Public("GET", "/signin/issuer", DescribeAsync),
+        Route.Public("GET", StartPath, context => RunAsync(context, StartAsync)),
+        Route.Public("GET", CodeFlow.CallbackPath, context => RunAsync(context, FinishAsync)) with { IsForOtherSites = true },
     ];
 
-    private Route FlowRoute(string path) =>
-        Route.Public("GET", path, context => RunFlowAsync(context, path, options.SignIn ?? throw RouteCall.NotFound()));
-
-    private Task SignOutAsync(HttpContext context)
+    private Task DescribeAsync(HttpContext context) => HttpApi.WriteJsonAsync(context, HttpApi.Json, json =>
     {
-        cookie.Remove(context);
-        context.Response.StatusCode = StatusCodes.Status204NoContent;
-        return Task.CompletedTask;
-    }
+        json.WriteString("issuer", options.SignIn?.Issuer);
+        json.WriteBoolean("hasKeys", options.Users.Count > 0);
+    });
 
-    private async Task ChooseAsync(HttpContext context)
+    private async Task RunAsync(HttpContext context, Func<HttpContext, CodeFlow, Task> step)
     {
-        var principal = await JsonBody.ReadAsync(context, fields => fields.Text("principal")).ConfigureAwait(false);
-        if (cookie.Find(context) is not { } person || !Array.Exists(person.Matches, match => match.Principal == principal))
-        {
-            throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, "You cannot act as this principal. Sign in again.");
-        }
-
-        cookie.Set(context, person with { Matches = [.. person.Matches.OrderBy(match => match.Principal != principal)] });
-        context.Response.StatusCode = StatusCodes.Status204NoContent;
-    }
-
-    /// <summary>The browser shows a failure as it is, so that is plain text.</summary>
-    private async Task RunFlowAsync(HttpContext context, string path, DashboardSignIn signIn)
-    {
-        (int Status, string Why)? failure;
         try
         {
-            var policy = await view.GetAsync(mayBeOld: true, context.RequestAborted).ConfigureAwait(false);
-            failure = policy.Trust.Issuers.TryGetValue(signIn.Issuer, out var issuer)
-                ? await StepAsync(context, path, policy, FlowOf(issuer, signIn)).ConfigureAwait(false)
-                : (StatusCodes.Status503ServiceUnavailable, $"there is no issuer '{signIn.Issuer}'. Add it with qs access issuer add");
+            await step(context, await issuer.FlowAsync(context.RequestAborted).ConfigureAwait(false)).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is QuicksilverException or InvalidOperationException)
+        catch (Exception e) when (e is SignInException or QuicksilverException)
         {
-            var cause = e.GetBaseException().Message;
-            failure = (StatusCodes.Status503ServiceUnavailable, $"the cluster or the issuer does not answer. {cause}");
-        }
-
-        if (failure is var (status, why))
-        {
-            var text = $"The sign-in has failed: {(why.Length > 1_000 ? why[..1_000] : why).TrimEnd('.')}.";
-            refusals.Refused(context.Connection.RemoteIpAddress, context.Request.Method, text);
-            (context.Response.StatusCode, context.Response.ContentType) = (status, "text/plain; charset=utf-8");
-            await context.Response.WriteAsync(text, context.RequestAborted).ConfigureAwait(false);
+            var page = new RefusalPage(e as SignInException ?? SignInException.Unavailable(e.Message), options.SignIn!);
+            refusals.Refused(context.Connection.RemoteIpAddress, context.Request.Method, page.Text);
+            await page.WriteAsync(context).ConfigureAwait(false);
         }
     }
 
-    private CodeFlow FlowOf(Issuer issuer, DashboardSignIn signIn)
+    private static Task StartAsync(HttpContext context, CodeFlow flow)
     {
-        lock (_gate)
-        {
-            // The one before is not disposed, as a sign-in may still use it. Its idle connections close by themselves.
-            return _flow = _flow?.Row == issuer.ToString() ? _flow : new(issuer, signIn, cookie.Keys, time);
-        }
+        var (prompt, principal) = ($"{context.Request.Query["prompt"]}", $"{context.Request.Query["as"]}");
+        return flow.StartAsync(
+            context, StartPath, prompt is "none" or "login" ? prompt : null, Names.IsValid(principal) ? principal : null);
     }
 
-    private async Task<(int, string)?> StepAsync(HttpContext context, string path, AccessPolicy policy, CodeFlow flow)
+    private async Task FinishAsync(HttpContext context, CodeFlow flow)
     {
-        if (path != CodeFlow.CallbackPath)
-        {
-            await flow.StartAsync(context, path).ConfigureAwait(false);
-            return null;
-        }
-
         var outcome = await flow.FinishAsync(context).ConfigureAwait(false);
-        var problem = outcome is { IsValid: true, Token: { } token }
-            ? Enter(context, TokenClaims.Read(token), policy)
-            : $"{outcome.Problem.TrimEnd('.')}. Open the dashboard, and start again";
-        return problem is null ? null : (StatusCodes.Status403Forbidden, problem);
-    }
-
-    /// <summary>Returns why the user does not get in, or null.</summary>
-    private string? Enter(HttpContext context, TokenClaims? claims, AccessPolicy policy)
-    {
-        var (name, now) = (options.SignIn!.Issuer, time.GetUtcNow());
-        var issuer = policy.Trust.Issuers[name];
-        if (claims is null || claims.Issuer != issuer.Url)
+        if (outcome is { IsValid: true, Tokens: { } tokens })
         {
-            return claims is null
-                ? $"the token is longer than {RenewedToken.MaxLength} characters. Let the issuer leave out groups that no rule needs"
-                : $"the token is of {claims.Describe("iss")}, not of {issuer.Url}";
+            await EnterAsync(context, flow, tokens, outcome.As).ConfigureAwait(false);
         }
-
-        if (claims.ProblemWith(issuer, now) is { } problem)
+        else if (!outcome.IsSilent)
         {
-            return $"the token is refused: {problem}";
+            throw new SignInException(outcome.Problem);
         }
-
-        if (policy.Match(name, claims) is not [_, ..] matches)
-        {
-            return $"no trust rule of issuer '{name}' matches you. Your claim 'sub' is {claims.Describe("sub")}, 'roles' is "
-                + $"{claims.Describe("roles")}, and 'groups' is {claims.Describe("groups")}.{claims.AdviceOnRules} "
-                + "An administrator adds one with qs access trust";
-        }
-
-        var user = string.Concat(claims.UserOf(issuer).EnumerateRunes().Take(PersonCookie.MaxNameLength));
-        cookie.Set(context, new(user, [.. matches.Take(PersonCookie.MaxMatches)], now + PersonCookie.Life));
 
         // The browser sends no strict cookie with this request, but the page needs none. Its own requests then have it.
         context.Response.Redirect("../");
-        return null;
     }
 
-    public void Dispose() => _flow?.Dispose();
+    private async Task EnterAsync(HttpContext context, CodeFlow flow, IssuerTokens tokens, string? principal)
+    {
+        var (person, problem) = await issuer.ReadAsync(flow, tokens).ConfigureAwait(false);
+        var verdict = await nodes.JudgeAsync(person, mayBeOld: true, context.RequestAborted).ConfigureAwait(false);
+        if (verdict.Principals.Length == 0)
+        {
+            var advice = TokenClaims.OfJson(person.Claims).AdviceOnRules;
+            throw new SignInException(
+                $"The issuer knows you, but no trust rule of issuer '{options.SignIn!.Issuer}' matches you.{advice} {problem}")
+            {
+                Person = person,
+            };
+        }
+
+        // The last sign-out may have been at a dashboard whose clock is ahead.
+        person = person with
+        {
+            Began = Math.Max(person.Began, verdict.SignedOut + 1), As = Array.Find(verdict.Principals, one => one == principal),
+        };
+        cookie.Set(context, person, verdict.UsedValues);
+    }
 }

@@ -1,16 +1,17 @@
+using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Policies;
 
 namespace Quicksilver.Dashboard;
 
 /// <summary>Who has which rights: <c>GET /api/access</c>. It has no key and no hash of a secret.</summary>
-internal sealed class RightsList(AccessView view) : IRoutes
+internal sealed class RightsList(ClusterClients clients) : IRoutes
 {
-    public IEnumerable<Route> Routes => [Route.Json("/api/access", AdminOperation.ManageAccess, call => GetAsync(call.Cancellation))];
+    public IEnumerable<Route> Routes => [Route.Json("/api/access", AdminOperation.ManageAccess, GetAsync)];
 
-    public async Task<object> GetAsync(CancellationToken cancellation)
+    private async Task<object> GetAsync(RouteCall call)
     {
-        var policy = await view.GetAsync(mayBeOld: false, cancellation).ConfigureAwait(false);
+        var policy = await ReadAsync(call).ConfigureAwait(false);
         return new
         {
             Principals =
@@ -28,5 +29,32 @@ internal sealed class RightsList(AccessView view) : IRoutes
             Issuers = policy.Trust.Issuers
                 .Select(named => new { Name = named.Key, named.Value.Url, named.Value.Audiences, named.Value.Regions }),
         };
+    }
+
+    /// <summary>The rows are read as the caller, and only shown.</summary>
+    private async Task<AccessPolicy> ReadAsync(RouteCall call)
+    {
+        var client = await clients.OpenAsync(call.Context, null, writes: 0).ConfigureAwait(false);
+        var rows = await AccessRowsReader.ReadAsync(client, ReadOptions.Eventual, call.Cancellation).ConfigureAwait(false);
+        var block = new ByteWriter();
+        rows.ForEach(row => AccessRowBlock.WriteRow(block, row.Key.Span, row.Entry.Value.Span));
+        var stored = PolicyOf(block.WrittenSpan);
+
+        // The rows of a paused node lack later removals, which it enforces all the same.
+        var newest = await clients.ReadNewestAccessAsync().ConfigureAwait(false);
+        return newest is null || newest.Rows.Span.SequenceEqual(block.WrittenSpan)
+            ? stored
+            : stored.NarrowedBy(PolicyOf(newest.Rows.Span));
+    }
+
+    private static AccessPolicy PolicyOf(ReadOnlySpan<byte> rows)
+    {
+        var policy = AccessPolicy.Empty;
+        for (var reader = new ByteReader(rows); reader.Remaining > 0;)
+        {
+            policy = policy.WithPut(AccessRowBlock.ReadRow(ref reader, out var value), value);
+        }
+
+        return policy;
     }
 }

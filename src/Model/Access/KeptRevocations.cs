@@ -13,7 +13,11 @@ internal static class KeptRevocations
     public static List<PolicyChange> Between(IReadOnlyDictionary<string, string> restored, IReadOnlyDictionary<string, string> latest)
     {
         var changes = latest.Where(row => RevocationRows.KeyIdOf(row.Key) is not null && !restored.ContainsKey(row.Key)).Select(row => new PolicyChange(row.Key, row.Value)).ToList();
-        foreach (var (key, value) in restored.Where(row => RevocationRows.KeyIdOf(row.Key) is null))
+        changes.AddRange(
+            from row in latest
+            where SignOutRows.Has(row.Key) && restored.GetValueOrDefault(row.Key) != row.Value
+            select new PolicyChange(row.Key, row.Value));
+        foreach (var (key, value) in restored.Where(row => RevocationRows.KeyIdOf(row.Key) is null && !SignOutRows.Has(row.Key)))
         {
             if (!latest.ContainsKey(key))
             {

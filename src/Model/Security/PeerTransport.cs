@@ -57,6 +57,8 @@ internal sealed class PeerTransport : IDisposable
     /// <summary>Why the files cannot replace what is in use, or null.</summary>
     internal string? Problem => _problem;
 
+    public string KeyFile => _files.Key;
+
     /// <summary>What is in use now.</summary>
     public PeerCertificate Current => _current;
 

@@ -94,9 +94,10 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
     /// <param name="takesRevocations">Whether <see cref="RevocationRows"/> may be put.</param>
     /// <param name="takesEvaluate">Whether all members know <see cref="AccessRight.Evaluate"/>. Earlier builds reject a row with it.</param>
     /// <param name="takesTrust">Whether the rows of a <see cref="TrustPolicy"/> may be put.</param>
+    /// <param name="takesSignOuts">Whether <see cref="SignOutRows"/> may be put.</param>
     public string? ProblemOf(
         ReadOnlySpan<byte> mutations, bool checksPrincipals, bool takesRevocations = false, bool takesEvaluate = false,
-        bool takesTrust = false)
+        bool takesTrust = false, bool takesSignOuts = false)
     {
         var next = IRowPolicy<AccessPolicy>.WithMutations(this, mutations);
         if (next._rows.Count > MaxRows)
@@ -121,6 +122,16 @@ internal sealed class AccessPolicy : IRowPolicy<AccessPolicy>
 
             if (takesRevocations && RevocationRows.KeyIdOf(mutation.Key) is not null)
             {
+                continue;
+            }
+
+            if (SignOutRows.Has(Encoding.Latin1.GetString(mutation.Key)))
+            {
+                if (!takesSignOuts)
+                {
+                    return "The hub does not record sign-outs yet. Run qs hub upgrade.";
+                }
+
                 continue;
             }
 

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 
@@ -43,10 +44,14 @@ internal sealed class TokenClaims
         }
     }
 
+    /// <summary>Claims without a token. Throws <see cref="JsonException"/> or <see cref="FormatException"/> for any other text.</summary>
+    public static TokenClaims OfJson(string claims) => new(ObjectOf("{}"u8), ObjectOf(Encoding.UTF8.GetBytes(claims)));
+
+    private static JsonElement ObjectOf(string part) => ObjectOf(Base64Url.DecodeFromChars(part));
+
     /// <summary>Invariant: no later access to the object throws, and no name has two values.</summary>
-    private static JsonElement ObjectOf(string part)
+    private static JsonElement ObjectOf(ReadOnlySpan<byte> bytes)
     {
-        var bytes = Base64Url.DecodeFromChars(part);
         for (var reader = new Utf8JsonReader(bytes); reader.Read();)
         {
             _ = reader.ValueIsEscaped ? reader.GetString() : null;

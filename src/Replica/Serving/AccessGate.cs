@@ -15,7 +15,7 @@ internal readonly record struct ReadRefusal(ReadStatus Status, string? Problem);
 internal sealed class AccessGate(NodeContext node)
 {
     // What the node cannot judge it will not judge a moment later either: NotYet is told at once, where clients try again after Unavailable.
-    private static readonly ReadRefusal NotHeld = new(
+    public static readonly ReadRefusal NotHeld = new(
         ReadStatus.NotYet, $"This node does not replicate '{AccessPolicy.Keyspace}', so it cannot judge access rights. "
         + "Upgrade its upstreams, or add it to Quicksilver:Keyspaces there and here");
 

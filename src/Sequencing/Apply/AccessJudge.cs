@@ -51,6 +51,7 @@ internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
         keyspace.Name == AccessPolicy.Keyspace
             ? Policies.Current.ProblemOf(
                 command.MutationBytes, batch.FeatureLevel >= EntryApplier.StrictFeatureLevel, takesRevocations: batch.FeatureLevel >= RevocationsFeatureLevel,
+                takesSignOuts: batch.FeatureLevel >= SignOutRows.FeatureLevel,
                 takesEvaluate: batch.FeatureLevel >= EvaluateFeatureLevel, takesTrust: batch.FeatureLevel >= AccessRows.TrustFeatureLevel)
             : null;
 }

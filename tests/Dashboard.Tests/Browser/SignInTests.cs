@@ -1,4 +1,4 @@
-using System.Text;
+using Quicksilver.Model;
 using Quicksilver.Policies;
 using Quicksilver.Testing;
 
@@ -41,7 +41,7 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         [gateway], mayWrite: true, change: options =>
         {
             (options.Certificate, options.MayWriteAccess) = (cluster.Certificate, true);
-            options.SignIn = new(issuer, "dashboard") { ClientSecret = "se+cr:et", Address = address };
+            options.SignIn = new(issuer, "dashboard") { ClientSecret = "se+cr:et", Address = address, Contact = "the <platform> team" };
         });
 
     private async Task QsAsync(params string[] lines)
@@ -60,7 +60,7 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         await using var provider = await OpenIdProvider.StartAsync(port, pem, new Uri(root, "/signin/callback"), Stop);
         await QsAsync(
             $"access issuer add company https://localhost:{port} --audience dashboard --ca {pem} --name-claim name",
-            "access trust auditors --issuer company --claim roles=audit", "access grant auditors --access");
+            "access trust auditors --issuer company --claim teams=audit", "access grant auditors --access");
         foreach (var (user, own, other) in new[] { ("ada", "shop", "blog"), ("<b>bo</b>", "blog", "shop") })
         {
             await QsAsync(
@@ -79,9 +79,11 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
             await page.EndAsync();
         }
 
-        var stranger = await SignInAsync(root, ("company", port), "eve:none");
+        var stranger = await SignInAsync(root, ("company", port), "<i>eve</i>:none");
         await stranger.SeeAsync("no trust rule of issuer 'company' matches you");
-        await stranger.CloseAsync();
+        await stranger.SeeAsync("You are <i>eve</i>");
+        await stranger.SeeAsync("Ask the <platform> team");
+        await stranger.EndAsync();
 
         var auditor = await SignInAsync(root, ("company", port), "cy:audit,shop");
         await auditor.ClickAsync("Audit");
@@ -89,7 +91,11 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         await auditor.SeeAsync("blog-editors/<b>bo</b>");
         await auditor.ClickAsync("Rights");
         await auditor.SeeAsync("token of company roles=blog");
+        var renewed = await auditor.RunAsync("fetch('signin/renew', { method: 'POST' }).then(answer => answer.json())");
+        Assert.True(renewed.GetProperty("isValid").GetBoolean());
+        await provider.WaitForOutputAsync("granted refresh_token cy:", Stop);
         await auditor.FollowAsync("Sign out");
+        await provider.WaitForOutputAsync("revoked", Stop);
         await auditor.SeeAsync("Sign in with company");
         await auditor.EndAsync();
         Assert.DoesNotContain(site.Log, line => line.Contains("eyJ", StringComparison.Ordinal));
@@ -109,8 +115,8 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
             "keyspace create proxied", "put proxied a/b old",
             $"access issuer add behind https://localhost:{port} --audience dashboard --ca {pem} --name-claim name");
 
-        // As many principals, with names as long, as a cookie takes.
-        var names = Enumerable.Range(10, PersonCookie.MaxMatches).Select(number => $"{number}".PadRight(63, 'p')).ToList();
+        // Many principals, with the longest names.
+        var names = Enumerable.Range(10, 16).Select(number => $"{number}".PadRight(63, 'p')).ToList();
         await QsAsync([.. names.Select(name => $"access trust {name} --issuer behind --claim roles=all")]);
         await QsAsync($"access grant {names[0]} --operate --read proxied --write proxied");
         await Eventually.TrueAsync(async () => await KnowsAsync(site, names[0]), "the rule at the dashboard", Stop);
@@ -180,7 +186,7 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         }
 
         // These answer with what the user may see.
-        string[] filtered = ["GET /v1", "GET /api/rollouts", .. name == "partial" ? new[] { s_ofBoth[^1] } : []];
+        string[] filtered = ["GET /v1", "GET /api/rollouts", .. name == "partial" ? new[] { s_ofBoth[^1], "GET /v1?history" } : []];
         Assert.Equal(filtered.Order(), served.Distinct().Order());
         Assert.Equal(position, cluster.Live["hub"].Status.Position);
         using var own = await site.SendAsync(HttpMethod.Get, "/v1/part/own/k");
@@ -199,6 +205,56 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
             Assert.True((int)answer.StatusCode is 200 or 401 or 403 or 404, $"{line}: {answer.StatusCode} {text}");
             Assert.DoesNotMatch(answer.IsSuccessStatusCode ? "classified|hidden|other/" : "classified", text);
             served.AddRange(answer.IsSuccessStatusCode ? [line] : []);
+        }
+    }
+
+    [Fact]
+    public async Task Every_declared_route_needs_the_right_of_its_operation()
+    {
+        string[] all =
+            ["--read *", "--write *", "--manage *", "--evaluate *", "--operate", "--maintain", "--audit", "--backup", "--access"];
+        Assert.Equal(all.Length, Enum.GetValues<AccessRight>().Count(right => right != default));
+        await using var site = await StartSiteAsync("idp", cluster.Live.Gateway("hub"));
+        Assert.All(site.Routes, route => Assert.Equal(route.Root.StartsWith("/signin", StringComparison.Ordinal), route.Operation is null));
+        var guarded = site.Routes.Where(route => route.Operation is not null).ToList();
+        await ExpectAsync(guarded, "no sign-in", 401);
+
+        await cluster.RunAsync("access trust routed --issuer idp --claim sub=routed");
+        site.ActAs(PersonOf("routed"));
+        await ExpectAsync(guarded.Where(route => route.Operation == AdminOperation.Connect), "no right", null);
+        await ExpectAsync(guarded.Where(route => route.Operation != AdminOperation.Connect), "no right", 403);
+        foreach (var routes in guarded.Where(route => route.Operation != AdminOperation.Connect).GroupBy(route => route.Operation!.Value))
+        {
+            var needed = Array.ConvertAll(AdminRights.For(routes.Key), right => $"--{AccessRule.WordOf(right)}");
+            Assert.True(needed.Length > 0, $"{routes.First().Path} declares no operation that a right permits.");
+
+            // The last step removes the needed right, and leaves all others.
+            foreach (var rights in needed.Append(string.Join(' ', all.Except(needed))))
+            {
+                await cluster.RunAsync($"access set routed {rights}");
+                await ExpectAsync(routes, rights, needed.Contains(rights) ? null : 403);
+                var told = (await site.GetAsync("/api/me")).GetProperty("operations").EnumerateArray();
+                Assert.Equal(needed.Contains(rights), told.Any(operation => operation.GetString() == $"{routes.Key}"));
+            }
+        }
+
+        await cluster.RunAsync($"access set routed {string.Join(' ', all)}");
+        await cluster.RunAsync("access distrust routed --issuer idp");
+        await ExpectAsync(guarded, "a removed rule", 401);
+
+        async Task ExpectAsync(IEnumerable<Route> routes, string with, int? refusal)
+        {
+            foreach (var route in routes)
+            {
+                // Nothing has the name 'none', so a permitted change changes nothing.
+                var target = route.Root + string.Concat(Enumerable.Repeat("/none", route.Path.Count('{')));
+                Assert.Same(route, site.Routes.First(one => one.Matches(target)));
+                using var answer = route.Method is null or "GET"
+                    ? await site.SendAsync(HttpMethod.Head, target)
+                    : await site.SendAsync(new(route.Method), target, "{}", Site.Change);
+                int? status = (int)answer.StatusCode;
+                Assert.Equal((route.Path, with, refusal), (route.Path, with, status is 401 or 403 or 405 or 500 ? status : null));
+            }
         }
     }
 
@@ -269,16 +325,9 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         await using var provider = await OpenIdProvider.StartAsync(port, pem, new Uri(root, "/signin/callback"), Stop);
         await QsAsync(
             "keyspace create crowded", $"access issuer add busy https://localhost:{port} --audience dashboard --ca {pem}",
-            "access trust single --issuer busy --claim roles=single", "access grant single --read crowded --max-calls 1",
-            "access trust single --issuer idp --claim sub=single");
-        site.ActAs(PersonOf("single"));
-        await Eventually.TrueAsync(
-            async () =>
-            {
-                using var me = await site.SendAsync(HttpMethod.Get, "/api/me");
-                return me.IsSuccessStatusCode;
-            },
-            "the last rule at the dashboard", Stop);
+            "access trust single --issuer busy --claim roles=single", "access grant single --read crowded --max-calls 1");
+        var claims = $$"""{"iss":"https://localhost:{{port}}","aud":"dashboard","sub":"bo","roles":"single"}""";
+        site.ActAs(PersonOf("bo") with { Claims = claims });
 
         BrowserPage page;
         using (var watch = await site.SendAsync(HttpMethod.Get, "/v1/crowded?watch"))
@@ -296,8 +345,7 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
     /// <summary>As after a sign-in by the rule <c>sub=NAME</c>.</summary>
     private Person PersonOf(string name)
     {
-        var trust = TrustPolicy.Empty.With("issuer/idp"u8, Encoding.ASCII.GetBytes(cluster.Issuer.Row))
-            .With(Encoding.ASCII.GetBytes($"trust/{name}"), Encoding.ASCII.GetBytes($"idp sub={name}"));
-        return new(name, [.. trust.Match("idp", TokenClaims.Read(cluster.Issuer.Sign(name))!)], DateTimeOffset.MaxValue);
+        var now = TimeProvider.System.GetUtcNow();
+        return new(name, PersonClaims.Join(PersonClaims.Read(cluster.Issuer.Sign(name))!, null), now.ToUnixTimeMilliseconds(), now);
     }
 }

@@ -72,6 +72,10 @@ async function api(request, response, url, path, body) {
         return JSON.parse(body).ticket === 'dev' ? response.writeHead(204, { 'Set-Cookie': 'dev=1; HttpOnly; SameSite=Strict; Path=/' }).end() : refuse(response, 401, 'NotSignedIn', 'The ticket is not valid.');
     }
 
+    if (path[0] === 'signin') {
+        return response.end(JSON.stringify({ issuer: null, hasKeys: true, isValid: false, redirect: null }));
+    }
+
     if (!request.headers.cookie?.includes('dev=1')) {
         return refuse(response, 401, 'NotSignedIn', 'Sign in first.');
     }

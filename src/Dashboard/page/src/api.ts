@@ -1,13 +1,17 @@
 // Requests to the dashboard's server, which is below the page's own address.
 import { signal } from '@preact/signals';
+import { dropDrafts, keepDrafts, mayLeave, store, stored } from './kept';
 
 export type Level = 'unspecified' | 'ok' | 'attention' | 'silent' | 'failed';
 
 export interface Me {
     name: string;
-    /** That a person may act as, the present one first. None for a user with a key, who has all rights. */
+    /** All that a person has. None for a user with a key, who has all rights. */
     principals: string[];
     operations: string[];
+    /** The only one that they have chosen to act as. */
+    actsAs: string | null;
+    isRenewalDue: boolean;
     mayOperate: boolean;
     mayAdminister: boolean;
     mayWrite: boolean;
@@ -172,10 +176,14 @@ export interface Ask extends RequestInit {
 
     /** How often a read is repeated when the answer is 429. A view starts several at once, which may exceed a person's limit. */
     retries?: number;
+
+    /** Whether the sign-in was renewed for this request already. */
+    isRenewed?: boolean;
 }
 
 /** Throws `Problem` for all that is not a success. */
-export async function ask(path: string, { seconds = 15, retries = 5, signal: stop, ...init }: Ask = {}): Promise<Response> {
+export async function ask(path: string, options: Ask = {}): Promise<Response> {
+    const { seconds = 15, retries = 5, isRenewed = false, signal: stop, ...init } = options;
     const headers: Record<string, string> = { ...init.headers };
     const isQuery = /^api\/(keys|keyspaces|flags)\b/.test(path);
     const isData = isQuery || path.startsWith('api/now/') || path.startsWith('v1');
@@ -208,13 +216,19 @@ export async function ask(path: string, { seconds = 15, retries = 5, signal: sto
         return response;
     }
 
-    if (response.status === 401 && path !== 'signin') {
-        me.value = null;
-    }
-
     const problem = await problemOf(response);
     const isRead = init.method === undefined || isQuery;
-    const again = (left: number) => ask(path, { seconds, retries: left, ...stop ? { signal: stop } : {}, ...init });
+    if (response.status === 401 && !path.startsWith('signin')) {
+        // A request that gets 401 has changed nothing, so a change can be sent again too.
+        const renewal: Renewal = isRenewed ? { isValid: false, redirect: null } : await renew();
+        if (renewal.isValid) {
+            return ask(path, { ...options, isRenewed: true });
+        }
+
+        endSignIn(renewal, !isRead);
+    }
+
+    const again = (left: number) => ask(path, { ...options, retries: left });
     if (isForeign(problem) && headers['Quicksilver-Session'] !== undefined) {
         session = session === headers['Quicksilver-Session'] ? null : session;
         if (isRead) {
@@ -262,5 +276,72 @@ export const post = (path: string, body: unknown): Promise<Response> =>
     ask(path, { method: 'POST', body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' }, seconds: 60 });
 
 export async function whoAmI(): Promise<void> {
-    me.value = await get<Me>('api/me');
+    const found = await get<Me>('api/me');
+    if (isLeaving.value) {
+        return;
+    }
+
+    dropDrafts(found.name);
+    signInNote.value = null;
+    if (JSON.stringify(found) !== JSON.stringify(me.value)) {
+        me.value = found;
+    }
+
+    if (found.isRenewalDue) {
+        // If the issuer or the dashboard does not answer, the sign-in is still valid, and the next call tries again.
+        void renew().then(renewal => renewal.isValid || renewal.problem !== undefined || endSignIn(renewal, false), () => undefined);
+    }
+}
+
+/** Why the user sees the sign-in page again. */
+export const signInNote = signal<string | null>(null);
+
+/** True while the browser is on its way to the issuer. */
+export const isLeaving = signal(false);
+
+interface Renewal {
+    isValid: boolean;
+
+    /** Where the issuer may renew it without a question. */
+    redirect: string | null;
+    problem?: string;
+}
+
+/** One at a time in all tabs, and completed even if this one closes: a refresh token may be valid only once. */
+export async function changeSignIn(route: 'renew' | 'as' | 'out', body: object = {}): Promise<Response> {
+    const init = { method: 'POST', body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } };
+    const send = () => ask(`signin/${route}`, { ...init, keepalive: true, seconds: 60 });
+    return isSecureContext ? await navigator.locks.request('quicksilver-sign-in', send) : await send();
+}
+
+let renewing: Promise<Renewal> | null = null;
+
+const renew = (): Promise<Renewal> => renewing ??= changeSignIn('renew').then(
+    answer => answer.json() as Promise<Renewal>,
+    (problem: Problem) => problem.status === 0 ? Promise.reject(problem) : { isValid: false, redirect: null, problem: problem.message },
+).finally(() => {
+    renewing = null;
+});
+
+/** Least time between two redirects, so that a sign-in that never counts makes no loop. */
+const redirectPauseMs = 20_000;
+
+/** @param isUnsaved A change was rejected. After a silent redirect, the user would believe that it was saved. */
+function endSignIn({ redirect, problem }: Renewal, isUnsaved: boolean): void {
+    if (me.value) {
+        keepDrafts(me.value.name);
+    }
+
+    if (me.value || isUnsaved || problem !== undefined) {
+        signInNote.value = `Your sign-in has ended${isUnsaved ? ', so your change was not saved' : ''}. ${problem ?? ''}`;
+    }
+
+    const isDue = Math.abs(Date.now() - (stored<number>('redirected') ?? 0)) > redirectPauseMs;
+    if (redirect !== null && !isUnsaved && isDue && mayLeave() && store('redirected', Date.now())) {
+        isLeaving.value = true;
+        store('view', location.hash);
+        location.assign(redirect);
+    }
+
+    me.value = null;
 }

@@ -4,6 +4,7 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Problem } from '../api';
 import { fromBase64, isEqual, type KeyId } from '../bytes';
 import { type Attempt, type Entry, entryOf, isConflict, newAttempt, write } from '../data';
+import { useKept } from '../kept';
 import { useLoaded } from '../load';
 import { asProblem } from '../parts';
 import { cleaned, type Fields, merge } from './form';
@@ -41,7 +42,7 @@ export type Draft = ReturnType<typeof useDraft>;
 
 /** @param listed The revision in a list, whose rows ask for a preview only while they are edited. */
 export function useDraft(keyspace: string, id: KeyId, listed: number | null, onWrite?: () => void) {
-    const [change, setChange] = useState<Change | null>(null);
+    const [change, setChange] = useKept<Change | null>(`flag ${keyspace} ${id}`, null);
     const [written, setWritten] = useState<Written | null>(null);
     const [busy, setBusy] = useState(false);
     const [failure, setFailure] = useState<{ problem: Problem; isUndo: boolean } | null>(null);

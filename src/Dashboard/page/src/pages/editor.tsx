@@ -7,6 +7,7 @@ import { Difference } from '../diff';
 import { begin, type Draft, finish, type Form, formsOf, isOn, opposite } from '../draft';
 import { count, size } from '../format';
 import { checkJson, turn } from '../json';
+import { useKept } from '../kept';
 import { asProblem, Failure, Switch } from '../parts';
 import { Shown } from '../shown';
 
@@ -41,7 +42,7 @@ const isSame = (one: Entry | null, other: Entry | null) => one === other || (one
 const revisionOf = (entry: Entry | null) => entry?.revision ?? 0;
 
 export function Editor({ keyspace, id, latest, restored, mayWrite, outlook, refresh, done }: EditorProps) {
-    const [edit, setEdit] = useState<Edit | null>(null);
+    const [edit, setEdit] = useKept<Edit | null>(`key ${keyspace} ${id}`, null);
     const [form, setForm] = useState<Form | null>(null);
     const [busy, setBusy] = useState(false);
     const [problem, setProblem] = useState<Problem | null>(null);

@@ -13,6 +13,7 @@ import { count, many, zone } from '../format';
 import { Heading, NoRight } from '../frame';
 import { editableOf, mayEdit, type OpenKeyspace, readableIn } from '../keyspace';
 import { caveatOf, copiesOf, ringsOf, RingState, standingsOf } from '../live';
+import { useKept } from '../kept';
 import { useLoaded } from '../load';
 import { asProblem, Failure } from '../parts';
 import { go, keyIn, route, textIn, to } from '../router';
@@ -26,7 +27,7 @@ export function FlagsPage({ keyspace }: { keyspace: OpenKeyspace }) {
     const within = readableIn(keyspace, prefix);
     const [rings, copies] = [ringsOf(keyspace), copiesOf(keyspace)];
     const [user, setUser] = useState<User | null>(null);
-    const [isCreating, setCreating] = useState(false);
+    const [isCreating, setCreating] = useKept(`new flag ${keyspace.name}`, false);
 
     // Where each page after the first starts, for one search.
     const [pages, setPages] = useState<{ of: string; starts: string[] }>({ of: '', starts: [] });
@@ -189,8 +190,8 @@ function FlagRow({ keyspace, flag, summary, user, refresh }: RowProps) {
 
 function NewFlag({ keyspace, proposal, close }: { keyspace: OpenKeyspace; proposal: string; close: () => void }) {
     const dialog = useRef<HTMLDialogElement>(null);
-    const [name, setName] = useState(proposal);
-    const [description, setDescription] = useState('');
+    const [name, setName] = useKept(`new name ${keyspace.name}`, proposal);
+    const [description, setDescription] = useKept(`new description ${keyspace.name}`, '');
     const [busy, setBusy] = useState(false);
     const [problem, setProblem] = useState<Pick<Problem, 'message'> | null>(null);
     useEffect(() => dialog.current!.showModal(), []);

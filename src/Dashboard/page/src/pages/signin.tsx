@@ -1,9 +1,11 @@
 import { useState } from 'preact/hooks';
-import { get, me, post, type Problem, whoAmI } from '../api';
+import { changeSignIn, get, isLeaving, me, post, type Problem, signInNote, whoAmI } from '../api';
+import { dropDrafts, hasDrafts, keepDrafts, mayLeave, store, stored } from '../kept';
 import { useLoaded } from '../load';
 import { asProblem, Command, Failure } from '../parts';
 import { go } from '../router';
 import { Shown } from '../shown';
+import '../signin.css';
 
 /** Exchanges a ticket for the cookie. */
 export async function signIn(ticket: string): Promise<void> {
@@ -11,77 +13,118 @@ export async function signIn(ticket: string): Promise<void> {
     await whoAmI();
 }
 
-const viewKey = 'view-before-sign-in';
+const checkSeconds = 30;
 
-/** The issuer sends the browser back to the first page, so this tab remembers the view that a link has named. */
-function leaveForIssuer(): void {
-    try {
-        sessionStorage.setItem(viewKey, location.hash);
-    } catch {
-        // Storage is turned off in this browser.
-    }
-}
-
+/** Opens the view that this tab had before it left for the issuer, and from now on keeps the sign-in and its rights current. */
 export function returnFromIssuer(): void {
-    try {
-        const view = sessionStorage.getItem(viewKey);
-        sessionStorage.removeItem(viewKey);
-        if (location.hash === '' && view?.startsWith('#/')) {
-            go(view, true);
-        }
-    } catch {
-        // Storage is turned off in this browser.
+    const view = stored<string>('view');
+    store('view', null);
+    if (location.hash === '' && view?.startsWith('#/')) {
+        go(view, true);
     }
+
+    // Without a sign-in, this finds one that was made in another tab.
+    const check = () => document.hidden || me.value?.principals.length === 0 || void whoAmI().catch(() => undefined);
+    setInterval(() => me.value && check(), checkSeconds * 1000);
+    document.addEventListener('visibilitychange', check);
+    addEventListener('pageshow', event => event.persisted && isLeaving.value && location.reload());
 }
 
 /** People paste the whole address. */
 const ticketIn = (text: string): string => text.trim().replace(/^.*#/s, '');
 
 export function SignInPage({ failure }: { failure: Problem | null }) {
-    const [text, setText] = useState('');
     const [problem, setProblem] = useState(failure);
-    const issuer = useLoaded(stop => get<{ issuer: string | null }>('signin/issuer', stop), []).value?.issuer ?? null;
-    const submit = async (event: Event) => {
-        event.preventDefault();
-        try {
-            await signIn(ticketIn(text));
-        } catch (error) {
-            setProblem(asProblem(error));
-        }
-    };
+    const ways = useLoaded(stop => get<{ issuer: string | null; hasKeys: boolean }>('signin/issuer', stop), [], checkSeconds);
+    const issuer = ways.value?.issuer;
+    if (isLeaving.value) {
+        return <main class="signin"><p class="brand">Quicksilver</p><h1>Renewing your sign-in</h1></main>;
+    }
+
     return (
         <main class="signin">
+            <p class="brand">Quicksilver</p>
             <h1>Sign in</h1>
-            {issuer !== null && <p><a class="button" href="signin/start" onClick={leaveForIssuer}>Sign in with {issuer}</a></p>}
-            <p>{issuer === null ? 'On' : 'Or, on'} a machine that reaches the cluster, run</p>
-            <Command line="qs dashboard" />
-            <p>and open the address that it prints.</p>
-            <form onSubmit={event => void submit(event)}>
-                <input type="text" autocomplete="username" value="dashboard" hidden readOnly />
-                <label>Or paste that address here, or your key if this dashboard is a service
-                    <input type="password" value={text} autocomplete="current-password" onInput={event => setText(event.currentTarget.value)} /></label>
-                <button class="main" disabled={text.trim() === ''}>Sign in</button>
-            </form>
-            <Failure problem={problem} />
+            {(signInNote.value !== null || hasDrafts()) && (
+                <p class="notice attention" role="status">
+                    {signInNote.value} {hasDrafts() && 'Your draft is kept in this tab. You can save it after you have signed in.'}
+                </p>
+            )}
+            <Failure problem={problem ?? ways.problem} />
+            {issuer ? (
+                <>
+                    <p>Use your company account to see and change your flags and settings.</p>
+                    {/* A draft that cannot be stored stays in this tab, and the sign-in gets another one. */}
+                    <a class="button main" href="signin/start" target={mayLeave() ? '_self' : '_blank'}
+                        onClick={() => store('view', location.hash)}>Sign in with {issuer}</a>
+                    {ways.value!.hasKeys && (
+                        <details><summary>Use a key instead</summary><KeyForm label="Your key" isMain={false} fail={setProblem} /></details>
+                    )}
+                </>
+            ) : (ways.value ?? ways.problem) !== null && (
+                <>
+                    <p>On a machine that reaches the cluster, run</p>
+                    <Command line="qs dashboard" />
+                    <p>and open the address that it prints.</p>
+                    <KeyForm label="Or paste that address here, or your key if this dashboard is a service" isMain fail={setProblem} />
+                </>
+            )}
         </main>
     );
 }
 
-/** The user, and for a person the choice of their principal. All views change with that, so the page is loaded again. */
+function KeyForm({ label, isMain, fail }: { label: string; isMain: boolean; fail: (problem: Problem) => void }) {
+    const [text, setText] = useState('');
+    const submit = (event: Event) => {
+        event.preventDefault();
+        signIn(ticketIn(text)).catch(error => fail(asProblem(error)));
+    };
+    return (
+        <form onSubmit={submit}>
+            <input type="text" autocomplete="username" value="dashboard" hidden readOnly />
+            <label>{label}
+                <input type="password" value={text} autocomplete="current-password" onInput={event => setText(event.currentTarget.value)} />
+            </label>
+            <button class={isMain ? 'main' : ''} disabled={text.trim() === ''}>Sign in</button>
+        </form>
+    );
+}
+
+// A sign-out loads the page again, so that no data stays in it.
+signInNote.value = stored<string>('signed-out');
+store('signed-out', null);
+
+async function signOut(): Promise<void> {
+    const pending = (await changeSignIn('out')).headers.get('Quicksilver-Pending');
+    const note = 'You are signed out in this browser. Other dashboards learn of it when the hub has recorded it, which this one retries.';
+    me.value = null;
+    dropDrafts(null);
+    store('signed-out', pending && `${note} ${decodeURIComponent(pending)}`);
+}
+
+async function actAs(principal: string): Promise<void> {
+    await changeSignIn('as', { principal });
+    keepDrafts(me.value!.name);
+}
+
+/** The user. A person has all their principals, and can choose one. All views change with that, so the page is loaded again. */
 export function Who() {
-    const { name, principals, mayWrite, version } = me.value!;
-    const send = (route: string, body: object) => void post(route, body).finally(() => location.reload());
+    const [problem, setProblem] = useState<Problem | null>(null);
+    const { name, principals, actsAs, mayWrite, version } = me.value!;
+    const run = (change: Promise<void>) => void change.then(() => location.reload(), error => setProblem(asProblem(error)));
     return (
         <span class="who" title={`Version ${version}`}>
             {!mayWrite && <span class="tag">read only</span>}
             <Shown of={name} />
             {principals.length === 1 && ` as ${principals[0]} `}
             {principals.length > 1 && (
-                <select aria-label="Act as" onChange={event => send('signin/as', { principal: event.currentTarget.value })}>
-                    {principals.map(principal => <option key={principal}>{principal}</option>)}
+                <select aria-label="Act as" value={actsAs ?? '*'} onChange={event => run(actAs(event.currentTarget.value))}>
+                    <option value="*">All my rights</option>
+                    {principals.map(principal => <option key={principal} value={principal}>Only {principal}</option>)}
                 </select>
             )}
-            {principals.length > 0 && <button onClick={() => send('signin/out', {})}>Sign out</button>}
+            {principals.length > 0 && <button onClick={() => run(signOut())}>Sign out</button>}
+            {problem !== null && <span class="bad" role="alert"> {problem.message}</span>}
         </span>
     );
 }

@@ -1,0 +1,63 @@
+using System.Text;
+using Quicksilver.Client;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Dashboard;
+
+/// <summary>What the <see cref="IIdentityGrain"/> says. Its methods throw <see cref="QuicksilverException"/> without an answer.</summary>
+internal sealed class NodeVerdicts
+{
+    private readonly DashboardOptions _options;
+    private readonly ClusterClients _clients;
+    private readonly SignOuts _signOuts;
+    private readonly LastAnswers<string, string?> _issuers;
+    private readonly LastAnswers<PersonRequest, PersonVerdict> _people;
+
+    public NodeVerdicts(DashboardOptions options, ClusterClients clients, SignOuts signOuts, TimeProvider time)
+    {
+        (_options, _clients, _signOuts) = (options, clients, signOuts);
+        _issuers = new(name => AskAsync(node => node.FindIssuer(name)), time);
+        _people = new(person => AskAsync(node => node.Match(person)), time);
+    }
+
+    /// <summary>The issuer of this dashboard; null if the cluster does not have it.</summary>
+    public async Task<Issuer?> FindIssuerAsync(CancellationToken cancellation) =>
+        await _issuers.GetAsync(_options.SignIn!.Issuer, mayBeOld: true, cancellation).ConfigureAwait(false) is { } row
+            ? Issuer.Read(Encoding.ASCII.GetBytes(row))
+            : null;
+
+    /// <summary>Includes a sign-out that this dashboard knows, and the node does not.</summary>
+    /// <param name="mayBeOld">False before a change.</param>
+    public async Task<PersonVerdict> JudgeAsync(Person person, bool mayBeOld, CancellationToken cancellation)
+    {
+        var request = new PersonRequest(_options.SignIn!.Issuer, person.Claims, person.Name, person.As, person.Signer);
+        var verdict = await _people.GetAsync(request, mayBeOld, cancellation).ConfigureAwait(false);
+        return verdict with { SignedOut = _signOuts.Note(person, verdict.SignedOut) };
+    }
+
+    private async Task<T> AskAsync<T>(Func<IIdentityGrain, ValueTask<T>> ask)
+    {
+        for (var isRetry = false; ; isRetry = true)
+        {
+            var session = await _clients.Connection.Link.ConnectAsync(_options.Deadline, CancellationToken.None).ConfigureAwait(false);
+            try
+            {
+                var node = session.FindIdentity() ?? throw Unavailable(
+                    $"Node '{session.Hello.Node}' has version 0.3 or earlier, which cannot tell this dashboard what a person may do. "
+                    + "Upgrade the nodes. Until then, sign in with a key of --users, or run the dashboard of their version.");
+                return await ask(node).AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false);
+            }
+            catch (Exception) when (!isRetry && session.Lost.IsCancellationRequested)
+            {
+                // The link changes to another gateway.
+            }
+            catch (Exception e) when (e is not (QuicksilverException or OutOfMemoryException))
+            {
+                throw Unavailable($"{session.Gateway} has not answered what you may do: {e.Message}");
+            }
+        }
+    }
+
+    private static QuicksilverException Unavailable(string why) => new(QuicksilverErrorCode.Unavailable, why, WriteOutcome.NotCommitted);
+}
