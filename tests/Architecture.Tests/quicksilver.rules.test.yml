@@ -62,8 +62,8 @@ tests:
       - { alertname: QuicksilverValuesUnavailable, eval_time: 1h }
       - { alertname: QuicksilverValuesMismatched, eval_time: 1h }
       - { alertname: QuicksilverShardMoveUnfinished, eval_time: 1h }
-      - { alertname: QuicksilverAuditLagHigh, eval_time: 1h }
       - { alertname: QuicksilverRolloutHeld, eval_time: 1h }
+      - { alertname: QuicksilverAuditLagHigh, eval_time: 1h }
       - { alertname: QuicksilverTaskFailing, eval_time: 1h }
       - { alertname: QuicksilverClockSkew, eval_time: 1h }
 

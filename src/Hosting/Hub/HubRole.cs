@@ -145,7 +145,7 @@ internal sealed class HubRole : INodeRole
     {
         NodeInstruments.AddLag(meter, this, () => []);
         meter.CreateObservableGauge(
-            "quicksilver.audit.lag", () => NodeInstruments.Measure(_audit?.Lag.TotalSeconds), unit: "s",
+            "quicksilver.audit.lag", () => _audit?.Lag.TotalSeconds ?? 0, unit: "s",
             description: "Age of the oldest change that the audit trail has not logged.");
         meter.CreateObservableGauge(
             "quicksilver.sequencer.queue", () => _hub.Sequencer.QueuedCommands, description: "Commands that wait for a Raft entry.");

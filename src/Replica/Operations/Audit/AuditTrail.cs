@@ -12,7 +12,7 @@ internal sealed partial class AuditTrail(
     AuditOptions options, NodeStore store, ILogClock clock, Func<bool> isLeader, TimeProvider time, ILoggerFactory loggers)
     : IAsyncDisposable
 {
-    public const string Category = "Quicksilver.Audit";
+    private const string Category = "Quicksilver.Audit";
 
     /// <summary>The lines of one page, or of one larger record, are all that waits in memory.</summary>
     private const int PageBytes = 64 << 10;
