@@ -27,7 +27,9 @@ public sealed class TourTests(Installation installation, Release release) : ICla
         await new PipelineChapter(company, github).RunAsync();
         await new ShopChapter(company).RunAsync();
         await silo.RunAsync();
+        await new OnCallChapter(company, cluster).RunAsync();
         await new PersonChapter(company, entra).RunAsync();
+        await new OwnerChapter(company, entra).RunAsync();
         await new OutageChapter(company, cluster, silo).RunAsync();
     }
 
@@ -42,9 +44,10 @@ public sealed class TourTests(Installation installation, Release release) : ICla
             ("127.0.0.1:30001", $"{network}.1.2:30000"), ("127.0.0.1:30002", $"{network}.2.1:30000"),
             ("127.0.0.1:50", $"{network}.3.1:50"), ("dashboard.example.com", $"{network}.3.2"), ("8443", $"{Ports.Free()}"),
 
-            // Issuers, and the name of the dashboard at the second one.
+            // Issuers, and the names of qs, the dashboard and groups at the second one.
             (GitHubJob.IssuerUrl, github), ("https://login.microsoftonline.com/TENANT-ID/v2.0", entra.GetLeftPart(UriPartial.Authority)),
-            ("CLIENT-ID", "dashboard"),
+            ("https://login.example.com --audience CLIENT-ID", $"{entra.GetLeftPart(UriPartial.Authority)} --audience qs"),
+            ("CLIENT-ID", "dashboard"), ("--claim groups=", "--claim roles="),
 
             // Files and programs.
             ("/opt/quicksilver", company.PathOf("opt/quicksilver")), ("/var/lib/quicksilver", company.PathOf("data")),
