@@ -27,8 +27,10 @@ public sealed class AdminCallTests(IssuerCluster cluster) : IClassFixture<Issuer
         ["--backup"] = [AdminOperation.TakeBackup],
     };
 
+    private static int s_principals;
+
     private readonly List<AdminRelay> _relays = [];
-    private readonly string _name = $"p{Guid.NewGuid():n}";
+    private readonly string _name = $"p{Interlocked.Increment(ref s_principals)}";
 
     public static TheoryData<string> Rights => [.. s_permitted.Keys];
 

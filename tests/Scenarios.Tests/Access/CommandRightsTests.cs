@@ -68,7 +68,7 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
             var running = RunAsync(verb, RightsOf(verb).Needed);
             while (verb.Name == "watch" && !running.IsCompleted)
             {
-                await cluster.QsAsync($"put flags shop/seen {Guid.NewGuid()}");
+                await cluster.QsAsync($"put flags shop/seen {Path.GetRandomFileName()}");
             }
 
             // Some examples cannot succeed in so small a cluster. They must fail as they do with a certificate.
