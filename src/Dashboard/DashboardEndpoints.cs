@@ -28,6 +28,7 @@ public static class DashboardEndpoints
         services.AddSingleton(options);
         services.AddSingleton<PersonCookie>();
         services.AddSingleton<PersonGate>();
+        services.AddSingleton<PersonGrains>();
         services.AddSingleton<PersonIssuer>();
         services.AddSingleton<CookieSeal>();
         services.AddSingleton<NodeVerdicts>();

@@ -1,3 +1,4 @@
+using Quicksilver.Api;
 using Quicksilver.Client;
 
 namespace Quicksilver.Dashboard;
@@ -41,6 +42,9 @@ public sealed class DashboardOptions
 
     /// <summary>Of each operation on keys. For tests: whoever shares a machine with others may get no processor for seconds.</summary>
     internal TimeSpan Deadline { get; init; } = QuicksilverClientOptions.DefaultDeadline;
+
+    /// <summary>In place of <see cref="Certificate"/>, for a dashboard with the rights of one principal. Not owned.</summary>
+    internal AdminRelay? Relay { get; set; }
 
     internal IReadOnlyList<string> GivenGateways => Gateways.Count > 0 ? [.. Gateways] : [QuicksilverClientOptions.DefaultGateway];
 

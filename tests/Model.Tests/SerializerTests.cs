@@ -117,6 +117,7 @@ public sealed class SerializerTests : IDisposable
         Context with { Ring = new(new(3), KeyspaceName.Parse("routes"), KeyspaceSettings.Default, new(2)), IsOwnRing = true },
         new ReadRequirement { KnowsRings = true }, new WatchRequest(default, Bytes, null, 1, TimeSpan.Zero) { Name = "routes" },
         new ReaderTableStatus(0, TimeSpan.Zero, true) { Stranded = ["routes"] },
+        new AdminCall("hub-0:30000", "qs.IHub/Repair", "0", [new(new byte[] { 1, 2 })]),
         new ReaderReport("id", "Shop@web-1", new(Cluster, new(3), Context.Position), true, "problem", true)
         {
             Application = "Shop", Prefixes = ["shop/"], Causes = ["key a"], IsStarting = true, IsCrashed = true,

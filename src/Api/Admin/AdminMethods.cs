@@ -27,6 +27,10 @@ internal static class AdminMethods
         .. Of<ICatalogGrain>(SeeCluster, "Resolve"),
         .. Of<IKeyspaceGrain>(SeeCluster, "Scan"),
 
+        // These describe the caller's own rights.
+        .. Of<IIdentityGrain>(Connect, "Describe"),
+        .. Of<ISummaryGrain>(Connect, "List"),
+
         // Principals have these through the SDK's own protocol.
         .. Of<ICatalogGrain>(Unspecified, "List", "Audit", "CommitMany"),
         .. Of<IKeyspaceGrain>(Unspecified, "Watch", "History"),
@@ -40,6 +44,7 @@ internal static class AdminMethods
         .. Of<IAccessGrain>(Unspecified, "Wait", "Read"),
         .. Of<ICommitGrain>(Unspecified, "CommitMany"),
         .. Of<IPeerGrain>(Unspecified, "Open"),
+        .. Of<IIdentityGrain>(Unspecified, "FindIssuer", "Match"),
         .. Of<IAdminGrain>(Unspecified, "Call"),
     ];
 

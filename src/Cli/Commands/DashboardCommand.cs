@@ -93,6 +93,13 @@ internal static class DashboardCommand
         }
 
         var isPersonal = users is null && options.SignIn is null;
+        if (run.IsOfPrincipal)
+        {
+            options.Relay = isPersonal ? run.Relay : throw new ArgumentException(
+                "A dashboard for several people acts on their behalf, which takes --certificate, and gateway ports in --gateway.");
+            await RequireAdmissionAsync(run);
+        }
+
         foreach (var user in isPersonal ? [DashboardUser.Create(NameOfUser())] : users is null ? [] : DashboardUser.ReadFile(users))
         {
             options.Users.Add(user);
@@ -129,6 +136,19 @@ internal static class DashboardCommand
 
         await Task.Delay(Timeout.InfiniteTimeSpan, run.Cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return ExitCodes.Ok;
+    }
+
+    /// <summary>A refused token, or a node that is too old, is reported in the terminal.</summary>
+    private static async Task RequireAdmissionAsync(Invocation run)
+    {
+        try
+        {
+            await run.Relay!.RequireAsync(AdminOperation.Connect, run.Deadline, run.Cancellation);
+        }
+        catch (QuicksilverException e) when (e.IsTransient)
+        {
+            run.Warn(e.Message);
+        }
     }
 
     /// <summary>As the system names him, as far as that is a name here.</summary>

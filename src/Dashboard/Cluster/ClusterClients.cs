@@ -12,6 +12,9 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
 {
     private readonly QuicksilverClientOptions _options;
     private readonly AdminConnection _connection;
+
+    /// <summary>Null unless the dashboard runs as a principal, whose reads and writes are not relayed as administration.</summary>
+    private readonly GatewayLink? _ofPrincipal;
     private readonly SignIn _signIn;
     private readonly string[] _users;
     private readonly AuditLog _log;
@@ -28,8 +31,14 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
         _limits = new(time, "dashboard");
         _users = [.. options.Users.Select(user => user.Name)];
         _options = new() { Deadline = options.Deadline, FollowLeader = false, MaxReadBytes = Limits.MaxReadBytes };
-        _connection = new(options.GivenGateways, options.Certificate, time, loggers) { HubFirst = known };
+        _connection = new(options.GivenGateways, options.Certificate, time, loggers)
+        {
+            HubFirst = options.Relay is null ? known : null, Relay = options.Relay,
+        };
+        _ofPrincipal = options.Relay?.OpenLink();
     }
+
+    private GatewayLink Link => _ofPrincipal ?? _connection.Link;
 
     /// <summary>Only <see cref="ReaderLists"/> may walk over it: a connection has one walk at a time.</summary>
     public AdminConnection Connection => _connection;
@@ -51,7 +60,7 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
             return OpenFor(caller, session);
         }
 
-        var client = new QuicksilverClient(_connection.Link, _options, _time) { Session = session };
+        var client = new QuicksilverClient(Link, _options, _time) { Session = session };
         client.SessionState.Writer = () => _connection.Transport is { } transport ? Author.Of(transport.Current.Name, user) : null;
         return new LoggedClient(client, user, _users, _log);
     }
@@ -60,17 +69,17 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
     private LoggedClient OpenFor(CallerIdentity caller, SessionToken? session)
     {
         var state = new Session(_time) { OnBehalf = caller.Principal, Credential = caller.Credential, Writer = () => caller.Writer };
-        var client = new QuicksilverClient(_connection.Link, _options, _time, session: state) { Session = session };
+        var client = new QuicksilverClient(Link, _options, _time, session: state) { Session = session };
         return new(client, caller.Writer!, _users, _log);
     }
 
     /// <summary>With all rights of the dashboard's certificate.</summary>
-    public IQuicksilverClient OpenOwn() => new QuicksilverClient(_connection.Link, _options, _time);
+    public IQuicksilverClient OpenOwn() => new QuicksilverClient(Link, _options, _time);
 
     /// <inheritdoc cref="NewestAccess.ReadAsync(LinkSession, TimeProvider)"/>
     public async Task<NewestAccess?> ReadNewestAccessAsync()
     {
-        var session = await _connection.Link.ConnectAsync(_options.Deadline, CancellationToken.None).ConfigureAwait(false);
+        var session = await Link.ConnectAsync(_options.Deadline, CancellationToken.None).ConfigureAwait(false);
         return await NewestAccess.ReadAsync(session, _time).ConfigureAwait(false);
     }
 
@@ -91,5 +100,6 @@ internal sealed class ClusterClients : IApiClients, IAsyncDisposable
         }
     }
 
-    public ValueTask DisposeAsync() => _connection.DisposeAsync();
+    public ValueTask DisposeAsync() =>
+        new(Task.WhenAll(_connection.DisposeAsync().AsTask(), _ofPrincipal?.DisposeAsync().AsTask() ?? Task.CompletedTask));
 }

@@ -28,7 +28,8 @@ internal interface IClusterView : IAsyncDisposable
 /// <summary>Sees a cluster through its gateways.</summary>
 internal sealed class ClusterView(DashboardOptions options, TimeProvider time, ILoggerFactory loggers) : IClusterView
 {
-    private readonly OverviewReader _reader = new(options.GivenGateways, time, loggers) { Certificate = options.Certificate };
+    private readonly OverviewReader _reader =
+        new(options.GivenGateways, time, loggers) { Certificate = options.Certificate, Relay = options.Relay };
 
     /// <inheritdoc/>
     public Task<Overview> LookAsync(CancellationToken cancellation) => _reader.LookAsync(cancellation);

@@ -24,7 +24,10 @@ internal sealed class Comparison(DashboardOptions options, KnownGateways known, 
         try
         {
             var stream = new EventStream(context);
-            var inspector = new ClusterInspector([.. known.Hub, .. options.GivenGateways, .. known.Regions], time, loggers) { Certificate = options.Certificate };
+            var inspector = new ClusterInspector([.. known.Hub, .. options.GivenGateways, .. known.Regions], time, loggers)
+            {
+                Certificate = options.Certificate, Relay = options.Relay,
+            };
             var comparing = inspector.VerifyAsync(context.RequestAborted);
             while (await Task.WhenAny(comparing, Task.Delay(EventStream.Heartbeat, time, context.RequestAborted)).ConfigureAwait(false) != comparing)
             {

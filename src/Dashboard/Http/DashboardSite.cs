@@ -50,6 +50,7 @@ internal sealed class DashboardSite(
         else if (signIn.NameOf(request) is { } user)
         {
             call.By = user;
+            await gate.RequireOwnAsync(call).ConfigureAwait(false);
             await RunAsync(call).ConfigureAwait(false);
         }
         else if (!await gate.TryRunAsync(call, RunAsync).ConfigureAwait(false))

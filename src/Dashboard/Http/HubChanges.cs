@@ -8,8 +8,8 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>Changes the members of the hub as <c>qs hub</c>: who asks for it has typed the name of the node again.</summary>
-internal sealed class HubChanges(DashboardOptions options, KnownGateways known, AuditLog log, TimeProvider time, ILoggerFactory loggers)
-    : IRoutes
+internal sealed class HubChanges(
+    DashboardOptions options, KnownGateways known, PersonGrains grains, AuditLog log, TimeProvider time, ILoggerFactory loggers) : IRoutes
 {
     /// <summary>A leader that is to be removed hands over first, which takes an election.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
@@ -21,7 +21,10 @@ internal sealed class HubChanges(DashboardOptions options, KnownGateways known, 
     public async Task RunAsync(HttpContext context, string what, string by)
     {
         var (node, cancellation) = (await ReadAsync(context).ConfigureAwait(false), context.RequestAborted);
-        await using var hub = new HubAdministrator(known.Hub.Count > 0 ? known.Hub : options.GivenGateways, time, loggers) { Certificate = options.Certificate };
+        await using var hub = new HubAdministrator(known.Hub.Count > 0 ? known.Hub : options.GivenGateways, time, loggers)
+        {
+            Certificate = options.Certificate, Relay = options.Relay, GrainsOf = await grains.OfAsync(context).ConfigureAwait(false),
+        };
         var change = new UserChange(by, $"hub {what}", null, [node.Value], null);
         string? refusal;
         try

@@ -6,7 +6,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Dashboard;
 
 /// <summary>Steers the replication of a node, or of all nodes of a region, as <c>qs replication</c>.</summary>
-internal sealed class ReplicationChanges(IClusterView view, AuditLog log) : IRoutes
+internal sealed class ReplicationChanges(IClusterView view, PersonGrains grains, AuditLog log) : IRoutes
 {
     public IEnumerable<Route> Routes =>
         [Route.Change("/api/replication/{change}", AdminOperation.SteerCluster, call => RunAsync(call.Context, call.First, call.By))];
@@ -24,6 +24,7 @@ internal sealed class ReplicationChanges(IClusterView view, AuditLog log) : IRou
         };
         var (command, region, node) = await JsonBody.ReadAsync(context, fields => Read(fields, verb, by)).ConfigureAwait(false);
         var change = new UserChange(by, $"replication {what}", null, [node?.Value ?? $"region {region}"], null);
+        command = command with { GrainsOf = await grains.OfAsync(context).ConfigureAwait(false) };
         SteeringOutcome[] outcomes;
         try
         {

@@ -13,13 +13,21 @@ internal sealed class NodeVerdicts
     private readonly SignOuts _signOuts;
     private readonly LastAnswers<string, string?> _issuers;
     private readonly LastAnswers<PersonRequest, PersonVerdict> _people;
+    private readonly LastAnswers<bool, CallerRights> _own;
 
     public NodeVerdicts(DashboardOptions options, ClusterClients clients, SignOuts signOuts, TimeProvider time)
     {
         (_options, _clients, _signOuts) = (options, clients, signOuts);
         _issuers = new(name => AskAsync(node => node.FindIssuer(name)), time);
         _people = new(person => AskAsync(node => node.Match(person)), time);
+
+        // The node puts in the caller that it has authenticated.
+        _own = new(_ => AskAsync(node => node.Describe(new("", "", null))), time);
     }
+
+    /// <summary>What the dashboard itself may do; null if it has all rights.</summary>
+    public async Task<CallerRights?> DescribeOwnAsync(CancellationToken cancellation) =>
+        _options.Relay is null ? null : await _own.GetAsync(true, mayBeOld: true, cancellation).ConfigureAwait(false);
 
     /// <summary>The issuer of this dashboard; null if the cluster does not have it.</summary>
     public async Task<Issuer?> FindIssuerAsync(CancellationToken cancellation) =>

@@ -48,6 +48,17 @@ internal sealed class PersonGate(NodeVerdicts nodes, PersonCookie cookie, Refusa
         return true;
     }
 
+    /// <summary>For a user with a key, who has the rights of the token or credentials with which the dashboard runs, if any.</summary>
+    public async Task RequireOwnAsync(RouteCall call)
+    {
+        var rights = await nodes.DescribeOwnAsync(call.Cancellation).ConfigureAwait(false);
+        call.Context.Features.Set(rights);
+        if (call.Route.Operation is { } operation && rights?.Operations.Contains(operation) == false)
+        {
+            throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, AdminRights.RefusalOf(call.By, operation));
+        }
+    }
+
     private async Task<PersonVerdict> RequireAsync(RouteCall call, Person person)
     {
         var (operation, isChange) = (call.Route.Operation!.Value, call.Route.IsChange(call));
