@@ -109,6 +109,33 @@ public sealed class AdminCallTests(IssuerCluster cluster) : IClassFixture<Issuer
     }
 
     [Fact]
+    public async Task Backups_leave_a_place_for_the_snapshot_of_a_replica()
+    {
+        var source = GrainsOf(await EnterAsync("--backup"), "").GetGrain<ISnapshotSourceGrain>("eu");
+        Task<OpenSnapshotAnswer> OpenAsync(int i) =>
+            source.Open(new(NodeId.Parse($"backup-8de1234567890a{i}"), RegionName.Parse("backup"), default)).AsTask();
+
+        var first = await OpenAsync(1);
+        Assert.Equal(QuicksilverErrorCode.Unavailable, await CodeOfAsync(OpenAsync(2)));
+        await source.Close(first.Session);
+        Assert.Equal(SnapshotStatus.Ok, (await OpenAsync(2)).Status);
+    }
+
+    [Fact]
+    public async Task A_caller_adds_nothing_to_the_roster_and_gets_no_hash_of_a_keyspace_of_its_choice()
+    {
+        var grains = GrainsOf(await EnterAsync("--maintain"), "");
+        var (roster, node) = (grains.GetGrain<IRosterGrain>(0), grains.GetGrain<INodeGrain>("eu"));
+        var added = new RosterEntry(NodeId.Parse("new"), RegionName.Parse("eu"), NodeRole.Replica, "127.0.0.1:1", "127.0.0.1:1", 1, true);
+
+        await CodeOfAsync(roster.Exchange(cluster.Live["eu"].Status.Cluster, [added]));
+        Assert.DoesNotContain(added, await roster.List());
+        var pin = await node.Pin();
+        Assert.Equal(
+            QuicksilverErrorCode.InvalidRequest, await CodeOfAsync(node.StateHash(pin.Pin, pin.Position.Revision, ["keys"], false, Stop)));
+    }
+
+    [Fact]
     public async Task A_relayed_read_has_the_rights_of_its_caller_whatever_it_says()
     {
         await cluster.QsAsync("keyspace create secrets");

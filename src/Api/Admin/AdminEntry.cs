@@ -15,6 +15,9 @@ internal sealed class AdminEntry(LinkSession session, TimeProvider time)
     /// <summary>More than any grain method may take. A silent node is found much earlier, by the session's heartbeat.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(3);
 
+    /// <summary>Between the attempts of a call that is over the principal's limit of calls. A walk sends many at once.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
     private readonly Admin.AdminClient _client = new(session.Channel);
 
     public LinkSession Session => session;
@@ -45,7 +48,18 @@ internal sealed class AdminEntry(LinkSession session, TimeProvider time)
         try
         {
             var options = new CallOptions(deadline: (time.GetUtcNow() + CallTimeout).UtcDateTime, cancellationToken: bound.Token);
-            return await GrpcCalls.CallAsync(send(options)).ConfigureAwait(false);
+            for (var began = time.GetTimestamp(); ;)
+            {
+                try
+                {
+                    return await GrpcCalls.CallAsync(send(options)).ConfigureAwait(false);
+                }
+                catch (RpcException e) when (e.Trailers.GetValue("quicksilver-error") == nameof(QuicksilverErrorCode.Overloaded)
+                    && time.GetElapsedTime(began) < ClusterWalk.AnswerTimeout)
+                {
+                    await Task.Delay(Backoff.Jittered(Pause), time, cancellation).ConfigureAwait(false);
+                }
+            }
         }
         catch (RpcException e)
         {

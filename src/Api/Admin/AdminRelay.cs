@@ -48,7 +48,7 @@ internal sealed class AdminRelay(IReadOnlyList<string> ports, Func<TokenSource> 
     public Task RequireAsync(AdminOperation operation, TimeSpan timeout, CancellationToken cancellation) =>
         ReachAnyAsync(new() { Operation = (uint)operation }, timeout, cancellation);
 
-    /// <summary>False without the right to see the cluster, at older nodes, and if there is no answer. It does not throw.</summary>
+    /// <summary>False without the right to see the cluster, and at older nodes. Any other failure is left to the next call.</summary>
     public async Task<bool> MaySeeAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         try
@@ -58,7 +58,7 @@ internal sealed class AdminRelay(IReadOnlyList<string> ports, Func<TokenSource> 
         }
         catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
         {
-            return false;
+            return !AdminEntry.IsOfOldNode(e);
         }
     }
 
@@ -77,7 +77,8 @@ internal sealed class AdminRelay(IReadOnlyList<string> ports, Func<TokenSource> 
             }
         }
 
-        throw failures.Find(failure => !failure.IsTransient) ?? failures[0];
+        throw failures.Find(failure => !failure.IsTransient) ?? new(
+            failures[0].Code, $"{failures[0].Message} --gateway can name the HTTP port of any other node.", inner: failures[0]);
 
         async Task<Reached> AskAsync(string port)
         {

@@ -40,8 +40,10 @@ internal sealed class AdminService(IApiNode node, Func<IAdminNode> admin) : Admi
         }
     }
 
-    private async Task<CallerIdentity?> FindCallerAsync(ServerCallContext context, int? writes) =>
+    /// <summary>Without TLS this port takes anybody, and a firewall may rely on it having no administration.</summary>
+    private async Task<CallerIdentity> FindCallerAsync(ServerCallContext context, int? writes) =>
         await node.CallAsync(context.GetHttpContext(), writes).ConfigureAwait(false) is { Principal: { } principal } caller
             ? new(principal, caller.Credential!, caller.Writer)
-            : null;
+            : throw new QuicksilverException(
+                QuicksilverErrorCode.CredentialsNeeded, "Administration at the HTTP port takes a token. Without one, use a gateway port.");
 }

@@ -19,12 +19,10 @@ internal sealed class RelayDialer(AdminRelay relay, GatewayLinkOptions options, 
 
     public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)
     {
-        List<(string Gateway, string Port)> ways =
-            [.. from gateway in gateways from port in PortsFor(gateway) select (gateway, port)];
-        var asked = ways.ConvertAll(way => AskAsync(way.Gateway, way.Port, stop));
+        var asked = gateways.Select(gateway => AskAsync(gateway, stop)).ToList();
         if (await GatewayDialer.FirstAsync(asked, options.PreferenceGrace, time, stop).ConfigureAwait(false) is { } first)
         {
-            return new(ways[first].Gateway, await asked[first].ConfigureAwait(false));
+            return new(gateways[first], await asked[first].ConfigureAwait(false));
         }
 
         var probes = await Task.WhenAll(asked).ConfigureAwait(false);
@@ -33,7 +31,24 @@ internal sealed class RelayDialer(AdminRelay relay, GatewayLinkOptions options, 
         return new(null, null, problem, isRefused, isRefused) { Failure = isRefused ? $"{problem}." : null };
     }
 
-    private IReadOnlyList<string> PortsFor(string gateway) => relay.Ports.Contains(gateway) ? [gateway] : relay.Ports;
+    /// <summary>Asks one node after the other, because each that is asked keeps a link to the gateway.</summary>
+    private async Task<Probe> AskAsync(string gateway, CancellationToken stop)
+    {
+        var connected = relay.Ports.Where(port => relay.TroubleAt(port) is null).DefaultIfEmpty(relay.Ports[0]);
+        Probe? first = null;
+        foreach (var port in relay.Ports.Contains(gateway) ? [gateway] : connected)
+        {
+            var probe = await AskAsync(gateway, port, stop).ConfigureAwait(false);
+            if (probe.Result == ProbeResult.Quicksilver)
+            {
+                return probe;
+            }
+
+            first ??= probe;
+        }
+
+        return first!;
+    }
 
     private async Task<Probe> AskAsync(string gateway, string port, CancellationToken stop)
     {
@@ -72,13 +87,19 @@ internal sealed class RelayDialer(AdminRelay relay, GatewayLinkOptions options, 
         public Task<LinkSession> OpenAsync(CancellationToken stop)
         {
             var (entry, reached, _) = route;
-            var calls = RelayedGrains.Over((call, cancellation) => entry.CallAsync(call with { Gateway = reached.Gateway }, cancellation));
+            var calls = RelayedGrains.Over((call, cancellation) => entry.CallAsync(call with { Gateway = GatewayOf(call) }, cancellation));
             _heartbeat = BeatAsync();
             return Task.FromResult(new LinkSession(calls, found.Probe!.Hello!, found.Gateway!, _lost.Token)
             {
                 GrainTypes = () => reached.Grains,
             });
         }
+
+        /// <summary>Any node can describe the caller's own rights, and such a caller may have no right to reach another one.</summary>
+        private string GatewayOf(AdminCall call) =>
+            route.Reached.Gateway.Length > 0 || AdminMethods.Find(call.Method)!.Operation == AdminOperation.Connect
+                ? route.Reached.Gateway
+                : route.Reached.OwnGateway;
 
         private async Task BeatAsync()
         {
@@ -90,8 +111,14 @@ internal sealed class RelayDialer(AdminRelay relay, GatewayLinkOptions options, 
         private async ValueTask<AnswerContext> PingAsync()
         {
             var (entry, reached, operation) = route;
-            var now = await entry.ReachAsync(new() { Operation = (uint)operation, Gateway = reached.Gateway }, _lost.Token)
-                .ConfigureAwait(false);
+            var request = new ReachRequest { Operation = (uint)operation, Gateway = reached.Gateway, IsOptional = true };
+            var now = await entry.ReachAsync(request, _lost.Token).ConfigureAwait(false);
+            if (now.Node != reached.Node && reached.Gateway.Length == 0)
+            {
+                // A load balancer has chosen another node.
+                now = await entry.ReachAsync(new(request) { Gateway = reached.OwnGateway }, _lost.Token).ConfigureAwait(false);
+            }
+
             return now.Node == reached.Node ? default : throw new IOException($"{reached.Node} is not reached any more.");
         }
 

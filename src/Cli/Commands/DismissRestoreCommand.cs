@@ -117,12 +117,23 @@ internal static class DismissRestoreCommand
                 nodes = [.. nodes, .. (await inspector.StatusAsync(run.Cancellation)).Nodes];
             }
         }
-        catch (QuicksilverException)
+        catch (QuicksilverException e)
         {
             // The stray node is usually stopped by now.
+            await RequireRelayAsync(run, e);
         }
 
         return nodes.FirstOrDefault(node => node.Role == NodeRole.Hub && node.Position.History == history);
+    }
+
+    /// <summary>With a token, the node that relays may have failed in place of the node that was asked.</summary>
+    private static async Task RequireRelayAsync(Invocation run, QuicksilverException failure)
+    {
+        if (run.Relay is { } relay)
+        {
+            await relay.RequireAsync(AdminOperation.ChangeCluster, TimeSpan.Zero, run.Cancellation);
+            run.Warn($"a node was not asked whether the restored hub runs: {failure.Message}");
+        }
     }
 
     /// <summary>The first refusal, or null.</summary>
@@ -138,9 +149,10 @@ internal static class DismissRestoreCommand
             {
                 return await one.DismissRestoreAsync(history, isDryRun, TimeSpan.Zero, run.Cancellation);
             }
-            catch (QuicksilverException)
+            catch (QuicksilverException e)
             {
                 // It learns of the dismissal from the other members.
+                await (isDryRun ? RequireRelayAsync(run, e) : Task.CompletedTask);
                 return null;
             }
         }));

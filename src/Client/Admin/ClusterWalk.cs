@@ -177,13 +177,14 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
             var left = limit - time.GetElapsedTime(since);
             var session = await link.ConnectAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, cancellation).ConfigureAwait(false);
             var connecting = time.GetElapsedTime(begun);
-            var overview = LookAsync(session);
-            var roster = ListAsync(session);
+            QuicksilverException? refusal = null;
+            var overview = LookAsync(session, e => refusal = e);
+            var roster = ListAsync(session, e => refusal = e);
             var status = await session.Grains.GetGrain<IClusterGrain>(0).Status().WaitOrAbandonAsync(session).ConfigureAwait(false);
             var skew = session.Hello.Role == NodeRole.Hub ? ClockSkew.Of(status.Context.LogTime, time.GetUtcNow()) : null;
             return new(place, session, status, await overview.ConfigureAwait(false), null, connecting)
             {
-                Roster = await roster.ConfigureAwait(false), Skew = skew,
+                Roster = await roster.ConfigureAwait(false), Skew = skew, Failure = refusal,
             };
         }
         catch (Exception e) when (e is not OutOfMemoryException && (e is QuicksilverException || !cancellation.IsCancellationRequested))
@@ -203,13 +204,18 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     }
 
     /// <summary>What the hub knows of regions; null from others, and from older builds.</summary>
-    private static async Task<Overview?> LookAsync(LinkSession session)
+    private static async Task<Overview?> LookAsync(LinkSession session, Action<QuicksilverException> onRefused)
     {
         try
         {
             return session.Hello.Role == NodeRole.Hub && session.FindOverview() is { } overview
                 ? await overview.Look().AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false)
                 : null;
+        }
+        catch (QuicksilverException e)
+        {
+            onRefused(e);
+            return null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -219,11 +225,16 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     }
 
     /// <summary>The roster of a node; empty from older builds.</summary>
-    private static async Task<RosterEntry[]> ListAsync(LinkSession session)
+    private static async Task<RosterEntry[]> ListAsync(LinkSession session, Action<QuicksilverException> onRefused)
     {
         try
         {
             return session.FindRoster() is { } roster ? await roster.List().AsTask().WaitOrAbandonAsync(session).ConfigureAwait(false) : [];
+        }
+        catch (QuicksilverException e)
+        {
+            onRefused(e);
+            return [];
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -260,6 +271,12 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
             }
 
             return [];
+        }
+
+        // A node that relays can fail one call and pass the next. The result must not look whole then.
+        if (answer.Failure is { } partial)
+        {
+            _unreachable.Add(new(answer.Place.Gateway, $"has not said which nodes are missing: {Diagnosis.InShort(partial.Message)}"));
         }
 
         _overview ??= answer.Overview;

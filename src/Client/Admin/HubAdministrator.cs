@@ -171,7 +171,7 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
     {
         var link = (_connection ??= new(gateways, Certificate, time, loggers) { Relay = Relay, Target = AdminTarget.Hub }).Link;
         var start = time.GetTimestamp();
-        while (true)
+        for (var isRetry = false; ; isRetry = true)
         {
             string why;
             try
@@ -191,6 +191,13 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
                 }
 
                 why = problemOf(answer) ?? "no reason given";
+            }
+            catch (QuicksilverException e) when (isRetry && typeof(TAnswer) == typeof(HubChangeAnswer)
+                && e.Code is QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.CredentialsNeeded)
+            {
+                throw new QuicksilverException(
+                    QuicksilverErrorCode.OutcomeUnknown, $"{e.Message} An earlier attempt may still take effect: check 'qs hub list'.",
+                    WriteOutcome.Unknown, e);
             }
             catch (QuicksilverException e) when (e.Code is QuicksilverErrorCode.InvalidRequest or QuicksilverErrorCode.NotAGateway
                 or QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.CredentialsNeeded)

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Storage;
@@ -30,7 +31,10 @@ public sealed class PinnedViews(NodeStore store, TimeProvider time) : IDisposabl
             }
 
             var view = store.AcquireView();
-            _pins.Add(++_last, (view, time.GetTimestamp()));
+
+            // A caller must not guess the pin of another one.
+            _last += RandomNumberGenerator.GetInt32(1, int.MaxValue);
+            _pins.Add(_last, (view, time.GetTimestamp()));
             _sweeper.Start(store.Loops, Sweep);
             return (_last, view.Progress);
         }

@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using Quicksilver.Api;
 using Quicksilver.Contracts;
+using Quicksilver.Grains;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -8,15 +10,15 @@ namespace Quicksilver.Hosting;
 /// Grains believe their arguments, because their callers have a certificate. This limits the arguments of a principal to what its
 /// operation means. Safe for concurrent use.
 /// </summary>
-internal sealed class AdminArguments(NodeSettings settings)
+internal sealed class AdminArguments(NodeSettings settings, NodeRoster roster, TimeProvider time)
 {
-    /// <summary>A backup whose session is no longer among the latest fails, and is run again.</summary>
-    private const int MaxSessions = 1_000;
+    /// <summary>With more, all are forgotten and learned again.</summary>
+    private const int MaxSubscriptions = 10_000;
 
-    private readonly Lock _gate = new();
+    private readonly RelayedBackups _backups = new(settings, time);
 
-    /// <summary>Those of backups. The same grains have the sessions of replicas, whose numbers can be guessed.</summary>
-    private readonly Queue<(Type Grain, long Id)> _sessions = [];
+    /// <summary>Those of partial replicas. The hash of keyspaces that a caller chooses would let it guess their values.</summary>
+    private readonly ConcurrentDictionary<string, bool> _subscriptions = new();
 
     /// <summary>True for an argument by which a grain judges the caller itself.</summary>
     public static bool NamesCaller(object? value) => value is ReadRequirement or ScanRequest or CallerIdentity;
@@ -28,7 +30,7 @@ internal sealed class AdminArguments(NodeSettings settings)
         if (method.Operation == AdminOperation.TakeBackup)
         {
             return key == settings.NodeId.Value
-                ? Array.ConvertAll(values, value => (object?)BindBackup(method, value))
+                ? Array.ConvertAll(values, value => (object?)_backups.Bind(method, value))
                 : throw new QuicksilverException(
                     QuicksilverErrorCode.Unavailable, $"Another node, {settings.NodeId}, now answers here. Run the backup again.");
         }
@@ -39,6 +41,7 @@ internal sealed class AdminArguments(NodeSettings settings)
             _ when parameter.ParameterType == typeof(CallerIdentity) => caller ?? throw method.Invalid("caller"),
             ReadRequirement requirement => Bind(requirement, caller),
             ScanRequest scan => scan with { Requirement = Bind(scan.Requirement, caller) },
+            RosterEntry[] entries => entries is [{ IsRetired: true } entry] ? Retire(entry) : throw method.Invalid("arguments"),
             var value => IsPermitted(value) ? value : throw method.Invalid("arguments"),
         });
     }
@@ -46,60 +49,33 @@ internal sealed class AdminArguments(NodeSettings settings)
     private static ReadRequirement Bind(ReadRequirement requirement, CallerIdentity? caller) =>
         requirement with { OnBehalf = caller?.Principal, Credential = caller?.Credential, Region = null };
 
-    private static bool IsPermitted(object? value) => value switch
+    private bool IsPermitted(object? value) => value switch
     {
         NodeId node => NodeId.TryParse(node.Value, out _),
         HubMemberInfo member => IsPermitted(member.Node),
-        RosterEntry[] entries => entries is [{ IsRetired: true, Role: NodeRole.Replica } entry] && IsPermitted(entry.Node),
+        string[] keyspaces => _subscriptions.ContainsKey(string.Join(',', keyspaces)),
         _ => true,
     };
 
-    /// <summary>Requests are made anew, because a gateway or a newer history in them would let the caller fence the hub.</summary>
-    private object BindBackup(AdminMethod method, object? value) => value switch
-    {
-        OpenPullRequest pull when PeerProof.IsOfBackup(pull.Child) =>
-            new OpenPullRequest(pull.Child, pull.Region, "", pull.Cluster, pull.Position, pull.Chain)
-            {
-                IsBackedUp = pull.IsBackedUp, Proof = Prove(pull.Child),
-            },
-        OpenSnapshotRequest snapshot when PeerProof.IsOfBackup(snapshot.Child) =>
-            new OpenSnapshotRequest(snapshot.Child, snapshot.Region, default) { Proof = Prove(snapshot.Child) },
-        NextPageRequest page => page with { Session = OwnOrNone(method, page.Session) },
-        NextBlockRequest block => block with { Session = OwnOrNone(method, block.Session) },
-        long session => OwnOrNone(method, session),
-        _ => throw method.Invalid("arguments"),
-    };
+    /// <summary>The entry comes from this node's roster, so that a caller can add no address or version to it.</summary>
+    private RosterEntry[] Retire(RosterEntry asked) =>
+        roster.Entries.FirstOrDefault(known => (known.Node, known.Version) == (asked.Node, asked.Version)) is { Role: NodeRole.Replica } own
+            ? [own with { IsRetired = true }]
+            : throw new QuicksilverException(
+                QuicksilverErrorCode.Unavailable, $"{settings.NodeId} has not heard of that replica yet. Use a node of the hub.");
 
-    private PeerProof? Prove(NodeId name) =>
-        settings.Transport is { } transport ? PeerProof.Of(transport.Current, settings.NodeId, name) : null;
-
-    /// <summary>No session has the number 0, so the grain answers that it is lost.</summary>
-    private long OwnOrNone(AdminMethod method, long session)
+    /// <summary>Remembers what later arguments may name.</summary>
+    public void Learn(object?[] values, object? result)
     {
-        lock (_gate)
+        _backups.Learn(values, result);
+        if (_subscriptions.Count > MaxSubscriptions)
         {
-            return _sessions.Contains((method.Info.DeclaringType!, session)) ? session : 0;
-        }
-    }
-
-    /// <summary>Remembers the session that a grain call has opened.</summary>
-    public void Learn(object? result)
-    {
-        (Type Grain, long Id) session = result switch
-        {
-            OpenPullAnswer pull => (typeof(ILogSourceGrain), pull.Session),
-            OpenSnapshotAnswer snapshot => (typeof(ISnapshotSourceGrain), snapshot.Session),
-            _ => default,
-        };
-        if (session.Id == 0)
-        {
-            return;
+            _subscriptions.Clear();
         }
 
-        lock (_gate)
+        foreach (var node in (result as ClusterStatus)?.Nodes ?? [])
         {
-            _sessions.Enqueue(session);
-            _ = _sessions.Count > MaxSessions && _sessions.TryDequeue(out _);
+            _ = (node.AllKeyspaces ?? node.Keyspaces) is { } held && _subscriptions.TryAdd(string.Join(',', held), true);
         }
     }
 }

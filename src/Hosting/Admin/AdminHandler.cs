@@ -26,7 +26,7 @@ internal sealed class AdminHandler(NodeContext node, AdminTargets targets, Admin
             return new()
             {
                 Gateway = gateway, Node = session.Hello.Node.Value, Region = session.Hello.Region.Value, Role = (uint)session.Hello.Role,
-                Grains = { session.GrainTypes!().ToDictionary() },
+                Grains = { session.GrainTypes!().ToDictionary() }, OwnGateway = targets.OwnGateway,
             };
         }
         catch (Exception e) when (e is not OutOfMemoryException && !cancellation.IsCancellationRequested)
@@ -38,6 +38,7 @@ internal sealed class AdminHandler(NodeContext node, AdminTargets targets, Admin
     public async Task<Payload> CallAsync(CallerIdentity? caller, AdminCall call, CancellationToken cancellation)
     {
         var method = AdminMethods.Find(call.Method) ?? throw new TypeLoadException("This node does not know the method.");
+        call = call.Gateway == targets.OwnGateway ? call with { Gateway = "" } : call;
         Require(caller, method.Operation, isElsewhere: call.Gateway.Length > 0);
         var values = method.Unpack(call);
         var by = Require(caller, method.OperationWith(values), isElsewhere: false);
@@ -54,7 +55,7 @@ internal sealed class AdminHandler(NodeContext node, AdminTargets targets, Admin
             log.Write(by, method, call.Key, values);
             var result = await method.InvokeAsync(session.Grains, call.Key, values, cancellation).WaitOrAbandonAsync(session)
                 .ConfigureAwait(false);
-            arguments.Learn(result);
+            arguments.Learn(values, result);
             targets.Learn(result);
             return method.Result.Write(result);
         }

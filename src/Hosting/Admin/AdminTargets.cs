@@ -31,8 +31,17 @@ internal sealed class AdminTargets(
         GrainTypes = new GrainManifests(manifests).Read,
     };
 
+    public string OwnGateway => _self.Gateway;
+
     private static GatewayLink Open(string[] gateways, NodeSettings settings, TimeProvider time)
     {
+        // Each link is an Orleans client, and a command can need one for each region.
+        if (GC.GetGCMemoryInfo() is var memory && memory.HeapSizeBytes - memory.FragmentedBytes > memory.TotalAvailableMemoryBytes * 2 / 3)
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.Unavailable, $"{settings.NodeId} lacks the memory for another link; name a larger node in --gateway");
+        }
+
         // The link must not keep the request that has needed it first.
         using var apart = ExecutionContext.SuppressFlow();
         var link = new GatewayLink(
@@ -46,7 +55,7 @@ internal sealed class AdminTargets(
     /// <param name="gateway">Empty for this node.</param>
     public async Task<LinkSession> ConnectAsync(string gateway, CancellationToken cancellation)
     {
-        if (gateway.Length == 0)
+        if (gateway.Length == 0 || gateway == OwnGateway)
         {
             return _self;
         }

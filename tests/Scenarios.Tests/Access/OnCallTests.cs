@@ -9,7 +9,7 @@ public sealed class OnCallTests(IssuerCluster cluster) : IClassFixture<IssuerClu
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Status_with_a_token_fails_and_names_a_region_that_is_dead()
+    public async Task Status_with_a_token_fails_and_names_a_region_that_is_dead_which_can_then_be_retired()
     {
         var qs = await SignInAsync("viewers", "--operate", "hub");
         await Eventually.TrueAsync(async () => (await cluster.RunAsync("lag")).Contains("eu", StringComparison.Ordinal), "eu", Stop);
@@ -17,6 +17,8 @@ public sealed class OnCallTests(IssuerCluster cluster) : IClassFixture<IssuerClu
         try
         {
             Assert.Matches(@"\beu\b", (await qs("status --timeout 5", ExitCodes.Unavailable)).Errors);
+            await cluster.RunAsync("access grant viewers --maintain");
+            await qs("node retire eu --timeout 5", 0);
         }
         finally
         {
@@ -27,7 +29,7 @@ public sealed class OnCallTests(IssuerCluster cluster) : IClassFixture<IssuerClu
     [Fact]
     public async Task A_pause_is_shown_and_logged_with_the_name_of_its_person()
     {
-        var qs = await SignInAsync("oncall", "--operate --access", "hub");
+        var qs = await SignInAsync("oncall", "--operate --access --max-calls 1", "hub");
 
         await qs("replication pause --region eu", 0);
         var status = await qs("replication status", 0);

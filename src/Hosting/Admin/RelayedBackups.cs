@@ -1,0 +1,98 @@
+using Quicksilver.Api;
+using Quicksilver.Model;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>
+/// The backups that principals take of this node. They share their grains with replicas, and must neither use the sessions of those nor
+/// take all places. Safe for concurrent use.
+/// </summary>
+internal sealed class RelayedBackups(NodeSettings settings, TimeProvider time)
+{
+    /// <summary>A node sends two snapshots at a time, and its log to 1,000 children.</summary>
+    private const int MaxSnapshots = 1, MaxPulls = 100;
+
+    /// <summary>No source keeps an unused session for longer.</summary>
+    private static readonly TimeSpan Idle = TimeSpan.FromMinutes(2);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<(bool IsSnapshot, NodeId Name), (long Id, long UsedAt)> _sessions = [];
+
+    /// <summary>Requests are made anew, because a gateway or a newer history in them would let the caller fence the hub.</summary>
+    public object Bind(AdminMethod method, object? value) => value switch
+    {
+        OpenPullRequest pull when PeerProof.IsOfBackup(pull.Child) =>
+            new OpenPullRequest(pull.Child, pull.Region, "", pull.Cluster, pull.Position, pull.Chain)
+            {
+                IsBackedUp = pull.IsBackedUp, Proof = Admit(isSnapshot: false, pull.Child),
+            },
+        OpenSnapshotRequest snapshot when PeerProof.IsOfBackup(snapshot.Child) =>
+            new OpenSnapshotRequest(snapshot.Child, snapshot.Region, default) { Proof = Admit(isSnapshot: true, snapshot.Child) },
+        NextPageRequest page => page with { Session = Use(isSnapshot: false, page.Session) },
+        NextBlockRequest block => block with { Session = Use(isSnapshot: true, block.Session) },
+        long closed => Use(isSnapshot: true, closed, isLast: true),
+        _ => throw method.Invalid("arguments"),
+    };
+
+    private PeerProof? Admit(bool isSnapshot, NodeId name)
+    {
+        lock (_gate)
+        {
+            _sessions.Where(one => time.GetElapsedTime(one.Value.UsedAt) > Idle).ToList().ForEach(one => _sessions.Remove(one.Key));
+            if (_sessions.Keys.Count(key => key.IsSnapshot == isSnapshot && key.Name != name) >= (isSnapshot ? MaxSnapshots : MaxPulls))
+            {
+                throw new QuicksilverException(
+                    QuicksilverErrorCode.Unavailable,
+                    $"{settings.NodeId} is busy with another backup. Use another node, or retry 2 minutes after that backup has ended.");
+            }
+
+            _sessions.TryAdd((isSnapshot, name), (0, time.GetTimestamp()));
+        }
+
+        return settings.Transport is { } transport ? PeerProof.Of(transport.Current, settings.NodeId, name) : null;
+    }
+
+    /// <summary>Returns 0 for a session that no backup has. The grain then answers that it is lost.</summary>
+    private long Use(bool isSnapshot, long id, bool isLast = false)
+    {
+        lock (_gate)
+        {
+            if (id == 0 || _sessions.Where(one => (one.Key.IsSnapshot, one.Value.Id) == (isSnapshot, id)).ToList() is not [var (key, _)])
+            {
+                return 0;
+            }
+
+            _sessions[key] = (id, time.GetTimestamp());
+            _ = isLast && _sessions.Remove(key);
+            return id;
+        }
+    }
+
+    /// <summary>Remembers the session that a call has opened, or frees its place if it has opened none.</summary>
+    public void Learn(object?[] values, object? result)
+    {
+        if ((values, result) is ([OpenPullRequest pull], OpenPullAnswer pulled))
+        {
+            Opened((false, pull.Child), pulled.Session);
+        }
+        else if ((values, result) is ([OpenSnapshotRequest snapshot], OpenSnapshotAnswer opened))
+        {
+            Opened((true, snapshot.Child), opened.Session);
+        }
+    }
+
+    private void Opened((bool IsSnapshot, NodeId Name) key, long id)
+    {
+        lock (_gate)
+        {
+            if (id != 0)
+            {
+                _sessions[key] = (id, time.GetTimestamp());
+            }
+            else if (_sessions.GetValueOrDefault(key).Id == 0)
+            {
+                _sessions.Remove(key);
+            }
+        }
+    }
+}
