@@ -70,15 +70,15 @@ internal static class ShardCommands
                     "replace", Needs.Change, "Moves the shards of an owner to another node, and waits for the move",
                     "qs region shard replace eu eu-1 eu-3") { old, replacement },
                 parsed => new ShardRequest.Replace(HubCommands.Parse(parsed.GetRequiredValue(old)), HubCommands.Parse(parsed.GetRequiredValue(replacement)))),
-            Changing(new(
-                "resume", Needs.Change, "Finishes a move whose command was interrupted",
-                "qs region shard resume eu"), _ => new ShardRequest.Resume(), begins: false),
-            Changing(new(
-                "cancel", Needs.Change, "Ends an unfinished move: the owners remain as before it",
-                "qs region shard cancel eu"), _ => new ShardRequest.Cancel(), begins: false),
-            Changing(new(
-                "off", Needs.Change, "Gives every node of a region all values again",
-                "qs region shard off eu"), _ => new ShardRequest.Off()),
+            Changing(
+                new("resume", Needs.Change, "Finishes a move whose command was interrupted", "qs region shard resume eu"),
+                _ => new ShardRequest.Resume(), begins: false),
+            Changing(
+                new("cancel", Needs.Change, "Ends an unfinished move: the owners remain as before it", "qs region shard cancel eu"),
+                _ => new ShardRequest.Cancel(), begins: false),
+            Changing(
+                new("off", Needs.Change, "Gives every node of a region all values again", "qs region shard off eu"),
+                _ => new ShardRequest.Off()),
             ShardStatusCommand.Build(add),
         };
         return new("region", "Changes how a region stores its data") { shard };
