@@ -65,7 +65,7 @@ public sealed class SerializerTests : IDisposable
         new ResolveAnswer(ReadStatus.Ok, Context, Keyspace, "problem"), new ResolveAnswer(ReadStatus.KeyspaceNotFound, Context, null, null),
         new ListKeyspacesRequest(Requirement, KeyspaceName.Parse("a"), 5), new ListKeyspacesRequest(Requirement, null, 5),
         new ListKeyspacesAnswer(ReadStatus.Ok, Context, [Keyspace, Keyspace with { Id = new(1) }], true, "problem"),
-        new AuditRequest(Requirement, KeyspaceName.Parse("a"), "checkout", new(9), 5), Audited, Audited.Keys[0],
+        new AuditRequest(Requirement, KeyspaceName.Parse("a"), "checkout", new(9), 5) { WithAllKeys = true }, Audited, Audited.Keys[0],
         new AuditAnswer(ReadStatus.Ok, Context, [Audited, Audited with { Principal = null, Keyspace = null, Keys = [] }], new(8), true, new(7), "problem"),
         Sample, new NodeTrend(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(4), [Sample, Sample with { Lag = null }]),
         new PinAnswer(5, Cluster, Position, "problem"), new StateHashAnswer(Position, Chain, Chain with { Low = 1 }, 100, "problem"),

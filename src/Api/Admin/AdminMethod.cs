@@ -61,5 +61,5 @@ internal sealed class AdminMethod(MethodInfo method, AdminOperation operation)
     };
 
     public QuicksilverException Invalid(string part) =>
-        new(QuicksilverErrorCode.InvalidRequest, $"The node cannot use the {part} of the call {Name}. Use the qs of its version.");
+        new(QuicksilverErrorCode.InvalidRequest, $"The node cannot use the {part} of the call {Name}. Use a client of its version.");
 }

@@ -16,7 +16,7 @@ internal static class RemovalReach
         if (!await run.MaySeeClusterAsync())
         {
             await run.Errors.WriteLineAsync(
-                "qs: A disconnected node learns of this when it reconnects. To see which are, run qs status with the right --operate.");
+                "qs: A disconnected node learns of this when it reconnects. To see which are, run qs status, which takes --operate.");
             return;
         }
 

@@ -35,7 +35,7 @@ internal static class BrowserFlow
             context.Response.ContentType = "text/plain";
             _ = isOurs && answered.TrySetResult(context.Request.QueryString.Value!);
             await context.Response.WriteAsync(
-                isOurs ? "You can close this page. Your terminal shows the result." : "qs waits for another sign-in.", run.Cancellation);
+                isOurs ? "You can close this page. Your terminal shows the result." : "This is not the awaited sign-in.", run.Cancellation);
         });
         await server.StartAsync(run.Cancellation);
 

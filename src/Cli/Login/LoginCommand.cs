@@ -20,7 +20,7 @@ internal sealed class LoginCommand(CommonOptions common)
     };
 
     private readonly Option<string?> _issuer = IssuerCommands.Text("--issuer", "NAME|URL", "Default: the one that the node names");
-    private readonly Option<string?> _client = IssuerCommands.Text("--client-id", "ID", "Of qs at the issuer. Default: its first audience");
+    private readonly Option<string?> _client = IssuerCommands.Text("--client-id", "ID", "Its name at the issuer. Default: its first audience");
     private readonly Option<string?> _ca = IssuerCommands.Text("--ca", "FILE", "The authorities of the issuer. Default: as the node says");
     private readonly Option<bool> _device = new("--device") { Description = "Confirm a code on any machine. Default without a desktop" };
     private readonly Option<bool> _browser = new("--browser") { Description = "Use a browser on this machine. Default with a desktop" };
@@ -214,7 +214,7 @@ internal sealed class LoginCommand(CommonOptions common)
 
         if (cluster.Uuid is null)
         {
-            run.Warn("A node before version 0.4 does not tell the UUID of its cluster. qs knows it by its addresses and its authority.");
+            run.Warn("A node before version 0.4 does not tell the UUID of its cluster. It is known by its addresses and its authority.");
         }
 
         string[] identities =

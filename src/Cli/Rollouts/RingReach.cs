@@ -14,7 +14,7 @@ internal static class RingReach
         if (!await run.MaySeeClusterAsync())
         {
             await run.Errors.WriteLineAsync(
-                "qs: A paused or disconnected node keeps its old values. To see which are, run qs status with the right --operate.");
+                "qs: A paused or disconnected node keeps its old values. To see which are, run qs status, which takes --operate.");
             return;
         }
 

@@ -100,7 +100,8 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
         [
             "keyspace create flags", "put flags checkout false", "put flags shop/open on", "guard set flags --not-empty --yes",
             "keyspace create gone", "keyspace delete gone", "keyspace create routes", "put routes checkout on",
-            "rollout set routes --ring eu", "access add prometheus", $"certificates application checkout --directory {cluster.PathOf("ca")}",
+            "rollout set routes --ring eu", "access add prometheus",
+            $"certificates application checkout --directory {cluster.PathOf("ca")}",
             $"access grant removed {Write} --maintain --access --audit --backup",
         ];
         foreach (var line in lines)
