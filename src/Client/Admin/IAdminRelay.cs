@@ -9,7 +9,7 @@ internal enum AdminTarget
     /// <summary>The given node if it is a hub member, else a member.</summary>
     Hub = 1,
 
-    /// <summary>The given node if it has all keyspaces and values, else a hub member.</summary>
+    /// <summary>The given node if it has all keyspaces and values, else a hub member. Without the hub, a sharded node too.</summary>
     AllData = 2,
 }
 

@@ -23,6 +23,9 @@ internal sealed class AdminTargets(
     /// <summary>Short, so that the caller has the cause before its own time is over. The link keeps trying.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long a backup waits for the hub, if this node can supply its changes.</summary>
+    private static readonly TimeSpan HubPatience = TimeSpan.FromSeconds(4);
+
     private readonly ConcurrentDictionary<string, bool> _known = new(StringComparer.OrdinalIgnoreCase);
     private readonly LinkCache _links = new(gateways => Open(gateways, settings, time), time);
     private readonly LinkSession _self = new(
@@ -89,6 +92,29 @@ internal sealed class AdminTargets(
             return "";
         }
 
+        for (var began = time.GetTimestamp(); time.GetElapsedTime(began) < HubPatience;)
+        {
+            var attempt = time.GetTimestamp();
+            try
+            {
+                return await FindHubAsync(status, cancellation).ConfigureAwait(false);
+            }
+            catch (QuicksilverException) when (target == AdminTarget.AllData && status.Keyspaces is null)
+            {
+                // Only a link that has used its time may still connect.
+                if (time.GetElapsedTime(attempt) < Patience / 2)
+                {
+                    break;
+                }
+            }
+        }
+
+        // A node of a sharded region has all changes. After the loss of the hub, a backup needs them from there.
+        return "";
+    }
+
+    private async Task<string> FindHubAsync(NodeStatus status, CancellationToken cancellation)
+    {
         HashSet<string> asked = [];
         string[] next = [];
         while (asked.Count < MaxHops)

@@ -40,7 +40,7 @@ public sealed class OnCallTests(IssuerCluster cluster) : IClassFixture<IssuerClu
     }
 
     [Fact]
-    public async Task A_backup_through_a_node_that_lacks_values_comes_from_the_hub_and_is_continued()
+    public async Task A_backup_through_a_node_that_lacks_values_comes_from_the_hub_and_is_continued_without_it()
     {
         var (keeper, job) = (await SignInAsync("keepers", "--maintain", "eu"), await SignInAsync("job", "--backup", "eu"));
         var backup = cluster.PathOf("backup");
@@ -55,7 +55,13 @@ public sealed class OnCallTests(IssuerCluster cluster) : IClassFixture<IssuerClu
         Assert.Contains($"{revision.Value:d16}", (await job($"backup verify {backup}", 0)).Output, StringComparison.Ordinal);
         Assert.True(cluster.Log.Has("""{"by":"job/ada","asked":"backup","node":"eu"}"""));
         Assert.True(cluster.Log.Has("""{"by":"job/ada","asked":"backup","node":"hub"}"""));
-        await keeper("region shard off eu", 0);
+
+        await cluster.QsAsync("put saved last write");
+        await cluster.Live.StopAsync("hub");
+        await job($"backup {backup}", 0);
+        await cluster.Live.StartAsync("hub", Stop);
+        Assert.Contains($"{revision.Value + 1:d16}", (await job($"backup verify {backup}", 0)).Output, StringComparison.Ordinal);
+        await cluster.QsAsync("delete quicksilver.regions eu");
     }
 
     /// <summary>Returns what runs a command line at a node, and checks its exit code.</summary>
