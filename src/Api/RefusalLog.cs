@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging;
 
 namespace Quicksilver.Api;
@@ -16,10 +17,13 @@ internal sealed partial class RefusalLog(TimeProvider time, ILoggerFactory logge
     private const int MaxKept = 1_000;
 
     private static readonly TimeSpan Period = TimeSpan.FromMinutes(1);
-    private static readonly JsonSerializerOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions Json = new()
+    {
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    };
 
     private readonly ILogger _logger = loggers.CreateLogger(Category);
-    private readonly ConcurrentDictionary<(string Address, string Why), Told> _told = new();
+    private readonly ConcurrentDictionary<(string Address, string Why, string? User), Told> _told = new();
 
     private sealed class Told
     {
@@ -28,7 +32,7 @@ internal sealed partial class RefusalLog(TimeProvider time, ILoggerFactory logge
         public int Count { get; set; }
     }
 
-    public void Refused(IPAddress? address, string method, string why)
+    public void Refused(IPAddress? address, string method, string why, string? user = null)
     {
         // Bounded: strangers choose what is in it.
         if (_told.Count >= MaxKept)
@@ -37,7 +41,7 @@ internal sealed partial class RefusalLog(TimeProvider time, ILoggerFactory logge
         }
 
         var from = address?.ToString() ?? "";
-        var told = _told.GetOrAdd((from, why), static _ => new());
+        var told = _told.GetOrAdd((from, why, user), static _ => new());
         int count;
         lock (told)
         {
@@ -50,7 +54,7 @@ internal sealed partial class RefusalLog(TimeProvider time, ILoggerFactory logge
             (count, told.Count, told.At) = (told.Count, 0, time.GetTimestamp());
         }
 
-        LogRefused(_logger, JsonSerializer.Serialize(new { refused = why, from, method, count }, Json));
+        LogRefused(_logger, JsonSerializer.Serialize(new { refused = why, from, method, count, user }, Json));
     }
 
     [LoggerMessage(1, LogLevel.Warning, "{Refusal}")]

@@ -174,7 +174,8 @@ internal static class AuditCommand
             }
             else
             {
-                run.WriteLine($"{at:u}\t{changed.Revision}\t{changed.Principal ?? "-"}\t{what}\t{key}{(changed.OverriddenGuards is { } guards ? $"\toverrode {guards}" : "")}");
+                var by = Author.Shown(changed.Principal ?? "-");
+                run.WriteLine($"{at:u}\t{changed.Revision}\t{by}\t{what}\t{key}{(changed.OverriddenGuards is { } guards ? $"\toverrode {guards}" : "")}");
             }
         }
     }

@@ -67,7 +67,8 @@ internal static class HistoryCommand
             { DeletedPrefix: { } prefix } => $"prefixDeleted\t{prefix}",
             _ => "deleted",
         };
-        run.WriteLine($"{(version.CommittedAt is { } at ? $"{at:u}" : "-")}\t{version.Revision}\t{version.Principal ?? "-"}\t{what}");
+        var by = Author.Shown(version.Principal ?? "-");
+        run.WriteLine($"{(version.CommittedAt is { } at ? $"{at:u}" : "-")}\t{version.Revision}\t{by}\t{what}");
     }
 
     /// <summary>As an event of <c>qs watch</c>, without the key: these are no changes to repeat.</summary>

@@ -142,6 +142,12 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
     private async ValueTask<(Authenticated? Caller, PrincipalLimits.Admission? Admission)> AdmitAsync(HttpContext request, int? writes)
     {
         var caller = await FindPrincipalAsync(request).ConfigureAwait(false);
+        if (caller?.Writer is not null && request.Features.Get<Sender>() is null)
+        {
+            // For the log of refusals.
+            request.Features.Set(caller);
+        }
+
         if (caller is not { Principal: var principal } || writes is not { } count)
         {
             return (caller, null);
@@ -245,7 +251,9 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
     }
 
     /// <inheritdoc/>
-    public void OnRefused(HttpContext request, string why) => _audit.Refused(request.Connection.RemoteIpAddress, request.Request.Method, why);
+    public void OnRefused(HttpContext request, string why) => _audit.Refused(
+        request.Connection.RemoteIpAddress, request.Request.Method, why,
+        Author.ShownUserOf((request.Features.Get<Sender>()?.Caller ?? request.Features.Get<Authenticated>())?.Writer));
 
     /// <inheritdoc/>
     public async ValueTask<NodeStatus> StatusAsync(HttpContext request)

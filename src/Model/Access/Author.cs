@@ -1,3 +1,6 @@
+using System.Globalization;
+using System.Text;
+
 namespace Quicksilver.Model;
 
 /// <summary>
@@ -42,7 +45,16 @@ internal static class Author
     public static bool IsUserOf(ReadOnlySpan<byte> writer, ReadOnlySpan<byte> principal) =>
         writer.StartsWith(principal) && writer[principal.Length..] is [(byte)'/', ..];
 
-    /// <summary>For a filter of the audit: the name of a principal also selects its users.</summary>
+    /// <summary>For people: without its escapes, unless they stand for characters that cannot be seen or would break a line.</summary>
+    public static string Shown(string writer) => Uri.UnescapeDataString(writer) is var text && !text.Any(IsUnseen) ? text : writer;
+
+    private static bool IsUnseen(char letter) => char.GetUnicodeCategory(letter)
+        is UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
+
+    /// <summary>The user of a writer's name, as <see cref="Shown"/>; null for none.</summary>
+    public static string? ShownUserOf(string? writer) => UserOf(writer) is ['/', .. var user] ? Shown(user) : null;
+
+    /// <summary>For a filter of the audit: the name of a principal also selects its users, and that of a user all their writes.</summary>
     public static bool Matches(ReadOnlySpan<byte> writer, ReadOnlySpan<byte> name)
     {
         var principals = IsPrincipal(writer) ? PrincipalOf(writer) : writer;
@@ -55,7 +67,13 @@ internal static class Author
             }
         }
 
-        return writer.SequenceEqual(name);
+        if (!writer.Contains((byte)'/'))
+        {
+            return writer.SequenceEqual(name);
+        }
+
+        var (text, wanted) = (Encoding.UTF8.GetString(writer), Shown(Encoding.UTF8.GetString(name)));
+        return Shown(text) == wanted || ShownUserOf(text) == wanted;
     }
 
     /// <summary>The name of a principal without that of its user.</summary>

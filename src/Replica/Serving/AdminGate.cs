@@ -27,7 +27,7 @@ internal sealed class AdminGate(NodeContext node)
 
         if (_access.Permitting(view, caller.Principal, who => AdminRights.Permits(who, operation)) is [var permitting, ..])
         {
-            return Author.As(permitting, caller.Writer);
+            return Author.Shown(Author.As(permitting, caller.Writer));
         }
 
         throw _access.FindStale(view, caller.Principal, who => AdminRights.Permits(who, operation)) is { } stale

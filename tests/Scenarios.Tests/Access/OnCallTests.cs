@@ -64,12 +64,26 @@ public sealed class OnCallTests(IssuerCluster cluster) : IClassFixture<IssuerClu
         await cluster.QsAsync("delete quicksilver.regions eu");
     }
 
+    [Fact]
+    public async Task The_audit_and_the_log_of_refusals_name_a_person_as_the_issuer_does()
+    {
+        var qs = await SignInAsync("editors", "--read named --write named", "hub", "Pia Müller");
+        await cluster.QsAsync("keyspace create named");
+        await qs("put named open yes", 0);
+        await qs("lag", ExitCodes.Error);
+
+        var audit = await qs("audit named --principal Pia%20Müller", 0);
+
+        Assert.Contains("\teditors/Pia Müller\tput", audit.Output, StringComparison.Ordinal);
+        Assert.True(cluster.Log.Has("\"user\":\"Pia Müller\""));
+    }
+
     /// <summary>Returns what runs a command line at a node, and checks its exit code.</summary>
-    private async Task<Func<string, int, Task<QsRun>>> SignInAsync(string principal, string rights, string node)
+    private async Task<Func<string, int, Task<QsRun>>> SignInAsync(string principal, string rights, string node, string name = "ada")
     {
         await cluster.QsAsync($"access trust {principal} --issuer idp --claim sub={principal}");
         await cluster.QsAsync($"access grant {principal} {rights}");
-        var token = cluster.Save(cluster.Issuer.Sign(principal, """ "name":"ada" """));
+        var token = cluster.Save(cluster.Issuer.Sign(principal, $"'name':'{name}'"));
         return async (line, code) =>
         {
             var run = await QsRun.StartAsync(

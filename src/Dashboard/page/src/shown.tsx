@@ -44,6 +44,12 @@ export function Shown({ of, lines = false }: { of: string | Uint8Array; lines?: 
     return <bdi>{found.map(piece => piece.isNumber ? <span class="number" title="A character that cannot be seen, or a byte that is no text">{piece.text}</span> : piece.text)}</bdi>;
 }
 
+/** The name of a writer, which the log has with escapes. One that was truncated within a character keeps its end. */
+export function ShownWriter({ of }: { of: string }) {
+    const decode = (run: string) => toText(Uint8Array.from(run.slice(1).split('%'), hex => parseInt(hex, 16))) ?? run;
+    return <Shown of={of.replace(/(%[0-9A-F]{2})+/g, decode)} />;
+}
+
 export const ShownKey = ({ id }: { id: KeyId }) => <Shown of={bytesOf(id)} />;
 
 /** A key for titles and questions, where there is only text. */

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { Problem, query } from './api';
 import { base64Of, beginningOf, fromBase64, type KeyId, toText } from './bytes';
 import { count, moment, size } from './format';
-import { Shown } from './shown';
+import { Shown, ShownWriter } from './shown';
 
 export interface Summary {
     revision: number;
@@ -77,7 +77,7 @@ export function LastChange({ of }: { of: Summary | null }) {
     return (
         <>
             <time dateTime={of.committedAt} title={`Revision ${count(of.revision)}`}>{moment(of.committedAt)}</time>
-            {of.principal !== null && <> by <Shown of={of.principal} /></>}
+            {of.principal !== null && <> by <ShownWriter of={of.principal} /></>}
         </>
     );
 }

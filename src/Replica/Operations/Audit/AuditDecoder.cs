@@ -80,7 +80,7 @@ internal sealed class AuditDecoder(AuditOptions options, RolloutPolicies rollout
     private static AuditLine LineOf(in RecordView record, string? keyspace) => new(record.Header.Revision, "0", record.Header.LogTime, "")
     {
         Keyspace = keyspace,
-        By = record.Principal.IsEmpty ? null : Encoding.UTF8.GetString(record.Principal),
+        By = record.Principal.IsEmpty ? null : Author.Shown(Encoding.UTF8.GetString(record.Principal)),
         OverriddenGuards = record.OverriddenGuards.IsEmpty ? null : Encoding.ASCII.GetString(record.OverriddenGuards),
     };
 

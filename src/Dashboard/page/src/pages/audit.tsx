@@ -8,7 +8,7 @@ import { useLoaded } from '../load';
 import { asProblem, Failure } from '../parts';
 import type { Rollout } from '../rollouts';
 import { go, route, to } from '../router';
-import { Shown, ShownKey } from '../shown';
+import { Shown, ShownKey, ShownWriter } from '../shown';
 
 const pageSize = 50;
 
@@ -111,7 +111,7 @@ function Row({ made, origin, words }: { made: Made; origin: Origin; words: (Chan
         <tr>
             <td><time dateTime={made.committedAt}>{moment(made.committedAt)}</time></td>
             <td>{origin.isStep ? <span class="soft">the hub</span>
-                : made.principal === undefined ? <span class="soft" title="No name was recorded: an expiry, a cluster without certificates, or a certificate with version 0.1 or before qs hub upgrade">-</span> : <a href={to.audit('', made.principal)}>{made.principal}</a>}</td>
+                : made.principal === undefined ? <span class="soft" title="No name was recorded: an expiry, a cluster without certificates, or a certificate with version 0.1 or before qs hub upgrade">-</span> : <a href={to.audit('', made.principal)}><ShownWriter of={made.principal} /></a>}</td>
             <td>
                 {made.changes.slice(0, maxChanges).map((change, i) =>
                     <div key={i}><What change={change} origin={origin} words={words[i] ?? null} /></div>)}

@@ -5,7 +5,7 @@ import { field, fitsPath, type KeyId } from '../bytes';
 import { Difference } from '../diff';
 import { count, moment, size } from '../format';
 import { asProblem, Failure } from '../parts';
-import { Shown } from '../shown';
+import { ShownWriter } from '../shown';
 
 const pageSize = 20;
 const maxQuestions = 10;
@@ -90,7 +90,7 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
                         <li key={version.revision}>
                             <div class="bar">
                                 <b>Revision {count(version.revision)}</b>
-                                <span>{version.committedAt && <time dateTime={version.committedAt}>{moment(version.committedAt)}</time>}{version.principal && <> by <Shown of={version.principal} /></>}</span>
+                                <span>{version.committedAt && <time dateTime={version.committedAt}>{moment(version.committedAt)}</time>}{version.principal && <> by <ShownWriter of={version.principal} /></>}</span>
                                 <span class="grow" />
                                 {restore !== null && value !== null && version.revision !== revision && <button type="button" class="quiet" onClick={() => restore(value)}>Put this back</button>}
                             </div>
