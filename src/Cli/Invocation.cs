@@ -92,8 +92,10 @@ internal sealed class Invocation : IAsyncDisposable
     /// <summary>True if <see cref="RequireAsync"/> has found that the nodes take no administration from principals.</summary>
     public bool IsAtOldNodes { get; private set; }
 
+    private IReadOnlyList<string> WalkedFrom => Relay?.ConnectedFirst ?? Gateways;
+
     public ClusterInspector Inspector =>
-        new(Gateways, Time, NullLoggerFactory.Instance) { Timeout = Deadline, Certificate = Certificate, Relay = Relay };
+        new(WalkedFrom, Time, NullLoggerFactory.Instance) { Timeout = Deadline, Certificate = Certificate, Relay = Relay };
 
     public HubAdministrator HubAdministrator =>
         new(Gateways, Time, NullLoggerFactory.Instance) { Certificate = Certificate, Relay = Relay };
@@ -129,7 +131,7 @@ internal sealed class Invocation : IAsyncDisposable
     }
 
     /// <summary>Owned by the caller.</summary>
-    public AdminConnection Connect() => new(Gateways, Certificate, Time, NullLoggerFactory.Instance) { Relay = Relay };
+    public AdminConnection Connect() => new(WalkedFrom, Certificate, Time, NullLoggerFactory.Instance) { Relay = Relay };
 
     /// <summary>For a command that only reads: it ends as soon as its reader is gone. One that writes goes on, and its exit code tells how it went.</summary>
     public void EndWithReader()

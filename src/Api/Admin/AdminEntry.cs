@@ -69,7 +69,9 @@ internal sealed class AdminEntry(LinkSession session, TimeProvider time)
                     $"{session.Hello.Node} runs version 0.3 or older, where this needs a certificate of the cluster. "
                     + "Upgrade the node, or use --certificate with a gateway port in --gateway.")
                 : (QuicksilverErrorCode.Unavailable,
-                    bound.IsCancellationRequested ? $"The connection to {session.Gateway} was lost." : e.Status.Detail);
+                    bound.IsCancellationRequested
+                        ? $"The connection to {session.Gateway} was lost."
+                        : $"{e.Status.Detail.TrimEnd('.')}{ApiDialer.AdviceOnProxy(e)}.");
             throw new QuicksilverException(code, message, inner: e);
         }
     }

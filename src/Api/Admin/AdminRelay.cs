@@ -14,6 +14,9 @@ internal sealed class AdminRelay(IReadOnlyList<string> ports, Func<TokenSource> 
 
     public IReadOnlyList<string> Ports => ports;
 
+    /// <summary>For a walk, which gives its first address the longest time.</summary>
+    public IReadOnlyList<string> ConnectedFirst => [.. ports.OrderBy(port => TroubleAt(port) is not null)];
+
     public IGatewayDialer DialerFor(GatewayLinkOptions options, AdminTarget target) =>
         new RelayDialer(this, options, target, StartClock.Unpaused(time));
 

@@ -9,6 +9,9 @@ namespace Quicksilver.Cli.Login;
 /// <param name="Authorities">As PEM; null for those of the system.</param>
 internal sealed record KnownCluster(string? Uuid, string? Name, string[] Gateways, string? Authorities)
 {
+    /// <summary>The certificate of a proxy does not prove its cluster. The command says this, and sends no token.</summary>
+    private const string NewProxy = "it is a proxy that you have not signed in at. Name all addresses in 'qs login'";
+
     /// <summary>A command opens several connections at its start, and one question serves them all.</summary>
     private static readonly TimeSpan s_checkLife = TimeSpan.FromSeconds(2);
 
@@ -29,7 +32,7 @@ internal sealed record KnownCluster(string? Uuid, string? Name, string[] Gateway
 
         await foreach (var asked in Task.WhenEach(gateways.Select(gateway => ProblemOfAsync(gateway, cancellation))))
         {
-            if (await asked is null)
+            if (await asked is null or NewProxy)
             {
                 return true;
             }
@@ -63,6 +66,7 @@ internal sealed record KnownCluster(string? Uuid, string? Name, string[] Gateway
                 ? IsRemembered(gateway) && node.ClusterName == Name
                 : uuid == Uuid && (node.ClusterName is null ? IsRemembered(gateway) : node.ClusterName == (Name ?? node.ClusterName));
             return isOwn ? null
+                : Uuid is not null && uuid == Uuid && node.ClusterName is null ? NewProxy
                 : $"it is {(uuid is null ? "older than version 0.4, or " : "")}not of the cluster that you signed in to. "
                     + "Run 'qs login' to sign in to it";
         }

@@ -36,6 +36,11 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         _start = time as StartClock;
     }
 
+    /// <summary>To append to the error of a call that has arrived as HTTP/1.1; empty for any other.</summary>
+    public static string AdviceOnProxy(RpcException e) => e.Status.Detail.Contains("HTTP/1.1", StringComparison.Ordinal)
+        ? "; a proxy must pass gRPC on over HTTP/2, for all paths that begin with /quicksilver. (docs/proxies.md)"
+        : "";
+
     private bool IsAnonymous => _credentials == FixedToken.None;
 
     /// <param name="accepted">Is completed when the gateway has accepted a connection.</param>
@@ -134,7 +139,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             var why = e.StatusCode == StatusCode.DeadlineExceeded ? "no answer in time" : e.Status.Detail;
             var node = IsAnonymous ? "a node without TLS" : "a node";
             var advice = IsAnonymous ? "; a node with TLS needs Credentials" : "";
-            return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of {node} ({why}){advice}");
+            return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of {node} ({why}){advice}{AdviceOnProxy(e)}");
         }
         catch (FormatException e)
         {
