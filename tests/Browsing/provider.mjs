@@ -25,7 +25,7 @@ const provider = new Provider(`https://localhost:${port}`, {
         DeviceCode: (_, __, client) => (client.clientId === 'qs-short-code' ? 1 : 600),
     },
     clientAuthMethods: ['client_secret_basic', 'none'],
-    issueRefreshToken: (_, client, code) => client.clientId === 'dashboard' || code.scopes.has('offline_access'),
+    issueRefreshToken: (_, __, code) => code.scopes.has('offline_access'),
     pkce: { required: () => true },
     conformIdTokenClaims: false,
     claims: { openid: ['sub'], profile: ['name', 'roles', 'teams'] },

@@ -63,13 +63,8 @@ internal static class BrowserFlow
         }
     }
 
-    /// <summary>
-    /// A refresh token needs <c>prompt=consent</c> (OpenID Connect Core, 11). Entra ID gives one without, and would ask an administrator.
-    /// </summary>
     private static Parameters ParametersOf(IssuerCalls issuer, string scope) =>
-        scope.Split(' ').Contains("offline_access") && !issuer.Issuer.Url.StartsWith("https://login.microsoft", StringComparison.Ordinal)
-            ? new() { { "prompt", "consent" } }
-            : [];
+        Api.OfflineAccess.NeedsConsent(issuer.Issuer.Url, scope.Split(' ')) ? new() { { "prompt", "consent" } } : [];
 
     private static OidcClient ClientOf(IssuerCalls issuer, string scope, string redirect) => new(new()
     {

@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
+using Quicksilver.Api;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
@@ -118,7 +119,8 @@ internal sealed class CodeFlow : IDisposable
         // Flows in several tabs share it.
         var key = _browserKey.Value = context.Request.Cookies[KeyCookieOf(context)] ?? DashboardUser.NewKey();
         context.Response.Cookies.Append(KeyCookieOf(context), key, PersonCookie.OptionsFor(context, _signIn, SameSiteMode.Lax));
-        var state = new OpenIdConnectChallengeProperties { RedirectUri = "/", Prompt = prompt };
+        var asksConsent = prompt != OpenIdConnectPrompt.None && OfflineAccess.NeedsConsent(Issuer.Url, _signIn.Scopes);
+        var state = new OpenIdConnectChallengeProperties { RedirectUri = "/", Prompt = asksConsent ? $"{prompt} consent".Trim() : prompt };
         state.SetString(AsItem, principal);
         state.SetString(PromptItem, prompt);
         try

@@ -41,7 +41,10 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
         [gateway], mayWrite: true, change: options =>
         {
             (options.Certificate, options.MayWriteAccess) = (cluster.Certificate, true);
-            options.SignIn = new(issuer, "dashboard") { ClientSecret = "se+cr:et", Address = address, Contact = "the <platform> team" };
+            options.SignIn = new(issuer, "dashboard")
+            {
+                ClientSecret = "se+cr:et", Address = address, Contact = "the <platform> team", Scopes = ["offline_access"],
+            };
         });
 
     private async Task QsAsync(params string[] lines)
