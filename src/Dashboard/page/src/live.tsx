@@ -105,7 +105,7 @@ export function RingState({ of, saved }: { of: Standing; saved: View | null }) {
             <span class={`pill ${of.lack === null ? kind : 'pending'}`}
                 title={of.view?.problem ?? of.view?.sentences.join(' ')}>{word}</span>
             {of.lack !== null && <small class="late">{of.lack}</small>}
-            {of.due !== null && <small>→ {saved === null ? 'Deleted' : coming === word ? 'Changes' : coming} {of.due}</small>}
+            {of.due !== null && <small>→ {saved === null ? 'Deleted' : coming === word ? `Still ${word}, with other details` : coming} {of.due}</small>}
         </>
     );
 }
