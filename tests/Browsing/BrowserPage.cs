@@ -70,8 +70,11 @@ public sealed class BrowserPage
     {
         _page.PageError += (_, e) => _faults.Enqueue($"Exception: {e.Message}");
 
-        // Failed requests are judged by their answers, below.
-        _page.Console += (_, e) => FaultIf(e.Message.Text?.StartsWith("Failed to load resource", StringComparison.Ordinal) != true, $"Console: {e.Message.Text}");
+        // Failed requests are judged by their answers, below. A field that appears late rightly leaves the focus where it is.
+        string[] harmless = ["Failed to load resource", "Autofocus processing was blocked"];
+        _page.Console += (_, e) => FaultIf(
+            !Array.Exists(harmless, start => e.Message.Text?.StartsWith(start, StringComparison.Ordinal) == true),
+            $"Console: {e.Message.Text}");
         _page.Request += (_, e) => FaultIf(
             new Uri(e.Request.Url) is { Scheme: not ("data" or "blob") } url && !root.IsBaseOf(url) && OtherSite?.IsBaseOf(url) != true,
             $"A request to {e.Request.Url}");

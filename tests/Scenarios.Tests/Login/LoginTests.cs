@@ -42,7 +42,7 @@ public sealed class LoginTests(LoginCompany company) : IClassFixture<LoginCompan
         await _qs.RunAsync("login --browser", person: async (address, _) =>
         {
             var callback = System.Web.HttpUtility.ParseQueryString(address.Query)["redirect_uri"];
-            Assert.Contains("another sign-in", await OpenIdProvider.SignInAsync(new($"{callback}?state=old"), company.Pem, "", Stop));
+            Assert.Contains("awaited sign-in", await OpenIdProvider.SignInAsync(new($"{callback}?state=old"), company.Pem, "", Stop));
             Assert.Contains("close this page", await OpenIdProvider.SignInAsync(address, company.Pem, "ada:Editor", Stop));
         });
     }
