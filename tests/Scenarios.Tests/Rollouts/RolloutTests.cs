@@ -200,6 +200,7 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         await QsAsync("keyspace", "create", "rules");
         await QsAsync("put", "rules", "a", "1", "--ttl", "1h");
         await RefusedAsync(ExitCodes.Usage, "'ap' matches no region", "rollout", "set", "rules", "--ring", "ap");
+        await QsAsync("keyspace", "create", "quicksilver.rollouts");
         await RefusedAsync(ExitCodes.ConditionFailed, "belongs to Quicksilver", "rollout", "set", "quicksilver.rollouts", "--ring", "eu");
         await QsAsync("put", "rules", "a", "1");
         await QsAsync("keyspace", "create", "rules.ring3");
