@@ -196,7 +196,8 @@ public sealed class SettingsReaderTests
     [InlineData("Region", "EU")]
     [InlineData("DataDirectory", null)]
     [InlineData("DataDirectory", " ")]
-    [InlineData("Address", "localhost")]
+    [InlineData("Address", "10.0.0.256")]
+    [InlineData("Address", "*")]
     [InlineData("Address", "10.0.0.1")]
     [InlineData("Address", "0.0.0.0")]
     [InlineData("Address", "::")]
@@ -299,7 +300,20 @@ public sealed class SettingsReaderTests
         Assert.Equal("[::1]:1", Node(Replica, ("AdvertisedGateway", "[::1]:1")).GatewayText);
     }
 
+    [Fact]
+    public void A_node_with_a_host_name_as_its_address_advertises_the_IP_address() =>
+        Assert.Equal(["127.0.0.1:30000"], Node(Hub, ("Address", "localhost")).GatewayNames.Distinct());
+
+    [Fact]
+    public void A_star_binds_all_ports_to_the_wildcard_of_the_machine()
+    {
+        var all = System.Net.Sockets.Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+        var node = Node(Hub, ("BindAddress", "*"), ("AllowInsecure", "true"));
+        Assert.All(NodeHost.PortsOf(node), port => Assert.Equal(all, port.Endpoint.Address));
+    }
+
     [Theory]
+    [InlineData("BindAddress", "*")]
     [InlineData("BindAddress", "0.0.0.0")]
     [InlineData("BindAddress", "::")]
     [InlineData("BindAddress", "10.0.0.1")]

@@ -18,7 +18,8 @@ internal static class DashboardCommand
         var browser = new Option<bool>("--no-browser") { Description = "Print the address, do not open it" };
         var listen = new Option<string>("--listen")
         {
-            Description = "Address to listen on. Another one than loopback needs --certificate", DefaultValueFactory = _ => IPAddress.Loopback.ToString(), HelpName = "ADDRESS",
+            Description = "Address to listen on, or * for all. Another one than loopback needs --certificate",
+            DefaultValueFactory = _ => IPAddress.Loopback.ToString(), HelpName = "ADDRESS",
         };
         var users = new Option<string?>("--users") { Description = "File with a line 'NAME KEY' for each person who can sign in. Default: whoever has the address", HelpName = "FILE" };
         var signIn = new SignInOptions();
@@ -34,7 +35,8 @@ internal static class DashboardCommand
             },
             (parsed, run) =>
             {
-                var address = IPAddress.TryParse(parsed.GetRequiredValue(listen), out var ip) ? ip : throw new FormatException($"--listen is '{parsed.GetValue(listen)}'; it must be an IP address.");
+                var address = ListenAddress.Parse(parsed.GetRequiredValue(listen))
+                    ?? throw new FormatException($"--listen is '{parsed.GetValue(listen)}'; it must be an IP address, or * for all.");
                 var options = new DashboardOptions { Certificate = run.Certificate, MayWriteGuards = parsed.GetValue(writeGuards), MayWriteAccess = parsed.GetValue(writeAccess) };
                 options.SignIn = signIn.Read(parsed);
                 options.MayWrite = parsed.GetValue(write) || options.MayWriteGuards || options.MayWriteAccess;

@@ -217,6 +217,14 @@ public sealed record NodeStatus(
     /// </summary>
     [Id(131)]
     internal string[]? CopyProblems { get; init; }
+
+    /// <summary>The node names in the setting <c>Hub:Members</c> of a hub member. Null from other and from older nodes.</summary>
+    [Id(132)]
+    internal string[]? ConfiguredMembers { get; init; }
+
+    /// <summary>Why a hub member cannot forward writes to its leader. Null if it can, in an election, and from older nodes.</summary>
+    [Id(133)]
+    internal string? CannotForward { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
@@ -212,11 +213,7 @@ public static class SettingsReader
     private static IPAddress Address(IConfigurationSection section)
     {
         var text = section.Text(KnownSettings.Address) ?? "127.0.0.1";
-        if (!IPAddress.TryParse(text, out var address))
-        {
-            throw new ConfigurationException(KnownSettings.Address.Name, text, "use an IP address of this machine.");
-        }
-
+        var address = IPAddress.TryParse(text, out var literal) ? literal : Resolve(text);
         if (IsWildcard(address))
         {
             throw new ConfigurationException(
@@ -230,12 +227,28 @@ public static class SettingsReader
             : throw new ConfigurationException(KnownSettings.Address.Name, text, OpenAddress);
     }
 
+    /// <summary>Of several addresses it takes the same one at each start, and prefers IPv4.</summary>
+    private static IPAddress Resolve(string host)
+    {
+        const string Fix = "Use an IP address of this machine, or a host name that resolves to one.";
+        try
+        {
+            return (HubMember.IsName(host) ? Dns.GetHostAddresses(host) : [])
+                .OrderBy(IPAddress.IsLoopback).ThenBy(found => found.AddressFamily).ThenBy(found => $"{found}", StringComparer.Ordinal)
+                .FirstOrDefault() ?? throw new ConfigurationException(KnownSettings.Address.Name, host, $"it is not an address. {Fix}");
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException)
+        {
+            throw new ConfigurationException(KnownSettings.Address.Name, host, $"the name cannot be resolved ({e.Message}). {Fix}");
+        }
+    }
+
     private static bool IsWildcard(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
     private static IPAddress? BindAddress(IConfigurationSection section) =>
         section.Text(KnownSettings.BindAddress) is not { } text ? null
-        : !IPAddress.TryParse(text, out var address) ? throw new ConfigurationException(
-            KnownSettings.BindAddress.Name, text, "use an IP address of this machine, or 0.0.0.0 or :: for all its addresses.")
+        : ListenAddress.Parse(text) is not { } address ? throw new ConfigurationException(
+            KnownSettings.BindAddress.Name, text, "use an IP address of this machine, or * for all its addresses.")
         : IPAddress.IsLoopback(address) || IsProtected(section) ? address
         : throw new ConfigurationException(KnownSettings.BindAddress.Name, text, OpenAddress);
 

@@ -28,6 +28,7 @@ internal sealed class HubRole : INodeRole
     private readonly HubRouter _router;
     private readonly RestoreDismissal _dismissal;
     private readonly AuditTrail? _audit;
+    private readonly string[] _configured;
 
     /// <param name="hub">Running; disposed with this.</param>
     /// <param name="findPeer">Another member, if it can be called now.</param>
@@ -36,6 +37,7 @@ internal sealed class HubRole : INodeRole
         ILoggerFactory loggers)
     {
         _hub = hub;
+        _configured = [.. settings.HubMembers.Select(member => member.Node.Value)];
         var runtime = settings.ToRuntime();
         Node = new(runtime.NodeId, runtime.Role, runtime.Region, runtime.Gateway, runtime.Upstreams, store, hub.Clock)
         {
@@ -111,6 +113,7 @@ internal sealed class HubRole : INodeRole
         {
             RaftRole = RoleOf(leadership), Term = leadership.Term, QueuedCommands = _hub.Sequencer.QueuedCommands,
             Members = [.. _hub.Agreed.Members.Select(member => member.Node.Value)],
+            ConfiguredMembers = _configured,
             SupportedFeatureLevel = EntryApplier.SupportedFeatureLevel,
             Holds = [.. Held().Take(MaxHolds).Select(staged => $"{staged.Name} {staged.State.Reason}")],
         };

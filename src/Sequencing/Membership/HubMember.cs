@@ -46,6 +46,6 @@ public sealed record HubMember(NodeId Node, IPEndPoint Endpoint)
     }
 
     /// <summary>No name ends in a number: it is a mistyped address.</summary>
-    private static bool IsName(string host) =>
+    internal static bool IsName(string host) =>
         Ascii.IsValid(host) && Uri.CheckHostName(host) == UriHostNameType.Dns && !host.TrimEnd('.').Split('.')[^1].All(char.IsAsciiDigit);
 }
