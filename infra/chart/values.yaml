@@ -16,14 +16,19 @@ namePrefix: null
 hub:
   # False for regions whose hub is in another cluster. They need upstreams and the hub's authority.
   enabled: true
-  # 1, 3 or 5. A hub can grow, and shrink from 5 to 3.
+  # Of this release's members, such as hub-eu. Each release of a spread hub needs its own. It cannot change later.
+  name: hub
+  # 1, 3 or 5. A hub can grow, and shrink from 5 to 3. With spread, the number in this release.
   members: 3
-  # For regions in other clusters: a Service for each member, which they reach as POD.DOMAIN:30000.
+  # For a hub in several clusters: the pods of all 3 or 5 members, each with the fixed IP address of its Service. The same in all
+  # releases, such as { store-hub-0: 10.10.16.10, store-hub-eu-0: 10.20.16.10, store-hub-us-0: 10.30.16.10 }.
+  spread: {}
+  # With spread or a domain, each member has a Service. Regions in other clusters reach it as POD.DOMAIN:30000, or at its address.
   external:
     domain: ""
     type: LoadBalancer
     annotations: {}
-    # A map for each member, in their order, such as its fixed address.
+    # A map for each member, in their order, such as its fixed address. Without one, its address in spread is its loadBalancerIP.
     memberAnnotations: []
   # The hub also takes each value of `nodes`.
 
@@ -61,6 +66,9 @@ nodes:
   priorityClassName: ""
   # True: a pod waits if its zone would have too many. All machines then need the label topology.kubernetes.io/zone.
   requireZones: false
+  # For hub members and owners. true: each waits for a machine of its own. false: they share machines if there are too few.
+  # auto: as false until each has had its own machine, and then as true.
+  separateMachines: auto
   # How long a replaced pod must be ready before the next one stops: at least as long as the cluster caches DNS answers.
   minReadySeconds: 30
 
@@ -112,6 +120,8 @@ restore:
 
 # Lets pods use the tokens of their service accounts. This cluster becomes the issuer k8s-hub, or k8s-REGION by its first region.
 workloadIdentity: false
+# Where nodes fetch the keys of that issuer. By default at the API server, and on EKS at the issuer's public URL.
+workloadIdentityKeysUrl: ""
 
 dashboard:
   enabled: false
@@ -139,12 +149,20 @@ podMonitor:
 prometheusRule:
   enabled: false
   labels: {}
+  # Names of alerts to leave out, such as QuicksilverBackupOld if another cluster takes the backups.
+  without: []
 
-# Only the gateway and HTTP ports are open to others than the nodes.
+# Only the gateway and HTTP ports, and the Raft port of a spread hub, are open to others than the nodes.
 networkPolicy:
   enabled: true
 
-# For all pods. On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
+# For all pods, for example to keep them out of a service mesh.
+podLabels: {}
+podAnnotations: {}
+
+# True leaves runAsUser, runAsGroup and fsGroup out of podSecurityContext, so that OpenShift chooses them.
+openShift: false
+# For all pods.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 64198

@@ -17,6 +17,8 @@ nodes:
   resources: { requests: { cpu: "1", memory: 4Gi }, limits: { memory: 4Gi } }
   storage: 64Gi
   requireZones: true
+  separateMachines: false
+  settings: { BindAddress: 0.0.0.0 }
   env:
     - name: Quicksilver__Membership__PostgreSql
       valueFrom: { secretKeyRef: { name: membership, key: postgresql, optional: true } }

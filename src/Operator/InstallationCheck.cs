@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -24,12 +23,8 @@ internal static class InstallationCheck
         var written = Revision.None;
         var isGood = await RepeatAsync(writer, async client =>
         {
-            if (await client.Catalog.FindAsync(Keyspace, ReadOptions.Linearizable, stop) is null)
-            {
-                await client.Catalog.CreateAsync(Keyspace, cancellation: stop);
-            }
-
-            written = (await client.Keyspace(Keyspace).PutAsync("last", value, cancellation: stop)).Revision;
+            var keyspace = await client.EnsureKeyspaceAsync(Keyspace, stop);
+            written = (await keyspace.PutAsync("last", value, cancellation: stop)).Revision;
             return $"wrote revision {written}";
         });
         foreach (var reader in isGood ? readers : [])
@@ -44,8 +39,7 @@ internal static class InstallationCheck
         // The attempt returns what it did, or null if it is too early.
         async Task<bool> RepeatAsync(string gateway, Func<IQuicksilverClient, Task<string?>> attempt)
         {
-            var options = new QuicksilverClientOptions { Certificate = certificate, Gateways = { gateway }, ReportState = false };
-            await using var client = new QuicksilverClient(options, time, NullLoggerFactory.Instance);
+            await using var client = OperatorClient.Open([gateway], certificate, time);
             string problem;
             do
             {

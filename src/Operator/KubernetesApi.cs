@@ -21,11 +21,46 @@ internal sealed class KubernetesApi(IKubernetes client, string space)
         return new() { ApiVersion = "apps/v1", Kind = V1Deployment.KubeKind, Name = name, Uid = deployment.Uid() };
     }
 
-    public async Task<IList<V1Pod>> ListPodsAsync(IDictionary<string, string> labels, CancellationToken cancellation)
+    /// <summary>For objects that are to be deleted with a StatefulSet.</summary>
+    public static V1OwnerReference ReferTo(NodeSet set) =>
+        new() { ApiVersion = "apps/v1", Kind = V1StatefulSet.KubeKind, Name = set.Spec.Name, Uid = set.Uid };
+
+    /// <summary>Removes an entry of the managed fields. Fails if that is no longer one of the scale.</summary>
+    public Task DisownScaleAsync(string set, int entry, CancellationToken cancellation)
     {
-        var selector = string.Join(',', labels.Select(label => $"{label.Key}={label.Value}"));
-        return (await client.CoreV1.ListNamespacedPodAsync(space, labelSelector: selector, cancellationToken: cancellation)).Items;
+        var path = $"/metadata/managedFields/{entry}";
+        var patch = $$"""[{"op":"test","path":"{{path}}/subresource","value":"scale"},{"op":"remove","path":"{{path}}"}]""";
+        return client.AppsV1.PatchNamespacedStatefulSetAsync(
+            new(patch, V1Patch.PatchType.JsonPatch), set, space, cancellationToken: cancellation);
     }
+
+    public async Task<IList<V1Pod>> ListPodsAsync(IDictionary<string, string> labels, CancellationToken cancellation) =>
+        (await client.CoreV1.ListNamespacedPodAsync(space, labelSelector: Select(labels), cancellationToken: cancellation)).Items;
+
+    public async Task<IList<V1Pod>> ListPodsOfDeploymentAsync(string name, CancellationToken cancellation)
+    {
+        var deployment = await client.AppsV1.ReadNamespacedDeploymentAsync(name, space, cancellationToken: cancellation);
+        return await ListPodsAsync(deployment.Spec.Selector.MatchLabels, cancellation);
+    }
+
+    /// <param name="value">Null removes the label.</param>
+    public Task LabelAsync(Pod pod, string label, string? value, CancellationToken cancellation) => client.CoreV1.PatchNamespacedPodAsync(
+        Merge(new { metadata = new { labels = new Dictionary<string, string?> { [label] = value } } }), pod.Name, space,
+        cancellationToken: cancellation);
+
+    /// <summary>Deletes a pod without waiting for its machine. That also ends its token.</summary>
+    public Task ForgetPodAsync(string name, CancellationToken cancellation) =>
+        OrNullAsync(client.CoreV1.DeleteNamespacedPodAsync(name, space, gracePeriodSeconds: 0, cancellationToken: cancellation));
+
+    public async Task<IList<V1Service>> ListServicesAsync(IDictionary<string, string> labels, CancellationToken cancellation) =>
+        (await client.CoreV1.ListNamespacedServiceAsync(space, labelSelector: Select(labels), cancellationToken: cancellation)).Items;
+
+    public Task SetOwnerOfServiceAsync(string name, V1OwnerReference owner, CancellationToken cancellation) =>
+        client.CoreV1.PatchNamespacedServiceAsync(
+            Merge(new { metadata = new V1ObjectMeta { OwnerReferences = [owner] } }), name, space, cancellationToken: cancellation);
+
+    public Task DeleteServiceAsync(string name, CancellationToken cancellation) =>
+        OrNullAsync(client.CoreV1.DeleteNamespacedServiceAsync(name, space, cancellationToken: cancellation));
 
     /// <summary>
     /// A ready pod is evicted: the API server checks the disruption budget atomically, so a drain cannot take a second one at the
@@ -65,16 +100,14 @@ internal sealed class KubernetesApi(IKubernetes client, string space)
     public Task<V1PersistentVolumeClaim> CreateAsync(V1PersistentVolumeClaim claim, CancellationToken cancellation) =>
         client.CoreV1.CreateNamespacedPersistentVolumeClaimAsync(claim, space, cancellationToken: cancellation);
 
-    /// <summary>Does nothing if the claim has no volume yet, or asks for as much already.</summary>
-    public async Task EnlargeAsync(string name, string size, CancellationToken cancellation)
-    {
-        if (await FindClaimAsync(name, cancellation) is { Status.Phase: "Bound" } claim
-            && claim.Spec.Resources.Requests["storage"].ToDecimal() < new ResourceQuantity(size).ToDecimal())
-        {
-            var patch = new V1Patch(new { spec = new { resources = new { requests = new { storage = size } } } }, V1Patch.PatchType.MergePatch);
-            await client.CoreV1.PatchNamespacedPersistentVolumeClaimAsync(patch, name, space, cancellationToken: cancellation);
-        }
-    }
+    public async Task<IList<V1PersistentVolumeClaim>> ListClaimsAsync(IDictionary<string, string> labels, CancellationToken cancellation) =>
+        (await client.CoreV1.ListNamespacedPersistentVolumeClaimAsync(
+            space, labelSelector: Select(labels), cancellationToken: cancellation)).Items;
+
+    public Task EnlargeAsync(string claim, string size, CancellationToken cancellation) =>
+        client.CoreV1.PatchNamespacedPersistentVolumeClaimAsync(
+            Merge(new { spec = new { resources = new { requests = new { storage = size } } } }), claim, space,
+            cancellationToken: cancellation);
 
     public Task<V1Job?> FindJobAsync(string name, CancellationToken cancellation) =>
         OrNullAsync(client.BatchV1.ReadNamespacedJobAsync(name, space, cancellationToken: cancellation));
@@ -89,6 +122,10 @@ internal sealed class KubernetesApi(IKubernetes client, string space)
     /// <summary>The reason that the API server gave.</summary>
     public static string Explain(HttpOperationException e) =>
         e.Response?.Content is ['{', ..] json ? KubernetesJson.Deserialize<V1Status>(json).Message : e.Message;
+
+    private static V1Patch Merge(object change) => new(change, V1Patch.PatchType.MergePatch);
+
+    private static string Select(IDictionary<string, string> labels) => string.Join(',', labels.Select(one => $"{one.Key}={one.Value}"));
 
     private static async Task<T?> OrNullAsync<T>(Task<T> call)
         where T : class

@@ -1,3 +1,4 @@
+using System.Globalization;
 using k8s.Models;
 
 namespace Quicksilver.Operator;
@@ -9,6 +10,10 @@ namespace Quicksilver.Operator;
 internal sealed class OperatorState(KubernetesApi api, V1ConfigMap map)
 {
     public const string StatusKey = "status";
+    public const string WarningsKey = "warnings";
+
+    /// <summary>When the round began that found the status.</summary>
+    public const string CheckedKey = "checked";
 
     private V1ConfigMap _map = map;
 
@@ -16,6 +21,11 @@ internal sealed class OperatorState(KubernetesApi api, V1ConfigMap map)
         new(api, await api.FindConfigMapAsync(name, cancellation) ?? new() { Metadata = new() { Name = name } });
 
     public string? this[string key] => _map.Data?.TryGetValue(key, out var value) == true ? value : null;
+
+    public DateTimeOffset? TimeOf(string key) => DateTimeOffset.TryParse(this[key], CultureInfo.InvariantCulture, out var at) ? at : null;
+
+    /// <summary>In whole seconds.</summary>
+    public static string Text(DateTimeOffset time) => time.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z";
 
     /// <summary>Writes all or nothing, and fails if another operator has written since the read. A null value removes its key.</summary>
     public async Task WriteAsync(IReadOnlyList<(string Key, string? Value)> changes, CancellationToken cancellation)

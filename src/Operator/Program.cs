@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using k8s;
 using Quicksilver.Cli;
 using Quicksilver.Model;
 using Quicksilver.Operator;
@@ -14,8 +15,9 @@ try
     switch (args)
     {
         case ["run"]:
-            await Reconciler.RunInPodAsync(Spec.Parse(Environment.GetEnvironmentVariable(Spec.Variable)), stop.Token);
-            return ExitCodes.Ok;
+            return await InPodAsync(OperatorLoop.RunAsync);
+        case ["wait"]:
+            return await InPodAsync(StatusWait.RunAsync);
         case ["test", var certificate, var writer, .. var readers]:
             return await InstallationCheck.RunAsync(certificate, writer, readers, stop.Token);
         case ["fetch-backup", var volume, var id, var backup, .. var options]:
@@ -36,4 +38,13 @@ catch (Exception e) when (e is FormatException or IOException or UnauthorizedAcc
 {
     await Console.Error.WriteLineAsync(e.Message);
     return ExitCodes.Error;
+}
+
+async Task<int> InPodAsync(Func<Spec, KubernetesApi, TimeProvider, CancellationToken, Task> run)
+{
+    var spec = Spec.Parse(Environment.GetEnvironmentVariable(Spec.Variable));
+    var configuration = KubernetesClientConfiguration.InClusterConfig();
+    using var client = new Kubernetes(configuration);
+    await run(spec, new(client, configuration.Namespace), TimeProvider.System, stop.Token);
+    return ExitCodes.Ok;
 }

@@ -1,130 +1,114 @@
-using System.Net.Sockets;
-using k8s;
-using k8s.Autorest;
-
 namespace Quicksilver.Operator;
 
-/// <summary>The operator's one loop: it looks, lets the planners decide, acts, and reports. Nodes work without it.</summary>
-internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificate, TimeProvider time) : IAsyncDisposable
+/// <summary>One round of the operator: it looks, lets the planners decide, and acts.</summary>
+/// <param name="certificate">Path at which the operator keeps its own.</param>
+internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificate, Action<string> log, TimeProvider time) : IAsyncDisposable
 {
-    /// <summary>Opens when all is as the spec says. It is the pod's readiness probe, so <c>helm upgrade --wait</c> waits for that.</summary>
-    private const int ReadyPort = 8081;
-
     private const string SetsKey = "regionSets";
-
-    private static readonly TimeSpan BusyPause = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan IdlePause = TimeSpan.FromSeconds(10);
-
-    /// <summary>Of one round, so that a connection that has gone silent does not stop the operator.</summary>
-    private static readonly TimeSpan RoundLimit = TimeSpan.FromMinutes(2);
+    private const string TemplatesKey = "templates";
+    private const string ChangedKey = "changed";
 
     private readonly SetObserver _sets = new(spec, api, time);
     private readonly ClusterObserver _cluster = new(spec, certificate, time);
-    private readonly CertificateKeeper? _certificates = spec.Tls is null ? null : new(spec, spec.Tls, api, certificate, Log, time);
-    private readonly CommandRunner _commands = new(certificate, Log, time);
-    private readonly TcpListener _ready = TcpListener.Create(ReadyPort);
-    private string? _logged;
+    private readonly CertificateKeeper? _certificates = spec.Tls is null ? null : new(spec, spec.Tls, api, certificate, log, time);
+    private readonly CommandRunner _commands = new(certificate, log, time);
+    private readonly VolumeKeeper _volumes = new(api);
+    private readonly HubTurn _turn = new(spec.Sets[0].Name, certificate, time);
 
-    public static async Task RunInPodAsync(Spec spec, CancellationToken stop)
+    public async Task RunAsync(Findings findings, CancellationToken cancellation)
     {
-        var configuration = KubernetesClientConfiguration.InClusterConfig();
-        using var client = new Kubernetes(configuration);
-        var certificate = Path.Combine(Path.GetTempPath(), $"{CertificateKeeper.OwnName}.pem");
-        await using var reconciler = new Reconciler(spec, new(client, configuration.Namespace), certificate, TimeProvider.System);
-        await reconciler.RunAsync(stop);
-    }
-
-    private async Task RunAsync(CancellationToken stop)
-    {
-        Task? answering = null;
-        while (true)
-        {
-            var isDone = await RoundAsync(stop);
-            answering ??= isDone ? AnswerProbesAsync(stop) : null;
-            await (answering is { IsCompleted: true } ? answering : Task.CompletedTask);
-            await Task.Delay(isDone ? IdlePause : BusyPause, time, stop);
-        }
-    }
-
-    /// <returns>True if nothing is left to do.</returns>
-    private async Task<bool> RoundAsync(CancellationToken stop)
-    {
-        using var limit = new CancellationTokenSource(RoundLimit, time);
-        using var bound = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
-        List<string> lines = [];
-        await TryAsync(lines, async () =>
-        {
-            var state = await OperatorState.ReadAsync(api, spec.Name, bound.Token);
-            await TryAsync(lines, () => ReconcileAsync(state, lines, bound.Token), stop);
-            await state.WriteAsync([(OperatorState.StatusKey, StatusOf(lines))], bound.Token);
-        }, stop);
-
-        if (StatusOf(lines) is var status && status != _logged)
-        {
-            Log(_logged = status);
-        }
-
-        return lines.Count == 0;
-    }
-
-    private static string StatusOf(List<string> lines) => lines.Count == 0 ? "ready" : string.Join('\n', lines);
-
-    /// <param name="lines">Gets a line for everything that is under way or wrong.</param>
-    private async Task ReconcileAsync(OperatorState state, List<string> lines, CancellationToken cancellation)
-    {
+        var state = await OperatorState.ReadAsync(api, spec.Name, cancellation);
         var sets = await _sets.ReadAsync(cancellation);
-        var restore = new RestoreDriver(spec, api, state, Log, time);
-        if (_certificates is not null)
+        if (_certificates is null)
         {
-            // With a broken authority the nodes still have their certificates, and the rest goes on.
-            await TryAsync(lines, () => _certificates.KeepAsync(sets, mayStartHub: restore.IsSettled, cancellation), cancellation);
+            await ExecuteAsync(await PlanAsync(state, sets, null, cancellation), findings, cancellation);
+            return;
         }
 
-        await TryAsync(lines, () => EnlargeVolumesAsync(sets, cancellation), cancellation);
+        // Values that are meant for another release must change nothing.
+        var restore = new RestoreDriver(spec, api, state, log, time);
+        await _volumes.RefuseRenamedAsync(sets, cancellation);
+        await restore.RefuseCopyAsync(sets, cancellation);
+
+        // With a broken authority the nodes still have their certificates, and the rest goes on.
+        await findings.TryAsync(() => _certificates.KeepAsync(sets, mayStartHub: restore.IsSettled, cancellation));
+        await findings.TryAsync(() => new Leftovers(spec, api, time).RemoveAsync(sets, cancellation));
+        foreach (var set in sets)
+        {
+            await findings.TryAsync(async () => findings.Lines.AddRange(await _volumes.EnlargeAsync(set, cancellation)));
+        }
+
         if (sets.Find(set => set.Spec.Role == SetRole.Hub) is { IsCurrent: true } hub)
         {
-            lines.AddRange(await restore.StepAsync(hub, cancellation) is { } progress ? [progress] : []);
+            findings.Add(await restore.StepAsync(hub, cancellation));
         }
 
         if (restore.HoldsHub)
         {
+            findings.Add(findings.IsReady ? "the hub is stopped for a restore" : null);
             return;
         }
 
-        var view = _certificates is null ? null : await _cluster.ReadAsync(sets, cancellation);
-        var regionSets = spec.Sets.Where(set => set.Role != SetRole.Hub).Select(set => set.Name).ToList();
-        var formerSets = (state[SetsKey]?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? []).Except(regionSets).ToList();
-        await state.WriteAsync([(SetsKey, string.Join(' ', regionSets.Concat(formerSets)))], cancellation);
-        var steps = Planner.Next(sets, view, formerSets, _commands.Succeeded());
-        if (steps.Count == 0 && view is not null
-            && IssuerPlanner.Next(spec, () => File.ReadAllText(IssuerPlanner.TokenFile), _commands.Succeeded()) is { } issuer)
+        await SteerNodesAsync(state, sets, findings, cancellation);
+    }
+
+    private async Task SteerNodesAsync(OperatorState state, List<NodeSet> sets, Findings findings, CancellationToken cancellation)
+    {
+        var view = await _cluster.ReadAsync(sets, cancellation);
+        foreach (var edges in sets.Where(set => set is { Spec.Role: SetRole.Replicas, IsCurrent: true }))
+        {
+            var owners = sets.Find(set => set.Spec.Role == SetRole.Owners && set.Spec.Region == edges.Spec.Region);
+            findings.Add(await new EdgeKeeper(api, state).KeepAsync(edges, owners, view, cancellation));
+        }
+
+        var steps = await PlanAsync(state, sets, view, cancellation);
+        if (steps.Count == 0 && IssuerPlanner.Next(spec, () => File.ReadAllText(IssuerPlanner.TokenFile), _commands.Succeeded()) is { } issuer)
         {
             steps.Add(issuer);
         }
 
-        foreach (var step in steps)
+        await ExecuteAsync([.. steps, .. Planner.Review(sets, view)], findings, cancellation);
+        if (!steps.Exists(step => step is Step.TakeTurn or Step.Replace)
+            && sets.TrueForAll(set => set.Spec.Role != SetRole.Hub || set.Wanted.All(pod => pod.ReadyFor >= set.MinReady)))
         {
-            await TryAsync(lines, async () => lines.Add(await ExecuteAsync(step, cancellation)), cancellation);
+            await _turn.ReturnAsync(_cluster.HubGateways, cancellation);
         }
     }
 
-    private async Task EnlargeVolumesAsync(List<NodeSet> sets, CancellationToken cancellation)
+    /// <summary>Gives the planners what only earlier rounds know.</summary>
+    private async Task<List<Step>> PlanAsync(OperatorState state, List<NodeSet> sets, ClusterView? view, CancellationToken cancellation)
     {
-        foreach (var set in sets)
+        var regionSets = spec.Sets.Where(set => set.Role != SetRole.Hub).Select(set => set.Name).ToList();
+        var formerSets = (state[SetsKey]?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? []).Except(regionSets).ToList();
+        var (templates, now) = (string.Join(' ', sets.Select(set => set.Template)), time.GetUtcNow());
+        var changed = (state[TemplatesKey] == templates ? state.TimeOf(ChangedKey) : null) ?? now;
+        var allSets = string.Join(' ', regionSets.Concat(formerSets));
+        await state.WriteAsync([(SetsKey, allSets), (TemplatesKey, templates), (ChangedKey, OperatorState.Text(changed))], cancellation);
+        view = view is null ? null : view with { HasTurn = _turn.IsUsable };
+        return Planner.Next(sets, view, formerSets, _commands.Succeeded(), now - changed);
+    }
+
+    private async Task ExecuteAsync(List<Step> steps, Findings findings, CancellationToken cancellation)
+    {
+        findings.Warnings.AddRange(steps.OfType<Step.Warn>().Select(step => step.Text));
+        foreach (var step in steps.Where(step => step is not Step.Warn))
         {
-            for (var ordinal = 0; set.Spec.GrowTo is { } size && ordinal < Math.Max(set.Replicas, set.Spec.Size); ordinal++)
-            {
-                await api.EnlargeAsync(set.Spec.ClaimAt(ordinal), size, cancellation);
-            }
+            await findings.TryAsync(async () => findings.Add(await ExecuteAsync(step, cancellation)));
         }
     }
 
-    private async Task<string> ExecuteAsync(Step step, CancellationToken cancellation)
+    /// <summary>Returns a line for the status, or null.</summary>
+    private async Task<string?> ExecuteAsync(Step step, CancellationToken cancellation)
     {
         switch (step)
         {
             case Step.Run run:
                 return await _commands.StartAsync(run, run.Subject == "hub" ? _cluster.HubGateways : _cluster.Gateways);
+            case Step.TakeTurn:
+                return await _turn.TakeAsync(_cluster.HubGateways, cancellation) is { } other ? $"{step.Text}: {other} has it" : step.Text;
+            case Step.Mark mark:
+                await api.LabelAsync(mark.Pod, MachinePlanner.Label, mark.Value, cancellation);
+                return null;
             case Step.Scale scale:
                 await api.ScaleAsync(scale.Set, scale.Replicas, cancellation);
                 break;
@@ -136,41 +120,5 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         return step.Text;
     }
 
-    /// <summary>A failure becomes a line of the status. The next round tries again.</summary>
-    private static async Task TryAsync(List<string> lines, Func<Task> work, CancellationToken stop)
-    {
-        try
-        {
-            await work();
-        }
-        catch (HttpOperationException e)
-        {
-            lines.Add($"Kubernetes refuses: {KubernetesApi.Explain(e)}");
-        }
-        catch (OperatorException e)
-        {
-            lines.Add(e.Message);
-        }
-        catch (Exception e) when (e is not OutOfMemoryException && !stop.IsCancellationRequested)
-        {
-            lines.Add($"A step has failed, and is tried again: {e.Message}");
-        }
-    }
-
-    private async Task AnswerProbesAsync(CancellationToken stop)
-    {
-        _ready.Start();
-        while (true)
-        {
-            using var probe = await _ready.AcceptSocketAsync(stop);
-        }
-    }
-
-    private static void Log(string text) => Console.WriteLine(text);
-
-    public ValueTask DisposeAsync()
-    {
-        _ready.Dispose();
-        return _cluster.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 }

@@ -32,8 +32,13 @@ internal sealed record Spec(string Name, IReadOnlyList<SetSpec> Sets)
     /// <summary>Gateways towards a hub that is in another release.</summary>
     public IReadOnlyList<string> Upstreams { get; init; } = [];
 
-    /// <summary>The name of the issuer that this Kubernetes cluster is to be for the regions of these sets; null for none.</summary>
+    /// <summary>The name of the issuer that this Kubernetes cluster is to be for <see cref="IssuerRegions"/>; null for none.</summary>
     public string? Issuer { get; init; }
+
+    public IReadOnlyList<string> IssuerRegions { get; init; } = [];
+
+    /// <summary>Where the nodes fetch the keys of <see cref="Issuer"/>; null for the usual place.</summary>
+    public string? IssuerKeysUrl { get; init; }
 
     /// <summary>A Secret that gets the dashboard's first user, if it does not exist.</summary>
     public string? DashboardUsers { get; init; }
@@ -69,6 +74,17 @@ internal enum SetRole
     Hub,
 }
 
+/// <summary>Whether the pods of a StatefulSet may share a machine.</summary>
+internal enum Machines
+{
+    Shared,
+
+    /// <summary>They may, until each has had a machine of its own.</summary>
+    Auto,
+
+    Separate,
+}
+
 /// <summary>A StatefulSet of nodes. A node has the name of its pod.</summary>
 internal sealed record SetSpec(string Name, string Region, SetRole Role)
 {
@@ -82,6 +98,18 @@ internal sealed record SetSpec(string Name, string Region, SetRole Role)
 
     /// <summary>Names and addresses in the certificates of its nodes.</summary>
     public IReadOnlyList<string> Hosts { get; init; } = [];
+
+    public Machines Machines { get; init; }
+
+    /// <summary>Of a hub in several releases: the address of each member's Service, by the member's name. Otherwise empty.</summary>
+    public IReadOnlyDictionary<string, string> Spread { get; init; } = new Dictionary<string, string>();
+
+    public bool IsSpread => Spread.Count > 0;
+
+    /// <summary>The wanted members of the hub, in all releases.</summary>
+    public List<string> AllMembers => IsSpread ? [.. Spread.Keys.Order(StringComparer.Ordinal)] : FirstNodes(Size);
+
+    public string CertificatesSecret => $"{Name}-certificates";
 
     public string NodeAt(int ordinal) => $"{Name}-{ordinal}";
 
@@ -121,4 +149,7 @@ internal sealed record ApplicationSpec(string Name, string Secret, IReadOnlyList
 
 /// <param name="Name">A restore of one name is attempted once.</param>
 /// <param name="Options">Of <c>qs restore</c>.</param>
-internal sealed record RestoreSpec(string Name, IReadOnlyList<string> Options);
+internal sealed record RestoreSpec(string Name, IReadOnlyList<string> Options)
+{
+    public bool IsCopy => Options.Contains("--copy");
+}

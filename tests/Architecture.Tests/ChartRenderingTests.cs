@@ -17,6 +17,10 @@ public sealed class ChartRenderingTests
 
     private const string OtherKinds = "podMonitor.enabled=true,prometheusRule.enabled=true,tls.certManager.issuerRef.name=company";
 
+    /// <summary>The second release of a spread hub.</summary>
+    private const string Spread = "hub.spread.a-hub-0=10.1.0.1,hub.spread.a-hub-eu-0=10.2.0.1,hub.spread.a-hub-us-0=fd00::3,hub.members=1,"
+        + "hub.name=hub-eu,tls.authoritySecret=copy,regions.local.enabled=false,regions.eu.replicas=1";
+
     private static readonly string Chart = Repository.PathOf("infra", "chart");
 
     [Fact]
@@ -73,7 +77,63 @@ public sealed class ChartRenderingTests
         Assert.Contains(sets["a-hub"].Env, variable => variable is { Name: "Logging__LogLevel__Default", Value: "Debug" });
     }
 
+    [Fact]
+    public async Task A_release_of_a_spread_hub_knows_all_members_and_is_the_issuer_of_its_region_alone()
+    {
+        var objects = await RenderAsync($"{Spread},workloadIdentity=true");
+        var pods = objects.OfType<V1StatefulSet>().ToDictionary(set => set.Name(), set => set.Spec.Template.Spec);
+        string? Setting(string set, string key) => pods[set].Containers[0].Env.SingleOrDefault(one => one.Name == key)?.Value;
+        Assert.Equal(
+            "a-hub-0=a-hub-0.a-hub:32000,a-hub-eu-0=a-hub-eu-0.a-hub-eu:32000,a-hub-us-0=a-hub-us-0.a-hub-us:32000",
+            Setting("a-hub-eu", "Quicksilver__Hub__Members"));
+        Assert.Equal("a-hub-eu-0.a-hub-eu:30000,10.1.0.1:30000,[fd00::3]:30000", Setting("a-eu", "Quicksilver__Upstreams"));
+        Assert.Equal("10.2.0.1", objects.OfType<V1Service>().Single(service => service.Name() == "a-hub-eu-0").Spec.LoadBalancerIP);
+        var open = objects.OfType<V1NetworkPolicy>().Single().Spec.Ingress.SelectMany(rule => rule.Ports ?? []);
+        Assert.Equal(["30000", "8080", "32000"], open.Select(port => port.Port.Value));
+
+        Assert.Equal(("k8s-eu", "eu"), (SpecOf(objects).Issuer, Assert.Single(SpecOf(objects).IssuerRegions)));
+        Assert.Null(Setting("a-hub-eu", "Quicksilver__Discovery__TokenFile"));
+    }
+
+    [Fact]
+    public async Task Helm_warns_if_one_release_has_the_majority()
+    {
+        Task<(int Code, string Text)> NotesAsync(string values) =>
+            HelmAsync("install", "a", Chart, "--dry-run=client", "--set", $"image.repository=r,{values}");
+        Assert.DoesNotContain("WARNING", (await NotesAsync(Spread)).Text, StringComparison.Ordinal);
+        var (_, text) = await NotesAsync($"{Spread},hub.spread.a-hub-1=10.1.0.2,hub.spread.a-hub-2=10.1.0.3");
+        Assert.Contains("WARNING: a-hub has 3 of the 5 members", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task All_pods_and_ports_suit_a_service_mesh_and_OpenShift()
+    {
+        var objects = await RenderAsync($"{Everything},podLabels.mesh=off,podAnnotations.note=text,openShift=true");
+        var pods = objects.Select(one => one switch
+        {
+            V1StatefulSet set => set.Spec.Template,
+            V1Deployment deployment => deployment.Spec.Template,
+            V1CronJob job => job.Spec.JobTemplate.Spec.Template,
+            V1Pod pod => new V1PodTemplateSpec { Metadata = pod.Metadata, Spec = pod.Spec },
+            _ => null,
+        }).OfType<V1PodTemplateSpec>().ToList();
+        Assert.Equal(8, pods.Count);
+        Assert.All(pods, pod => Assert.Equal(("off", "text"), (pod.Metadata.Labels["mesh"], pod.Metadata.Annotations["note"])));
+        Assert.All(pods, pod => Assert.True(pod.Spec.SecurityContext is { RunAsUser: null, FsGroup: null, RunAsNonRoot: true }));
+        Assert.All(objects.OfType<V1Service>().SelectMany(service => service.Spec.Ports), port => Assert.NotNull(port.AppProtocol));
+    }
+
     [Theory]
+    [InlineData($"{Spread},hub.spread.a-hub-ap-0=10.4.0.1", "needs 3 or 5")]
+    [InlineData($"{Spread},hub.spread.a-hub-0=null", "each name once")]
+    [InlineData($"{Spread},hub.spread.a-hub-0=10.2.0.1", "an address of its own")]
+    [InlineData($"{Spread},hub.spread.a-hub-0=hub.example.com", "fixed IP address")]
+    [InlineData($"{Spread},hub.spread.a-hub-0=10.1.0.1:32000", "without a port")]
+    [InlineData($"{Spread},hub.members=3", "lacks a-hub-eu-1, a member of this release")]
+    [InlineData($"{Spread},hub.spread.a-hub-0=null,hub.spread.a-hub-eu-1=10.2.0.2", "raise hub.members")]
+    [InlineData($"{Spread},tls.authoritySecret=", "All members need one authority")]
+    [InlineData($"{Spread},regions.local.enabled=true", "a name of its own")]
+    [InlineData($"{Spread},restore.name=x,restore.url=s3://b,restore.copy=true", "Empty hub.spread for a copy")]
     [InlineData("image.repository=r:1", "Put that into image.tag")]
     [InlineData("nodes.resources.requests.memory=4Gi", "request 4Gi of memory, but have a limit of 1Gi")]
     [InlineData("hub.growTo=1Gi", "Volumes cannot shrink")]

@@ -36,10 +36,43 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{ .Values.tls.authoritySecret | default (print $prefix (empty .Values.tls.certManager | ternary "authority" "issued-authority")) }}
 {{- end }}
 
-{{/* The gateways of the hub members, separated by commas. */}}
+{{/* The StatefulSet of this release's hub members. */}}
+{{- define "quicksilver.hub" -}}
+{{ include "quicksilver.prefix" . }}{{ .Values.hub.name | default "hub" }}
+{{- end }}
+
+{{/* The addresses of a spread hub by member, without empty ones: null takes a member out of values that are reused. */}}
+{{- define "quicksilver.spread" -}}
+{{- $spread := dict }}
+{{- range $name, $address := .Values.hub.spread }}{{ if $address }}{{ $_ := set $spread $name $address }}{{ end }}{{ end }}
+{{- toYaml $spread }}
+{{- end }}
+
+{{/* The StatefulSet of a pod. */}}
+{{- define "quicksilver.setOf" -}}
+{{ regexReplaceAll "-[0-9]+$" . "" }}
+{{- end }}
+
+{{/* The setting Hub:Members. A member is POD.STATEFULSET in all clusters, so it keeps its identity when the hub is spread. */}}
+{{- define "quicksilver.hubMembers" -}}
+{{- $names := include "quicksilver.spread" . | fromYaml | keys }}
+{{- range until (int .Values.hub.members) }}{{ $names = append $names (printf "%s-%d" (include "quicksilver.hub" $) .) }}{{ end }}
+{{- range $i, $name := uniq $names | sortAlpha }}{{ if $i }},{{ end }}{{ . }}={{ . }}.{{ include "quicksilver.setOf" . }}:32000{{ end -}}
+{{- end }}
+
+{{/* The gateways of the hub members, separated by commas; those of this release first. */}}
 {{- define "quicksilver.hubGateways" -}}
-{{- $hub := print (include "quicksilver.prefix" .) "hub" -}}
-{{- range $i := until (int .Values.hub.members) }}{{ if $i }},{{ end }}{{ $hub }}-{{ $i }}.{{ $hub }}:30000{{ end -}}
+{{- $hub := .Values.hub.enabled | ternary (include "quicksilver.hub" .) "" }}
+{{- $gateways := list }}
+{{- if $hub }}
+  {{- range until (int .Values.hub.members) }}{{ $gateways = append $gateways (printf "%s-%d.%s:30000" $hub . $hub) }}{{ end }}
+{{- end }}
+{{- range $name, $address := include "quicksilver.spread" . | fromYaml }}
+  {{- if ne (include "quicksilver.setOf" $name) $hub }}
+    {{- $gateways = append $gateways (printf (contains ":" $address | ternary "[%s]:30000" "%s:30000") $address) }}
+  {{- end }}
+{{- end }}
+{{- join "," $gateways }}
 {{- end }}
 
 {{/* Where tools connect: at the hub, or at the first region if the hub is in another cluster. */}}
@@ -73,13 +106,14 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- toYaml $regions }}
 {{- end }}
 
-{{/* The StatefulSets, as a list. Each has its values of `nodes` as "node". */}}
+{{/* The StatefulSets, as a list. Each has its values of `nodes` as "node", and the start of its region's Services as "front". */}}
 {{- define "quicksilver.sets" -}}
 {{- $prefix := include "quicksilver.prefix" . }}
 {{- $sets := list }}
 {{- if .Values.hub.enabled }}
-  {{- $node := mergeOverwrite (deepCopy .Values.nodes) (omit .Values.hub "enabled" "members" "external") }}
-  {{- $sets = append $sets (dict "name" (print $prefix "hub") "region" "hub" "role" "hub" "size" .Values.hub.members "node" $node) }}
+  {{- $node := mergeOverwrite (deepCopy .Values.nodes) (omit .Values.hub "enabled" "name" "members" "spread" "external") }}
+  {{- $hub := include "quicksilver.hub" . }}
+  {{- $sets = append $sets (dict "name" $hub "front" $hub "region" "hub" "role" "hub" "size" .Values.hub.members "node" $node) }}
 {{- end }}
 {{- range $name, $region := include "quicksilver.regions" . | fromYaml }}
   {{- if dig "enabled" true $region }}
@@ -87,6 +121,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
     {{- $node := mergeOverwrite (deepCopy $.Values.nodes) $own }}
     {{- $upstreams := $region.upstreams | default list | join "," | default (include "quicksilver.hubGateways" $) }}
     {{- $set := dict "name" (print $prefix $name) "region" $name "role" "replicas" "upstreams" $upstreams "node" $node }}
+    {{- $_ := set $set "front" $set.name }}
     {{- if hasKey $region "owners" }}
       {{- $shards := mergeOverwrite (dict "copies" 2 "count" 32 "keyspaces" list) ($region.shards | default dict) }}
       {{- $owners := dict "name" (print $prefix $name "-owner") "role" "owners" "size" $region.owners "shards" $shards }}
@@ -100,6 +135,27 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
   {{- end }}
 {{- end }}
 {{- toYaml $sets }}
+{{- end }}
+
+{{/* Whether the pods of a StatefulSet may share a machine: shared, auto or separate. */}}
+{{- define "quicksilver.machines" -}}
+{{- $value := eq .role "replicas" | ternary "false" (dig "separateMachines" "auto" .node | toString) }}
+{{- get (dict "false" "shared" "auto" "auto" "true" "separate") $value }}
+{{- end }}
+
+{{/*
+The regions that accept the tokens of this cluster's pods, as a list. A node fetches the keys from its own cluster, so a hub that is
+or was in another cluster too would take the pods of one for those of the other.
+*/}}
+{{- define "quicksilver.issuerRegions" -}}
+{{- $regions := list }}
+{{- if .Values.workloadIdentity }}
+  {{- range include "quicksilver.sets" . | fromYamlArray }}{{ $regions = append $regions .region }}{{ end }}
+{{- end }}
+{{- if or (include "quicksilver.spread" . | fromYaml) (ne (.Values.hub.name | default "hub") "hub") }}
+  {{- $regions = without $regions "hub" }}
+{{- end }}
+{{- uniq $regions | toYaml }}
 {{- end }}
 
 {{/* Changes with every value but the number of replicas and edges, which anyone may scale. */}}

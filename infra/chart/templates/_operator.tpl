@@ -4,8 +4,10 @@
 {{- $tls := .Values.tls -}}
 name: {{ $prefix }}operator
 revision: {{ include "quicksilver.revision" . | quote }}
-{{- if .Values.workloadIdentity }}
-issuer: k8s-{{ .Values.hub.enabled | ternary "hub" (include "quicksilver.sets" . | fromYamlArray | first).region }}
+{{- with include "quicksilver.issuerRegions" . | fromYamlArray }}
+issuer: k8s-{{ and $.Values.hub.enabled (eq ($.Values.hub.name | default "hub") "hub") | ternary "hub" (first .) }}
+issuerRegions: {{ toJson . }}
+issuerKeysUrl: {{ $.Values.workloadIdentityKeysUrl | default nil | toJson }}
 {{- end }}
 sets:
   {{- range include "quicksilver.sets" . | fromYamlArray }}
@@ -13,6 +15,10 @@ sets:
     region: {{ .region | quote }}
     role: {{ .role }}
     size: {{ .size | default 0 | int }}
+    machines: {{ include "quicksilver.machines" . }}
+    {{- if eq .role "hub" }}
+    spread: {{ include "quicksilver.spread" $ | fromYaml | toJson }}
+    {{- end }}
     {{- with .node.growTo }}
     growTo: {{ . | quote }}
     {{- end }}
@@ -24,7 +30,7 @@ sets:
       - localhost
       - 127.0.0.1
       - quicksilver
-      {{- range list (print $prefix .region "-gateway") (print $prefix .region "-http") (print "*." .name) }}
+      {{- range list (print .front "-gateway") (print .front "-http") (print "*." .name) }}
       {{- include "quicksilver.hostsOf" (list $ .) | indent 6 }}
       {{- end }}
       {{- range $tls.hosts }}

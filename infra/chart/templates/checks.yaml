@@ -42,8 +42,8 @@
   {{- if not (or $tls.authoritySecret (and $tls.certManager $tls.cluster)) }}
     {{- fail "Without a hub, set tls.authoritySecret to a copy of the hub's authority, or tls.certManager and tls.cluster." }}
   {{- end }}
-  {{- if or .Values.backup.enabled .Values.restore.name }}
-    {{- fail "Backup and restore belong to the release that has the hub." }}
+  {{- if .Values.restore.name }}
+    {{- fail "A restore makes a hub. Set hub.enabled, or restore in the release that has the hub." }}
   {{- end }}
 {{- end }}
 
@@ -65,7 +65,7 @@
   {{- if or (not (regexMatch "^[a-z]([-a-z0-9]*[a-z0-9])?$" $name)) (gt (len (print $prefix $name)) 46) }}
     {{- fail (printf "%s: a name has lowercase letters, digits and hyphens, and at most 46 with the prefix '%s'." $at $prefix) }}
   {{- end }}
-  {{- if regexMatch "^(hub|operator|dashboard|hub-[0-9])$|-(owner|gateway|http)$" $name }}
+  {{- if regexMatch (printf "^(operator|dashboard|(hub|%s)(-[0-9])?)$|-(owner|gateway|http)$" ($.Values.hub.name | default "hub")) $name }}
     {{- fail (printf "%s: the chart uses this name for something else. Choose another one." $at) }}
   {{- end }}
   {{- if has $name (list "true" "false") }}
@@ -73,7 +73,7 @@
   {{- end }}
   {{- $present := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $prefix $name)) | int }}
   {{- $presentOwners := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $prefix $name "-owner")) }}
-  {{- if not (or $.Values.hub.enabled $region.upstreams) }}
+  {{- if not (or (include "quicksilver.hubGateways" $) $region.upstreams) }}
     {{- fail (printf "Without a hub, set %s.upstreams to the gateways of its members, or %s.enabled to false." $at $at) }}
   {{- end }}
   {{- if hasKey $region "owners" }}
@@ -113,16 +113,18 @@
   {{- end }}
 {{- end }}
 
-{{- /* A rollback, and a tool that only renders the chart, get none of the checks that look at the cluster. */}}
+{{- /* A rollback, and a tool that only renders the chart, skip the checks that look at the cluster. The operator repeats them. */}}
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
   {{- $labels := .spec.selector.matchLabels | default dict }}
   {{- $isOurs := and (hasKey $labels "quicksilver-orleans/role") (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) }}
   {{- $name := print $prefix (get $labels "app.kubernetes.io/component") }}
+  {{- if eq (get $labels "quicksilver-orleans/role") "hub" }}{{ $name = include "quicksilver.hub" $ }}{{ end }}
   {{- if and $isOurs (not (has .metadata.name (list $name (print $name "-owner")))) }}
-    {{- fail (printf "namePrefix cannot change: %s would be replaced by empty nodes. Set it as it was." .metadata.name) }}
+    {{- fail (printf "hub.name and namePrefix cannot change: %s would be replaced by empty nodes. Set them as they were." .metadata.name) }}
   {{- end }}
 {{- end }}
-{{- if and .Values.restore.copy .Values.restore.name (lookup "v1" "Secret" .Release.Namespace (print $prefix "hub-certificates")) }}
+{{- $hubSecret := print (include "quicksilver.hub" .) "-certificates" }}
+{{- if and .Values.restore.copy .Values.restore.name (lookup "v1" "Secret" .Release.Namespace $hubSecret) }}
   {{- $state := (lookup "v1" "ConfigMap" .Release.Namespace (print $prefix "operator")).data | default dict }}
   {{- if not (hasKey $state (print "restore." (include "quicksilver.text" .Values.restore.name))) }}
     {{- fail "restore.copy makes another cluster, which the regions of this release would not follow. Use it with a new release." }}
@@ -130,7 +132,8 @@
 {{- end }}
 {{- range $sets }}
   {{- $existing := lookup "apps/v1" "StatefulSet" $.Release.Namespace .name }}
-  {{- if and (eq .role "hub") (eq (int .size) 1) (gt (dig "spec" "replicas" 0 $existing | int) 1) }}
+  {{- $isAlone := not (contains "," (include "quicksilver.hubMembers" $)) }}
+  {{- if and (eq .role "hub") $isAlone (gt (dig "spec" "replicas" 0 $existing | int) 1) }}
     {{- fail "A hub cannot be reduced to one member. Set hub.members to 3 or 5." }}
   {{- end }}
   {{- $volume := printf "%s %s" .node.storage .node.storageClass | trim }}

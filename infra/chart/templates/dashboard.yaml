@@ -1,7 +1,7 @@
 {{- if .Values.dashboard.enabled }}
 {{- $name := print (include "quicksilver.prefix" .) "dashboard" }}
 {{- $selector := dict "app.kubernetes.io/name" "quicksilver-dashboard" "app.kubernetes.io/instance" .Release.Name }}
-{{- $command := list "/qs/qs" "dashboard" "--listen" "0.0.0.0" "--port" "8443" "--users" "/etc/quicksilver/users" }}
+{{- $command := list "/qs/qs" "dashboard" "--listen" "*" "--port" "8443" "--users" "/etc/quicksilver/users" }}
 {{- if .Values.dashboard.clientSecret }}
   {{- $command = concat $command (list "--client-secret-file" "/etc/quicksilver/client-secret") }}
 {{- end }}
@@ -16,8 +16,7 @@ spec:
   selector:
     matchLabels: {{- toYaml $selector | nindent 6 }}
   template:
-    metadata:
-      labels: {{- toYaml $selector | nindent 8 }}
+    metadata: {{- include "quicksilver.podMetadata" (list . $selector dict) | nindent 6 }}
     spec:
       automountServiceAccountToken: false
       {{- include "quicksilver.pod" (list . .Values.operator) | nindent 6 }}

@@ -32,9 +32,13 @@ spec:
 {{- if .enabled }}
 {{- $group := ($.Files.Get "files/rules.yml" | fromYaml).groups | first }}
 {{- /* Alerts that would fire for ever in this release. */}}
-{{- $without := list }}
-{{- if not $.Values.hub.enabled }}{{ $without = list "QuicksilverNoLeader" "QuicksilverHubDegraded" "QuicksilverBackupOld" }}
-{{- else if eq (int $.Values.hub.members) 1 }}{{ $without = list "QuicksilverHubDegraded" }}
+{{- $without := .without | default list }}
+{{- $spread := include "quicksilver.spread" $ | fromYaml }}
+{{- if not $.Values.hub.enabled }}{{ $without = concat $without (list "QuicksilverNoLeader" "QuicksilverHubDegraded") }}
+{{- else if and (eq (int $.Values.hub.members) 1) (not $spread) }}{{ $without = append $without "QuicksilverHubDegraded" }}
+{{- end }}
+{{- if and (or $spread (not $.Values.hub.enabled)) (not $.Values.backup.enabled) }}
+  {{- $without = append $without "QuicksilverBackupOld" }}
 {{- end }}
 {{- $rules := list }}
 {{- range $group.rules }}{{ if not (has .alert $without) }}{{ $rules = append $rules . }}{{ end }}{{ end }}

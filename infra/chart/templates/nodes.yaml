@@ -3,8 +3,10 @@
 {{- $isHub := eq .role "hub" }}
 {{- $labels := dict "app.kubernetes.io/component" .region "quicksilver-orleans/role" .role }}
 {{- $selector := merge $labels (include "quicksilver.nodeLabels" $ | fromYaml) }}
-{{- $settings := dict "BindAddress" "0.0.0.0" }}
-{{- if $.Values.workloadIdentity }}
+{{- $settings := dict "BindAddress" "*" }}
+{{- $spread := $isHub | ternary (include "quicksilver.spread" $ | fromYaml) dict }}
+{{- $takesTokens := has .region (include "quicksilver.issuerRegions" $ | fromYamlArray) }}
+{{- if $takesTokens }}
   {{- $_ := set $settings "Discovery:Server" "https://kubernetes.default.svc" }}
   {{- $_ := set $settings "Discovery:TokenFile" "/var/run/discovery/token" }}
   {{- $_ := set $settings "Discovery:Authorities" "/var/run/discovery/ca.crt" }}
@@ -20,13 +22,21 @@ metadata:
   name: {{ .name | quote }}
   namespace: {{ $.Release.Namespace | quote }}
   labels: {{- include "quicksilver.labels" $ | nindent 4 }}
+  {{- if ne .role "replicas" }}
+  annotations: {{- include "quicksilver.confirmPruning" $ | nindent 4 }}
+  {{- end }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {{- toYaml $selector | nindent 4 }}
+  # A service mesh needs every port, and would take the protocol from its name.
   ports:
-    - { name: gateway, port: 30000 }
-    - { name: http, port: 8080 }
+    - { name: gateway, port: 30000, appProtocol: tcp }
+    - { name: http, port: 8080, appProtocol: https }
+    - { name: silo, port: 11111, appProtocol: tcp }
+    {{- if $isHub }}
+    - { name: raft, port: 32000, appProtocol: tcp }
+    {{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -37,6 +47,7 @@ metadata:
   annotations:
     quicksilver-orleans/revision: {{ $revision | quote }}
     quicksilver-orleans/volume: {{ printf "%s %s" .node.storage .node.storageClass | trim | quote }}
+    {{- if ne .role "replicas" }}{{ include "quicksilver.confirmPruning" $ | nindent 4 }}{{ end }}
 spec:
   serviceName: {{ .name | quote }}
   {{- if eq .role "replicas" }}
@@ -53,15 +64,22 @@ spec:
     matchLabels: {{- toYaml $selector | nindent 6 }}
   template:
     metadata:
-      labels: {{- toYaml (merge (deepCopy $selector) (.node.podLabels | default dict)) | nindent 8 }}
-      {{- with .node.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- $podLabels := merge (deepCopy $selector) (.node.podLabels | default dict) }}
+      {{- include "quicksilver.podMetadata" (list $ $podLabels .node.podAnnotations) | nindent 6 }}
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       {{- include "quicksilver.pod" (list $ .node) | nindent 6 }}
-      {{- with .node.affinity }}
+      {{- if $spread }}
+      {{- $hub := .name }}
+      # The Raft names of other clusters' members, and for each own member the address at which those reach it.
+      hostAliases:
+        {{- range $name, $address := $spread }}
+        {{- $set := include "quicksilver.setOf" $name }}
+        - { ip: {{ $address | quote }}, hostnames: [{{ $name }}.{{ eq $set $hub | ternary "spread" $set }}] }
+        {{- end }}
+      {{- end }}
+      {{- with include "quicksilver.affinity" (list . $selector) | fromYaml }}
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .node.priorityClassName }}
@@ -87,18 +105,15 @@ spec:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: Quicksilver__NodeId, value: $(POD_NAME) }
-            - { name: Quicksilver__Address, value: $(POD_IP) }
+            - { name: Quicksilver__Address, value: {{ empty $spread | ternary "$(POD_IP)" "$(POD_NAME).spread" }} }
             - { name: Quicksilver__DataDirectory, value: /data/node }
             - { name: Quicksilver__Security__Certificate, value: /etc/quicksilver/$(POD_NAME).pem }
             # For qs in this container.
             - { name: QUICKSILVER_GATEWAY, value: "localhost:30000" }
             - { name: QUICKSILVER_CERTIFICATE, value: /etc/quicksilver/$(POD_NAME).pem }
             {{- if $isHub }}
-            {{- $members := list }}
-            {{- $hub := .name }}
-            {{- range until (int .size) }}{{ $members = append $members (printf "%s-%d=%s-%d.%s:32000" $hub . $hub . $hub) }}{{ end }}
             - { name: Quicksilver__Role, value: hub }
-            - { name: Quicksilver__Hub__Members, value: {{ join "," $members | quote }} }
+            - { name: Quicksilver__Hub__Members, value: {{ include "quicksilver.hubMembers" $ | quote }} }
             {{- else }}
             - { name: Quicksilver__Role, value: replica }
             - { name: Quicksilver__Region, value: {{ .region | quote }} }
@@ -129,11 +144,11 @@ spec:
             - { name: data, mountPath: /data }
             - { name: secrets, mountPath: /etc/quicksilver, readOnly: true }
             - { name: tmp, mountPath: /tmp }
-            {{- if $.Values.workloadIdentity }}
+            {{- if $takesTokens }}
             - { name: discovery, mountPath: /var/run/discovery, readOnly: true }
             {{- end }}
       volumes:
-        {{- if $.Values.workloadIdentity }}
+        {{- if $takesTokens }}
         # Every service account may read the keys of the cluster.
         - name: discovery
           projected:

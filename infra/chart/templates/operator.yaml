@@ -3,7 +3,9 @@
 {{- with $spec.Error }}{{ fail . }}{{ end }}
 {{- $sets := list }}
 {{- $secrets := list $spec.tls.authoritySecret $spec.dashboardUsers | compact }}
-{{- range $spec.sets }}
+{{- $labelled := list }}
+{{- range $set := $spec.sets }}
+  {{- range until (int .size) }}{{ $labelled = append $labelled (printf "%s-%d" $set.name .) }}{{ end }}
   {{- $sets = append $sets .name }}
   {{- $secrets = append $secrets (print .name "-certificates") }}
 {{- end }}
@@ -32,12 +34,19 @@ rules:
   - { apiGroups: [""], resources: [secrets], verbs: [get, update], resourceNames: {{ toJson $secrets }} }
   - { apiGroups: [""], resources: [configmaps], verbs: [get, update], resourceNames: [{{ $name }}, {{ $spec.tls.authoritiesConfigMap }}] }
   - { apiGroups: [""], resources: [pods], verbs: [list, delete] }
+  {{- with $labelled }}
+  - { apiGroups: [""], resources: [pods], verbs: [patch], resourceNames: {{ toJson . }} }
+  {{- end }}
   - { apiGroups: [""], resources: [pods/eviction], verbs: [create] }
-  - { apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: {{ toJson $sets }} }
+  - { apiGroups: [apps], resources: [statefulsets], verbs: [get, patch], resourceNames: {{ toJson $sets }} }
   - { apiGroups: [apps], resources: [statefulsets/scale], verbs: [patch], resourceNames: {{ toJson $sets }} }
   - { apiGroups: [apps], resources: [deployments], verbs: [get], resourceNames: [{{ $name }}] }
-  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, patch] }
+  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get, list, patch] }
   {{- if .Values.hub.enabled }}
+  {{- $members := list }}
+  {{- range until 5 }}{{ $members = append $members (printf "%s-%d" (include "quicksilver.hub" $) .) }}{{ end }}
+  - { apiGroups: [""], resources: [services], verbs: [list] }
+  - { apiGroups: [""], resources: [services], verbs: [patch, delete], resourceNames: {{ toJson $members }} }
   # For a restore.
   - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [create] }
   - { apiGroups: [batch], resources: [jobs], verbs: [get, create, delete] }
@@ -63,13 +72,13 @@ spec:
   replicas: 1
   # The old operator stops first. So an image that does not start reaches no node.
   strategy: { type: Recreate }
-  # It becomes ready when a rollout or a restore is complete.
+  # It is ready while its status is, so not before a rollout or a restore is complete.
   progressDeadlineSeconds: 86400
   selector:
-    matchLabels: { app.kubernetes.io/name: quicksilver-operator, app.kubernetes.io/instance: {{ .Release.Name | quote }} }
+    {{- $selector := dict "app.kubernetes.io/name" "quicksilver-operator" "app.kubernetes.io/instance" .Release.Name }}
+    matchLabels: {{- toYaml $selector | nindent 6 }}
   template:
-    metadata:
-      labels: { app.kubernetes.io/name: quicksilver-operator, app.kubernetes.io/instance: {{ .Release.Name | quote }} }
+    metadata: {{- include "quicksilver.podMetadata" (list . $selector dict) | nindent 6 }}
     spec:
       serviceAccountName: {{ $name }}
       terminationGracePeriodSeconds: 10
@@ -84,6 +93,7 @@ spec:
           readinessProbe:
             tcpSocket: { port: 8081 }
             periodSeconds: 2
+            failureThreshold: 1
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
       volumes:

@@ -14,8 +14,8 @@ spec:
   clusterIP: None
   selector: {{- toYaml $selector | nindent 4 }}
   ports:
-    - { name: gateway, port: 30000 }
-    - { name: http, port: 8080 }
+    - { name: gateway, port: 30000, appProtocol: tcp }
+    - { name: http, port: 8080, appProtocol: https }
 ---
 # For HTTP and gRPC: one address that stays.
 apiVersion: v1
@@ -44,28 +44,46 @@ spec:
 {{- end }}
 
 {{- $external := .Values.hub.external }}
-{{- if and .Values.hub.enabled $external.domain }}
+{{- $spread := .Values.hub.enabled | ternary (include "quicksilver.spread" . | fromYaml) dict }}
+{{- $ofHub := dict "app.kubernetes.io/name" "quicksilver" "app.kubernetes.io/component" "hub" "quicksilver-orleans/role" "hub" }}
+{{- if and .Values.hub.enabled (or $external.domain $spread) }}
 {{- range $i := until (int .Values.hub.members) }}
 {{- $own := dict }}
 {{- if lt $i (len ($external.memberAnnotations | default list)) }}{{ $own = index $external.memberAnnotations $i }}{{ end }}
+{{- $name := printf "%s-%d" (include "quicksilver.hub" $) $i }}
+{{- $labels := include "quicksilver.labels" $ | fromYaml }}
+{{- $annotations := merge (deepCopy $own) ($external.annotations | default dict) }}
+{{- if $spread }}
+  {{- /* A member that leaves needs its address until it has lost its vote. So the operator deletes the Service. */}}
+  {{- $labels = merge $labels $ofHub }}
+  {{- $annotations = merge $annotations (dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false") }}
+{{- end }}
 ---
 # Also for a member that is not ready: nodes and clients ask it whether it is, and qs what it lacks.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $prefix }}hub-{{ $i }}
+  name: {{ $name }}
   namespace: {{ $.Release.Namespace | quote }}
-  labels: {{- include "quicksilver.labels" $ | nindent 4 }}
-  annotations: {{- merge (deepCopy $own) ($external.annotations | default dict) | toYaml | nindent 4 }}
+  labels: {{- toYaml $labels | nindent 4 }}
+  annotations: {{- toYaml $annotations | nindent 4 }}
 spec:
   type: {{ $external.type }}
   publishNotReadyAddresses: true
   {{- if eq $external.type "LoadBalancer" }}
   externalTrafficPolicy: Local
   {{- end }}
-  selector: { statefulset.kubernetes.io/pod-name: {{ $prefix }}hub-{{ $i }} }
+  {{- if and $spread (eq $external.type "ClusterIP") }}
+  clusterIP: {{ get $spread $name | quote }}
+  {{- else if and $spread (not $own) }}
+  loadBalancerIP: {{ get $spread $name | quote }}
+  {{- end }}
+  selector: { statefulset.kubernetes.io/pod-name: {{ $name }} }
   ports:
-    - { name: gateway, port: 30000 }
+    - { name: gateway, port: 30000, appProtocol: tcp }
+    {{- if $spread }}
+    - { name: raft, port: 32000, appProtocol: tcp }
+    {{- end }}
 {{- end }}
 {{- end }}
 
@@ -83,7 +101,12 @@ spec:
     matchLabels: {{- include "quicksilver.nodeLabels" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{ port: gateway }, { port: http }]
+    # By number: for a name, OVN-Kubernetes opens all ports.
+    - ports: [{ port: 30000 }, { port: 8080 }]
+    {{- if $spread }}
+    # For the members in other clusters.
+    - ports: [{ port: 32000 }]
+    {{- end }}
     - from:
         - podSelector:
             matchLabels: {{- include "quicksilver.nodeLabels" . | nindent 14 }}

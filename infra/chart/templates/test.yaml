@@ -1,7 +1,7 @@
 {{- $prefix := include "quicksilver.prefix" . }}
 {{- $gateways := list }}
 {{- range include "quicksilver.sets" . | fromYamlArray }}
-  {{- if or .size .replicas }}{{ $gateways = append $gateways (print $prefix .region "-gateway:30000") }}{{ end }}
+  {{- if or .size .replicas }}{{ $gateways = append $gateways (print .front "-gateway:30000") }}{{ end }}
 {{- end }}
 {{- $gateways = uniq $gateways }}
 {{- /* The first gateway takes the write. Without a hub in this release, a region forwards it. */}}
@@ -11,10 +11,8 @@ kind: Pod
 metadata:
   name: {{ $prefix }}test
   namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "quicksilver.labels" . | nindent 4 }}
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation
+  {{- $hook := dict "helm.sh/hook" "test" "helm.sh/hook-delete-policy" "before-hook-creation" }}
+  {{- include "quicksilver.podMetadata" (list . (include "quicksilver.labels" . | fromYaml) $hook) | nindent 2 }}
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false

@@ -19,7 +19,7 @@ spec:
         - /qs/qs
         - dashboard
         - --listen
-        - 0.0.0.0
+        - '*'
         - --port
         - "8443"
         - --users

@@ -8,5 +8,5 @@ spec:
   podSelector: { matchLabels: { app.kubernetes.io/name: quicksilver } }
   policyTypes: [Ingress]
   ingress:
-    - ports: [{ port: gateway }, { port: http }]
+    - ports: [{ port: 30000 }, { port: 8080 }]
     - from: [{ podSelector: { matchLabels: { app.kubernetes.io/name: quicksilver } } }]

@@ -10,7 +10,7 @@ namespace Quicksilver.Operator;
 /// <param name="certificate">Path of the operator's own.</param>
 internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvider time) : IAsyncDisposable
 {
-    private const int GatewayPort = 30000;
+    public const int GatewayPort = 30000;
 
     private readonly NodeReports _reports = new(ClusterWalk.MaxAtOnce, time);
     private AdminConnection? _connection;
@@ -29,7 +29,9 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
             return new();
         }
 
-        HubGateways = [.. sets.Where(set => set.Spec.Role == SetRole.Hub).SelectMany(GatewaysOf)];
+        var hub = sets.FirstOrDefault(set => set.Spec.Role == SetRole.Hub);
+        var silent = hub is { Spec.IsSpread: true } ? await SpreadObserver.ReadAsync(hub.Spec, certificate, time, cancellation) : [];
+        HubGateways = hub is null ? [] : [.. GatewaysOf(hub), .. ForeignGateways(hub.Spec, silent)];
         var regions = sets.Where(set => set.Spec.Role != SetRole.Hub).SelectMany(set => GatewaysOf(set).Take(1));
         List<string> gateways = [.. HubGateways, .. regions, .. spec.Upstreams];
         if (!gateways.SequenceEqual(Gateways))
@@ -39,33 +41,55 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
             _connection = gateways.Count == 0 ? null : new(gateways, certificate, time, NullLoggerFactory.Instance);
         }
 
+        var walk = await TryWalkAsync(cancellation);
+        return (walk is null ? new() : ViewOf(walk, hub?.Spec)) with
+        {
+            Silent = silent,
+            Problems = ReleaseDiagnosis.Of(sets, walk?.Nodes ?? [], walk?.ToInspection().Starting ?? []),
+        };
+    }
+
+    private async Task<ClusterWalk?> TryWalkAsync(CancellationToken cancellation)
+    {
         try
         {
-            return _connection is null ? new() : ViewOf(await _connection.WalkAsync(ClusterWalk.ConnectTimeout, _reports, cancellation));
+            return _connection is null ? null : await _connection.WalkAsync(ClusterWalk.ConnectTimeout, _reports, cancellation);
         }
         catch (QuicksilverException)
         {
             // No node answers. The planners then take no step that needs an answer.
-            return new();
+            return null;
         }
     }
 
-    private static IEnumerable<string> GatewaysOf(NodeSet set) => set.Pods.Where(pod => pod is { IsReady: true, Address: not null })
-        .Select(pod => new IPEndPoint(IPAddress.Parse(pod.Address!), GatewayPort).ToString());
+    private static IEnumerable<string> GatewaysOf(NodeSet set) =>
+        set.Pods.Where(pod => pod is { IsReady: true, Address: not null }).Select(pod => GatewayAt(pod.Address!));
 
-    private static ClusterView ViewOf(ClusterWalk walk)
+    private static IEnumerable<string> ForeignGateways(SetSpec hub, Dictionary<string, Silence> silent) =>
+        from member in hub.Spread where hub.OrdinalOf(member.Key) is null && !silent.ContainsKey(member.Key) select GatewayAt(member.Value);
+
+    private static string GatewayAt(string address) => new IPEndPoint(IPAddress.Parse(address), GatewayPort).ToString();
+
+    private static ClusterView ViewOf(ClusterWalk walk, SetSpec? hub)
     {
-        var leader = walk.Nodes.Where(node => node.RaftRole == RaftRole.Leader).MaxBy(node => node.Term.Value);
+        // Terms of two histories cannot be compared. A hub that has replaced this release's is not this operator's to change.
+        var hubNodes = walk.Nodes.Where(node => node.Role == NodeRole.Hub).Except(Diagnosis.Replaced(walk.Nodes)).ToList();
+        var leader = hubNodes.Where(node => node.RaftRole == RaftRole.Leader && hub?.AllMembers.Intersect(node.Members).Any() != false)
+            .MaxBy(node => node.Term.Value);
         var answering = walk.Nodes.Select(node => node.Node).ToHashSet();
         return new()
         {
             Leader = leader?.Node.Value,
             Members = leader?.Members,
+            HubNodes = hubNodes.DistinctBy(node => node.Node).ToDictionary(node => node.Node.Value, MemberOf),
             AwaitingRepair = [.. walk.ToInspection().Starting.Where(node => node.AwaitsRepair).Select(node => node.Node.Value)],
             Absent = [.. walk.Roster.Where(entry => entry.IsExpected && !answering.Contains(entry.Node)).Select(entry => entry.Node.Value)],
             Regions = walk.Nodes.GroupBy(node => node.Region.Value).ToDictionary(region => region.Key, ShardsOf),
         };
     }
+
+    private static MemberView MemberOf(NodeStatus node) =>
+        new(node is { NotReady: null, RaftRole: RaftRole.Leader or RaftRole.Follower }, node.Uptime, node.ConfiguredMembers);
 
     private static ShardView ShardsOf(IEnumerable<NodeStatus> region)
     {

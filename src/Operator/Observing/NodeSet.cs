@@ -8,6 +8,15 @@ internal sealed record NodeSet(SetSpec Spec, int Replicas, IReadOnlyList<Pod> Po
     /// <summary>False until Kubernetes has processed the version of the StatefulSet that belongs to the operator's spec.</summary>
     public bool IsCurrent { get; init; } = true;
 
+    /// <summary>Changes with the template of the pods.</summary>
+    public string Template { get; init; } = "";
+
+    /// <summary>The labels of its pods and volume claims.</summary>
+    public IDictionary<string, string> Labels { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>The index of the managed fields that <c>kubectl scale</c> has left; null if there are none.</summary>
+    public int? ScaleEntry { get; init; }
+
     /// <summary>How long a pod must be ready before the next one stops. Until then, cached DNS answers have its old address.</summary>
     public TimeSpan MinReady { get; init; }
 
@@ -30,6 +39,18 @@ internal sealed record Pod(string Name, string Uid)
 
     public string? Address { get; init; }
 
+    /// <summary>Null until it is scheduled.</summary>
+    public string? Machine { get; init; }
+
+    /// <summary>The value of its label <see cref="MachinePlanner.Label"/>.</summary>
+    public string? AloneMark { get; init; }
+
+    /// <summary>The addresses of hub members in its file of hosts.</summary>
+    public IReadOnlyList<string> KnownAddresses { get; init; } = [];
+
+    /// <summary>The last one; null if its node has not crashed.</summary>
+    public Crash? Crash { get; init; }
+
     /// <summary>What Kubernetes says of a pod that does not run.</summary>
     public string? Trouble { get; init; }
 
@@ -37,3 +58,7 @@ internal sealed record Pod(string Name, string Uid)
 
     public override string ToString() => Trouble is null ? Name : $"{Name} ({Trouble})";
 }
+
+/// <param name="Ago">By the clocks of two machines.</param>
+/// <param name="MayRepeat">True if the node ran out of memory, or has crashed before.</param>
+internal sealed record Crash(string Cause, TimeSpan Ago, bool MayRepeat);

@@ -6,6 +6,22 @@ namespace Quicksilver.Operator;
 internal static class PodTrouble
 {
     private const int MaxLength = 600;
+    private const int RepeatedRestarts = 3;
+
+    /// <summary>A member exits with it to join the hub again.</summary>
+    private const int RemovedExit = 15;
+
+    /// <summary>The container runtime reports it after a restart of the machine.</summary>
+    private const int UnknownExit = 255;
+
+    /// <summary>The node or the step of a restore, and not a sidecar.</summary>
+    public static V1ContainerStatus? OwnContainer(V1Pod pod) =>
+        pod.Status?.ContainerStatuses?.FirstOrDefault(container => container.Name is "node" or "restore");
+
+    public static Crash? CrashOf(V1Pod pod, DateTimeOffset now) => OwnContainer(pod) is { } container
+        && LastEnd(container) is { ExitCode: not (0 or RemovedExit or UnknownExit), FinishedAt: { } at } end
+            ? new(Describe(pod, end), now.UtcDateTime - at, LacksMemory(end) || container.RestartCount >= RepeatedRestarts)
+            : null;
 
     /// <summary>Null if it runs, or Kubernetes has nothing to say.</summary>
     public static string? Of(V1Pod pod)
@@ -15,19 +31,36 @@ internal static class PodTrouble
             return InOneLine(pending.Message);
         }
 
-        var container = pod.Status?.ContainerStatuses?.FirstOrDefault();
+        var container = OwnContainer(pod);
         if (container?.State is { Running: not null } or { Terminated.ExitCode: 0 })
         {
             return null;
         }
 
-        // The message of a container that has failed is the end of its log.
-        if ((container?.State?.Terminated ?? container?.LastState?.Terminated) is { } end)
+        var waiting = container?.State?.Waiting;
+        return LastEnd(container) is { } end ? Describe(pod, end) : InOneLine(waiting?.Message ?? waiting?.Reason);
+    }
+
+    private static V1ContainerStateTerminated? LastEnd(V1ContainerStatus? container) =>
+        container?.State?.Terminated ?? container?.LastState?.Terminated;
+
+    /// <summary>The kernel ends a process at the limit of its container, and .NET at the part of it that is for the heap.</summary>
+    private static bool LacksMemory(V1ContainerStateTerminated end) => end.Reason == "OOMKilled"
+        || end.Message?.Contains(nameof(OutOfMemoryException), StringComparison.Ordinal) == true
+        || end.Message?.Contains("Out of memory", StringComparison.Ordinal) == true;
+
+    /// <summary>The message of a container that has failed is the end of its log.</summary>
+    private static string Describe(V1Pod pod, V1ContainerStateTerminated end)
+    {
+        if (!LacksMemory(end))
         {
             return $"exit code {end.ExitCode}: {InOneLine(end.Message ?? end.Reason)}";
         }
 
-        return InOneLine(container?.State?.Waiting?.Message ?? container?.State?.Waiting?.Reason);
+        var limits = pod.Spec.Containers.First(container => container.Name == OwnContainer(pod)?.Name).Resources?.Limits;
+        return limits?.TryGetValue("memory", out var limit) == true
+            ? $"it needs more than its memory limit of {limit}: raise resources.limits.memory"
+            : "its machine ran out of memory: raise resources.requests.memory";
     }
 
     private static string? InOneLine(string? text)

@@ -27,6 +27,11 @@ internal sealed class SetObserver(Spec spec, KubernetesApi api, TimeProvider tim
                 Uid = set.Uid(),
                 IsCurrent = set.Status?.ObservedGeneration == set.Generation()
                     && (spec.Revision is null || set.GetAnnotation(Spec.RevisionAnnotation) == spec.Revision),
+                Template = set.Status?.UpdateRevision ?? "",
+                Labels = set.Spec.Selector.MatchLabels,
+                ScaleEntry = set.Metadata.ManagedFields?.ToList().FindIndex(entry => entry.Subresource == "scale") is >= 0 and int index
+                    ? index
+                    : null,
                 MinReady = TimeSpan.FromSeconds(set.Spec.MinReadySeconds ?? 0),
             });
         }
@@ -49,9 +54,13 @@ internal sealed class SetObserver(Spec spec, KubernetesApi api, TimeProvider tim
         return new(pod.Name(), pod.Uid())
         {
             IsOutdated = !isDeleting && pod.GetLabel("controller-revision-hash") != set.Status?.UpdateRevision,
-            IsRunning = pod.Status?.ContainerStatuses?.Any(container => container.State?.Running is not null) == true,
+            IsRunning = PodTrouble.OwnContainer(pod)?.State?.Running is not null,
             ReadyFor = readyFor,
             Address = pod.Status?.PodIP,
+            Machine = isDeleting ? null : pod.Spec.NodeName,
+            AloneMark = pod.GetLabel(MachinePlanner.Label),
+            KnownAddresses = [.. pod.Spec.HostAliases?.Select(alias => alias.Ip) ?? []],
+            Crash = isDeleting ? null : PodTrouble.CrashOf(pod, time.GetUtcNow()),
             Trouble = isDeleting ? "it is being deleted" : PodTrouble.Of(pod),
         };
     }

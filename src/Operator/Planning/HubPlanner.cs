@@ -1,6 +1,9 @@
 namespace Quicksilver.Operator;
 
-/// <summary>Makes the hub's members those that the values name, one change at a time, and repairs a member that lost its data.</summary>
+/// <summary>
+/// Makes the hub's members those that the values name, one change at a time, and repairs a member that lost its data. It changes only
+/// the members of its own release.
+/// </summary>
 internal static class HubPlanner
 {
     private const int RaftPort = 32000;
@@ -16,7 +19,7 @@ internal static class HubPlanner
         }
 
         // Commands go to ready members.
-        if (view.Members is not { } members || !hub.Pods.Any(pod => pod.IsReady))
+        if (view.Members is not { } members || !(spec.IsSpread || hub.Pods.Any(pod => pod.IsReady)))
         {
             return new Step.Wait("a leader of the hub");
         }
@@ -27,15 +30,26 @@ internal static class HubPlanner
             return repair;
         }
 
-        if (wanted.Find(pod => !members.Contains(pod.Name)) is { } joining)
+        return wanted.Find(pod => !members.Contains(pod.Name)) is { } joining ? Add(joining, spec, view) : Shrink(hub, members, view);
+    }
+
+    private static Step Add(Pod joining, SetSpec spec, ClusterView view)
+    {
+        if (!joining.IsRunning)
         {
-            return joining.IsRunning
-                ? new Step.Run(spec.Region, $"hub add {joining.Name} --endpoint {joining.Name}.{spec.Name}:{RaftPort}")
-                : new Step.Wait($"{joining.Name} to start, so that it can join the hub");
+            return new Step.Wait($"{joining.Name} to start, so that it can join the hub");
         }
 
+        return SpreadRules.BeforeJoining(joining.Name, spec, view) is { } obstacle
+            ? new Step.Wait(obstacle)
+            : new Step.Run(spec.Region, $"hub add {joining.Name} --endpoint {joining.Name}.{spec.Name}:{RaftPort}");
+    }
+
+    private static Step? Shrink(NodeSet hub, IReadOnlyList<string> members, ClusterView view)
+    {
         // Also if it has one member so far: a second one may be about to get its vote.
-        if (spec.Size <= 1 && hub.Replicas > 1)
+        var spec = hub.Spec;
+        if (spec.AllMembers.Count <= 1 && hub.Replicas > 1)
         {
             return new Step.Refuse("A hub cannot be reduced to one member, and the others cannot restart. Set hub.members to 3 or 5 now.");
         }
@@ -46,7 +60,12 @@ internal static class HubPlanner
             return hub.Replicas > spec.Size ? new Step.Scale(spec.Name, spec.Size) : null;
         }
 
-        return wanted.TrueForAll(pod => pod.IsReady)
+        if (spec.AllMembers.Except(members).FirstOrDefault() is { } absent)
+        {
+            return new Step.Refuse($"{leaving} stays until {absent} has joined. Until then, keep it in hub.members and hub.spread.");
+        }
+
+        return hub.Wanted.All(pod => pod.IsReady) && SpreadRules.Missing(spec, view).Count == 0
             ? new Step.Run(spec.Region, $"hub remove {leaving} --force")
             : new Step.Wait($"the remaining members to be ready before {leaving} is removed");
     }
@@ -65,7 +84,8 @@ internal static class HubPlanner
             return new Step.Refuse($"{broken.Name} needs a second repair. Its disk may be broken: delete its volume claim and its pod.");
         }
 
-        return members.TrueForAll(pod => pod.IsReady || view.AwaitingRepair.Contains(pod.Name))
+        var foreign = SpreadRules.Missing(spec, view).Intersect(view.Members ?? []);
+        return members.Where(pod => !pod.IsReady).Select(pod => pod.Name).Concat(foreign).All(view.AwaitingRepair.Contains)
             ? new Step.Run(spec.Region, $"hub repair {broken.Name}") { Key = key }
             : new Step.Wait($"the other members to be ready before {broken.Name} is repaired");
     }

@@ -6,12 +6,15 @@ internal static class Planner
     /// <param name="view">Null if the operator cannot ask the nodes.</param>
     /// <param name="formerSets">StatefulSets of regions that the values no longer have.</param>
     /// <param name="succeeded">The keys of commands that have succeeded.</param>
+    /// <param name="sinceChange">How long ago the template of any pod last changed.</param>
     /// <returns>Nothing if all is as the spec says.</returns>
-    public static List<Step> Next(IReadOnlyList<NodeSet> sets, ClusterView? view, IEnumerable<string> formerSets, IReadOnlySet<string> succeeded)
+    public static List<Step> Next(
+        IReadOnlyList<NodeSet> sets, ClusterView? view, IEnumerable<string> formerSets, IReadOnlySet<string> succeeded,
+        TimeSpan sinceChange = default)
     {
         List<Step> rollout = sets.FirstOrDefault(set => !set.IsCurrent) is { } changing
             ? [new Step.Wait($"the change of the StatefulSet {changing.Spec.Name}")]
-            : RolloutPlanner.Next(sets, view);
+            : RolloutPlanner.Next(sets, view, sinceChange);
         if (view is null)
         {
             return rollout;
@@ -27,6 +30,16 @@ internal static class Planner
             _ => Unshard(set.Spec.Region, view, former),
         });
         return [.. changes.Append(Retire(sets, view, former)).OfType<Step>(), .. rollout];
+    }
+
+    /// <summary>What else keeps the release from being ready, beside the steps of <see cref="Next"/>.</summary>
+    public static List<Step> Review(IReadOnlyList<NodeSet> sets, ClusterView view)
+    {
+        var ofSpread = sets.Where(set => set.Spec.Role == SetRole.Hub).SelectMany(set => SpreadRules.Problems(set.Spec, view));
+
+        // The status names a pod that is not ready already.
+        var ofNodes = sets.All(set => set.Wanted.All(pod => pod.IsReady)) ? view.Problems : [];
+        return [.. sets.SelectMany(MachinePlanner.Next), .. ofSpread.Concat(ofNodes).Select(text => new Step.Report(text))];
     }
 
     /// <summary>A rollback can remove the owners at once. The other nodes then fetch all values from their upstream.</summary>

@@ -6,16 +6,28 @@ namespace Quicksilver.Operator;
 /// </summary>
 internal static class RolloutPlanner
 {
+    /// <summary>How long after a crash that may repeat a pod counts as healthy again.</summary>
+    private static readonly TimeSpan StableAfter = TimeSpan.FromMinutes(5);
+
     /// <param name="view">Null if the operator cannot ask the nodes.</param>
+    /// <param name="sinceChange">How long ago the template of any pod last changed.</param>
     /// <returns>Nothing if all pods are up to date and ready.</returns>
-    public static List<Step> Next(IReadOnlyList<NodeSet> sets, ClusterView? view)
+    public static List<Step> Next(IReadOnlyList<NodeSet> sets, ClusterView? view, TimeSpan sinceChange = default)
     {
         var pods = sets.SelectMany(set => set.Wanted.Select(pod => (Set: set, Pod: pod))).ToList();
         var outdated = pods.Where(one => one.Pod.IsOutdated)
-            .OrderBy(one => (one.Set.Spec.Role, one.Pod.Name == view?.Leader, -one.Set.Spec.OrdinalOf(one.Pod.Name))).ToList();
+            .OrderBy(one => !IsUnstable(one.Pod))
+            .ThenBy(one => (one.Set.Spec.Role, one.Pod.Name == view?.Leader, -one.Set.Spec.OrdinalOf(one.Pod.Name))).ToList();
+
+        // Such a pod can be ready between its crashes.
+        if (outdated.Count > 0 && pods.Find(one => !one.Pod.IsOutdated && one.Pod.Crash?.Ago < sinceChange).Pod is { } crashed)
+        {
+            return [new Step.Refuse($"{crashed.Name} has crashed ({crashed.Crash!.Cause}), so the change goes no further. "
+                + "Correct the values or roll back. To try the same values again, delete that pod.")];
+        }
 
         // Otherwise a wrong image or setting could not be taken back.
-        if (outdated.FindAll(one => IsUseless(one.Pod, one.Set.Spec, sets)) is [_, ..] useless)
+        if (outdated.FindAll(one => IsUseless(one.Pod, one.Set.Spec, sets, view)) is [_, ..] useless)
         {
             return [.. useless.Select(one => new Step.Replace(one.Pod))];
         }
@@ -31,7 +43,7 @@ internal static class RolloutPlanner
 
         if (next is null)
         {
-            return [];
+            return [.. from one in pods where IsUnstable(one.Pod) select ReportCrash(one.Pod)];
         }
 
         if (others.Exists(one => one.Pod.ReadyFor < one.Set.MinReady))
@@ -39,21 +51,47 @@ internal static class RolloutPlanner
             return [new Step.Wait($"the pods to stay ready for {set.MinReady.TotalSeconds:0} s{progress}")];
         }
 
-        return [next.IsReady && view is not null && Obstacle(set, view) is { } what ? new Step.Wait(what + progress) : new Step.Replace(next)];
+        return [Stop(next, set, view, progress)];
+    }
+
+    private static bool IsUnstable(Pod pod) => pod.Crash is { MayRepeat: true } crash && crash.Ago < StableAfter;
+
+    private static Step.Report ReportCrash(Pod pod) =>
+        new($"{pod.Name} has crashed in the last {StableAfter.TotalMinutes:0} minutes ({pod.Crash!.Cause})");
+
+    private static Step Stop(Pod pod, NodeSet set, ClusterView? view, string progress)
+    {
+        if (view is null || !(pod.IsReady || set.Spec.IsSpread))
+        {
+            return new Step.Replace(pod);
+        }
+
+        if (Obstacle(pod, set, view) is { } what)
+        {
+            return new Step.Wait(what + progress);
+        }
+
+        return set.Spec.IsSpread && !view.HasTurn ? new Step.TakeTurn(pod) : new Step.Replace(pod);
     }
 
     /// <summary>A hub member that is not ready may still vote, and an owner may still supply values to the nodes that are.</summary>
-    private static bool IsUseless(Pod pod, SetSpec spec, IReadOnlyList<NodeSet> sets) => !pod.IsReady && (!pod.IsRunning
-        || spec.Role == SetRole.Replicas || !sets.Any(set => set.Spec.Region == spec.Region && set.Pods.Any(other => other.IsReady)));
+    private static bool IsUseless(Pod pod, SetSpec spec, IReadOnlyList<NodeSet> sets, ClusterView? view)
+    {
+        var mayBeNeeded = spec.IsSpread && view?.Members is { } members
+            ? members.Contains(pod.Name)
+            : spec.Role != SetRole.Replicas && sets.Any(set => set.Spec.Region == spec.Region && set.Pods.Any(other => other.IsReady));
+        return !pod.IsReady && !(pod.IsRunning && mayBeNeeded);
+    }
 
-    /// <summary>What readiness does not tell; null if a node of this set may stop.</summary>
-    private static string? Obstacle(NodeSet set, ClusterView view)
+    /// <summary>What readiness does not tell; null if the pod may stop.</summary>
+    private static string? Obstacle(Pod pod, NodeSet set, ClusterView view)
     {
         var spec = set.Spec;
-        if (spec.Role == SetRole.Hub && view.Members?.Where(member => spec.OrdinalOf(member) is not null).ToHashSet()
-            .SetEquals(spec.FirstNodes(spec.Size)) != true)
+        if (spec.Role == SetRole.Hub)
         {
-            return $"the hub to have a leader and its {spec.Size} members";
+            return view.Members?.Where(name => spec.OrdinalOf(name) is not null).ToHashSet().SetEquals(spec.FirstNodes(spec.Size)) == true
+                ? SpreadRules.BeforeStopping(pod, set, view)
+                : $"the hub to have a leader and its {spec.AllMembers.Count} members";
         }
 
         return spec.Role == SetRole.Owners && view.Regions.GetValueOrDefault(spec.Region) is not { HasAllCopies: true, NextOwners: null }

@@ -13,6 +13,18 @@ internal abstract record Step(string Text)
     /// <summary>The StatefulSet then makes the pod again, from its new template.</summary>
     public sealed record Replace(Pod Pod) : Step($"replacing {Pod.Name}");
 
+    /// <summary>Something is missing, and the operator cannot supply it.</summary>
+    public sealed record Report(string What) : Step(What);
+
+    /// <summary>Is not a line of the status, so the release can be ready.</summary>
+    public sealed record Warn(string What) : Step(What);
+
+    /// <summary>Asks for the <see cref="HubTurn"/>.</summary>
+    public sealed record TakeTurn(Pod Pod) : Step($"waiting for the turn to replace {Pod.Name}");
+
+    /// <summary>Sets the label <see cref="MachinePlanner.Label"/>, or removes it for null.</summary>
+    public sealed record Mark(Pod Pod, string? Value) : Step($"labelling {Pod.Name}");
+
     /// <summary>A command of <c>qs</c>.</summary>
     /// <param name="Subject">The hub or a region. Each has one command at a time.</param>
     /// <param name="Line">Its arguments, separated by spaces.</param>

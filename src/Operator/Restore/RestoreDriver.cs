@@ -11,6 +11,8 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
 {
     private const string CurrentKey = "restore";
     private const string Succeeded = "succeeded";
+    private const string Cancelled = "was cancelled";
+    private const string Refused = "was refused";
     private const string Program = "/qs/quicksilver-operator";
     private const int MaxHubMembers = 5;
 
@@ -48,6 +50,40 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
         ? new(name, id, Enum.Parse<Phase>(phase), claim)
         : null;
 
+    /// <summary>
+    /// Throws <see cref="OperatorException"/> if the values ask for a copy in a release that has data. That uses up the name, so
+    /// taking back only <c>restore.copy</c> starts no restore.
+    /// </summary>
+    public async Task RefuseCopyAsync(IReadOnlyList<NodeSet> sets, CancellationToken cancellation)
+    {
+        if (spec.Restore is not { IsCopy: true, Name: var name } || Current is { MayGoBack: false })
+        {
+            return;
+        }
+
+        // A hub gets its certificates only after its first restore, and a region is ready only with data.
+        var hub = sets.First(set => set.Spec.Role == SetRole.Hub);
+        if (state[OutcomeKey(name)] is null && (sets.Any(set => set.Pods.Any(pod => pod.IsReady))
+            || await api.FindSecretAsync(hub.Spec.CertificatesSecret, cancellation) is not null))
+        {
+            await state.WriteAsync([(OutcomeKey(name), Refused)], cancellation);
+        }
+
+        if (state[OutcomeKey(name)] != Refused)
+        {
+            return;
+        }
+
+        if (Current is { } attempt)
+        {
+            await EndAsync(attempt, attempt.Name == name ? Refused : Cancelled, cancellation);
+            await api.ScaleAsync(hub.Spec.Name, Math.Max(hub.Spec.Size, hub.Replicas), cancellation);
+        }
+
+        throw new OperatorException($"restore {name} {Refused}: restore.copy makes another cluster, which the regions of this release "
+            + "would not follow. Use it with a new release. The operator changes nothing until restore.name is empty.");
+    }
+
     /// <summary>Does what can be done now. Returns a line for the status, or null if there is nothing to say.</summary>
     public async Task<string?> StepAsync(NodeSet hub, CancellationToken cancellation)
     {
@@ -58,7 +94,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
 
         if (attempt.MayGoBack && spec.Restore?.Name != attempt.Name)
         {
-            return await EndAsync(attempt, "was cancelled", cancellation);
+            return await EndAsync(attempt, Cancelled, cancellation);
         }
 
         var doing = attempt.Phase switch

@@ -1,4 +1,5 @@
 using Quicksilver.Operator;
+using static Quicksilver.Cli.Tests.PlannerInput;
 
 namespace Quicksilver.Cli.Tests;
 
@@ -8,9 +9,6 @@ namespace Quicksilver.Cli.Tests;
 /// </summary>
 public sealed class PlannerTests
 {
-    private static readonly TimeSpan MinReady = TimeSpan.FromSeconds(30);
-    private static readonly HashSet<string> Nothing = [];
-
     [Fact]
     public void A_running_member_is_replaced_only_if_all_others_are_ready_or_none_is()
     {
@@ -128,23 +126,38 @@ public sealed class PlannerTests
         Assert.All(new[] { "eu-1", "eu-west-2", "eu-02", "ap-5" }, node => Assert.Empty(PlanWithout(node)));
     }
 
-    private static List<Step> Plan(ClusterView view, params NodeSet[] sets) => Planner.Next(sets, view, [], Nothing);
-
-    private static string Only(ClusterView view, params NodeSet[] sets) => Assert.Single(Plan(view, sets)).Text;
-
-    private static ClusterView View(int members) => new() { Leader = "hub-0", Members = Hub(members).Spec.FirstNodes(members) };
-
-    private static NodeSet Hub(int size, params string[] pods) => Set(new("hub", "hub", SetRole.Hub) { Size = size }, pods);
-
-    private static NodeSet Region(params string[] pods) => Set(new("eu", "eu", SetRole.Replicas), pods);
-
-    private static NodeSet Set(SetSpec spec, params string[] pods) =>
-        new(spec, pods.Length, [.. pods.Select((state, ordinal) => PodOf(spec.NodeAt(ordinal), state.Split(' ')))]) { MinReady = MinReady };
-
-    private static Pod PodOf(string name, string[] state) => new(name, $"uid of {name}")
+    [Fact]
+    public void A_pod_that_is_ready_between_crashes_stops_the_change_and_is_the_first_to_get_the_next_one()
     {
-        IsOutdated = state[0] == "old",
-        IsRunning = state[^1] != "stopped",
-        ReadyFor = state[^1] switch { "ready" => MinReady, "fresh" => MinReady / 2, _ => null },
-    };
+        var crash = new Crash("no memory", TimeSpan.FromMinutes(2), MayRepeat: true);
+        string Next(NodeSet region, int minutesSinceChange) =>
+            Assert.Single(RolloutPlanner.Next([region], null, TimeSpan.FromMinutes(minutesSinceChange))).Text;
+        var changing = Region("old ready", "ready").With(1, pod => pod with { Crash = crash });
+        Assert.StartsWith("eu-1 has crashed (no memory), so the change goes no further", Next(changing, 3), StringComparison.Ordinal);
+        Assert.Equal("replacing eu-0", Next(changing, 1));
+        Assert.Equal("replacing eu-0", Next(Region("old ready", "old ready").With(0, pod => pod with { Crash = crash }), 3));
+        Assert.Contains("no memory", Next(Region("ready").With(0, pod => pod with { Crash = crash }), 3), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Members_may_share_a_machine_until_they_have_been_apart()
+    {
+        List<Step> On(string machines, string? mark, Machines rule = Machines.Auto)
+        {
+            var spec = new SetSpec("hub", "hub", SetRole.Hub) { Size = machines.Length, Machines = rule };
+            var pods = machines.Select((machine, at) => new Pod(spec.NodeAt(at), "") { Machine = $"{machine}", AloneMark = mark });
+            return [.. MachinePlanner.Next(new(spec, spec.Size, [.. pods]))];
+        }
+
+        Assert.IsType<Step.Warn>(Assert.Single(On("aaa", null)));
+        Assert.Empty(On("aaa", null, Machines.Shared));
+        Assert.Empty(On("a", null));
+        Assert.Equal(["3", "3", "3"], On("abc", null).Cast<Step.Mark>().Select(step => step.Value));
+        Assert.Empty(On("abc", "3"));
+        Assert.StartsWith("hub-0 and hub-2 share the machine a", Assert.IsType<Step.Report>(Assert.Single(On("aba", "3"))).Text);
+        Assert.IsType<Step.Report>(Assert.Single(On("aba", null, Machines.Separate)));
+
+        // Five members may need to share the three machines.
+        Assert.Equal(5, On("abcab", "3").Count(step => step is Step.Mark { Value: null }));
+    }
 }

@@ -85,6 +85,7 @@ spec:
         image: quicksilver
         name: operator
         readinessProbe:
+          failureThreshold: 1
           periodSeconds: 2
           tcpSocket:
             port: 8081

@@ -1,0 +1,37 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Client;
+
+namespace Quicksilver.Operator;
+
+/// <summary>Asks each member of a spread hub at the address that the values give it, as the members of other clusters do.</summary>
+internal static class SpreadObserver
+{
+    /// <summary>Returns the members that do not serve there.</summary>
+    /// <param name="certificate">Path of the operator's own.</param>
+    public static async Task<Dictionary<string, Silence>> ReadAsync(
+        SetSpec hub, string certificate, TimeProvider time, CancellationToken cancellation)
+    {
+        using var transport = ClientCertificate.Load(certificate, time, NullLoggerFactory.Instance);
+        var answers = await Task.WhenAll(hub.Spread.Select(async member =>
+        {
+            var (name, address) = member;
+            var probe = await GatewayProbe.AskAsync(
+                address, ClusterObserver.GatewayPort, ClusterWalk.ConnectTimeout, time, transport, cancellation);
+            return (Name: name, Silence: SilenceOf(name, address, probe));
+        }));
+        return answers.Where(answer => answer.Silence is not null).ToDictionary(answer => answer.Name, answer => answer.Silence!);
+    }
+
+    private static Silence? SilenceOf(string name, string address, Probe probe) => probe switch
+    {
+        { Starting: { } step } => new($"{name} is starting: {step}", IsStarting: true),
+        { Hello.Node.Value: var other } => other == name
+            ? null
+            : new($"hub.spread has {address} for {name}, but {other} answers there. Correct the list.", IsStarting: false),
+        { Result: ProbeResult.Closed } => new(
+            $"{name} does not answer at {address} ({probe.Detail}). All releases need the same authority.", IsStarting: false),
+        _ => new(
+            $"{name} does not answer at {address} ({probe.Detail}). Check its release, the address of its Service, and the network.",
+            IsStarting: false),
+    };
+}
