@@ -12,8 +12,6 @@ namespace Quicksilver.Cluster.Tests.Kubernetes;
 [Collection(Alone.Name)]
 public sealed class ChartTests
 {
-    private const int SomeWrites = 20;
-
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact(Explicit = true)]
@@ -49,7 +47,7 @@ public sealed class ChartTests
         Assert.Contains("cannot be reduced to one", (await release.TryUpgradeAsync("hub.members=1")).Errors, StringComparison.Ordinal);
         await release.OneAtATimeAsync(() => release.UpgradeAsync("hub.members=3"));
         Assert.Equal(3, (await release.QsAsync("hub", "list")).Split('\n').Length);
-        await FinishAsync(release, load);
+        await release.FinishAsync(load);
     });
 
     [Fact(Explicit = true)]
@@ -92,19 +90,19 @@ public sealed class ChartTests
 
         await release.KubectlAsync("delete", "--wait=false", "pvc/data-store-hub-1", "pod/store-hub-1", "pvc/data-store-local-1", "pod/store-local-1");
         await release.StatusAsync("running qs hub repair store-hub-1");
-        await FinishAsync(release, load);
+        await release.FinishAsync(load);
     });
 
     [Fact(Explicit = true)]
     public Task A_restore_harms_nothing_unless_the_backup_is_good_and_the_data_outlives_the_release() => InClusterAsync(async cluster =>
     {
         var release = new HelmRelease(cluster, "store");
-        await CreateBackupVolumeAsync(cluster, release);
+        await release.CreateBackupVolumeAsync();
         string[] values = ["backup.enabled=true", "backup.url=/backup/store", "backup.volumeClaim=backups", "backup.schedule=0 0 29 2 *"];
         await release.InstallAsync(values);
         await using var load = await release.StartLoadAsync("local");
         await load.ProgressAsync(SomeWrites);
-        await BackUpAsync(release, "first");
+        await release.BackUpAsync("first");
 
         var pods = await release.PodsAsync(".metadata.uid");
         await release.BeginUpgradeAsync("restore.name=typo", "restore.url=/backup/stor");
@@ -119,7 +117,7 @@ public sealed class ChartTests
         await load.PauseAsync();
         await load.VerifyAsync();
 
-        await BackUpAsync(release, "second");
+        await release.BackUpAsync("second");
         (await load.QsAsync("put", KubeLoad.Keyspace, "mistake", "1")).OrThrow();
         await release.UpgradeAsync("restore.name=good", "restore.at=");
         await release.HealthyAsync();
@@ -141,7 +139,7 @@ public sealed class ChartTests
         await release.UninstallAsync();
         Assert.Empty(await release.PodsAsync(".metadata.uid"));
         await release.InstallAsync([.. values, "restore.name=good"]);
-        await FinishAsync(release, load);
+        await release.FinishAsync(load);
     });
 
     [Fact(Explicit = true)]
@@ -177,7 +175,7 @@ public sealed class ChartTests
             "regions.us.upstreams={store-hub-0.store-hub:30000}");
         Assert.Contains("far-us-gateway:30000: read it", await far.TestAsync(), StringComparison.Ordinal);
         await load.VerifyAsync(far.GatewayOf("us"));
-        await FinishAsync(store, load);
+        await store.FinishAsync(load);
     });
 
     [Fact(Explicit = true)]
@@ -241,38 +239,5 @@ public sealed class ChartTests
         {
             Assert.Equal("ready", await cluster.RunAsync([.. curl, $"https://{host}:8080/healthz/ready"]));
         }
-    }
-
-    private static async Task CreateBackupVolumeAsync(KubeCluster cluster, HelmRelease release)
-    {
-        // A local volume is on one machine, and the Job that fetches a backup needs that of the first member too. This one is on all.
-        var shared = Directory.CreateDirectory(cluster.PathOf("backups")).FullName;
-        await cluster.RunAsync("chown", Containers.User, shared);
-        var file = cluster.PathOf("backups.yaml");
-        await File.WriteAllTextAsync(file, $$"""
-            ---
-            { apiVersion: v1, kind: PersistentVolume, metadata: { name: backups },
-              spec: { storageClassName: shared, capacity: { storage: 1Gi }, accessModes: [ReadWriteMany], hostPath: { path: "{{shared}}" } } }
-            ---
-            { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: backups },
-              spec: { storageClassName: shared, accessModes: [ReadWriteMany], resources: { requests: { storage: 1Gi } } } }
-            """, Stop);
-        await release.KubectlAsync("apply", "-f", file);
-    }
-
-    private static async Task BackUpAsync(HelmRelease release, string job)
-    {
-        await release.KubectlAsync("create", "job", job, $"--from=cronjob/{release.Name}-backup");
-        await release.KubectlAsync("wait", $"job/{job}", "--for=condition=complete", "--timeout=2m");
-    }
-
-    private static async Task FinishAsync(HelmRelease release, KubeLoad load)
-    {
-        await release.HealthyAsync();
-        await load.ProgressAsync(SomeWrites);
-        await load.PauseAsync();
-        await load.VerifyAsync();
-        await release.QsAsync("verify");
-        Note($"{load}\n{string.Join('\n', load.Errors.Take(10))}");
     }
 }
