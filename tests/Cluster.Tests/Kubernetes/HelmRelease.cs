@@ -15,7 +15,11 @@ internal sealed class HelmRelease(KubeCluster cluster, string name, string space
 
     public const int SomeWrites = 20;
 
-    private const string Chart = "infra/chart";
+    public const string Chart = "infra/chart";
+
+    /// <summary>For the volume of <see cref="CreateBackupVolumeAsync"/>, with a schedule that leaves the jobs to the test.</summary>
+    public static readonly string[] BackupValues =
+        ["backup.enabled=true", "backup.url=/backup/store", "backup.volumeClaim=backups", "backup.schedule=0 0 29 2 *"];
 
     private static readonly string[] Defaults =
         [$"image.repository={KubeCluster.ImageName}", $"image.tag={KubeCluster.Tag}", $"nodes.minReadySeconds={DnsSeconds}"];
@@ -70,7 +74,10 @@ internal sealed class HelmRelease(KubeCluster cluster, string name, string space
 
     public static void Note(string text) => TestContext.Current.TestOutputHelper?.WriteLine($"{TimeProvider.System.GetUtcNow():T} {text}");
 
-    public Task InstallAsync(params string[] values) => HelmAsync(["install", name, Chart, "--wait", .. Set([.. Defaults, .. values])]);
+    public Task InstallAsync(params string[] values) => InstallFromAsync(Chart, values);
+
+    public Task InstallFromAsync(string chart, params string[] values) =>
+        HelmAsync(["install", name, chart, "--wait", .. Set([.. Defaults, .. values])]);
 
     /// <summary>Returns when the operator has done all that the new values need.</summary>
     public Task UpgradeAsync(params string[] values) => HelmAsync([.. Upgrade(values), "--wait", "--timeout=6m"]);
@@ -102,6 +109,12 @@ internal sealed class HelmRelease(KubeCluster cluster, string name, string space
 
     public Task UninstallAsync() => HelmAsync("uninstall", name, "--wait", "--cascade=foreground");
 
+    public Task<string> HelmAsync(params string[] args)
+    {
+        Note($"helm {string.Join(' ', args)}");
+        return cluster.HelmAsync(["-n", space, .. args]);
+    }
+
     public Task<string> KubectlAsync(params string[] args) => cluster.KubectlAsync(["-n", space, .. args]);
 
     public async Task<string> QsAsync(params string[] args) => (await TryQsAsync(args)).OrThrow();
@@ -123,13 +136,21 @@ internal sealed class HelmRelease(KubeCluster cluster, string name, string space
             .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)).ToDictionary(words => words[0], words => words[1]);
     }
 
+    /// <summary>The operator's status, which is empty before its first round.</summary>
+    public Task<string> ReadStatusAsync() =>
+        KubectlAsync("get", "configmap", $"{name}-operator", "--ignore-not-found", "-o", "jsonpath={.data.status}");
+
+    /// <summary>Returns when a round of the operator that began after this call has found nothing to do.</summary>
+    public Task WaitForOperatorAsync() => cluster.RunAsync(
+        "timeout", "2m", "kubectl", "-n", space, "exec", $"deployment/{name}-operator", "--", "quicksilver-operator", "wait");
+
     /// <summary>Waits until the operator's status has the text, and returns that status.</summary>
     public async Task<string> StatusAsync(string text, int seconds = 180)
     {
         var status = "";
         await UntilAsync($"the status '{text}'", () => status, async () =>
         {
-            status = await KubectlAsync("get", "configmap", $"{name}-operator", "-o", "jsonpath={.data.status}");
+            status = await ReadStatusAsync();
             return text == "ready" ? status == text : status.Contains(text, StringComparison.Ordinal);
         }, seconds);
         return status;
@@ -211,10 +232,4 @@ internal sealed class HelmRelease(KubeCluster cluster, string name, string space
     private string[] Upgrade(string[] values) => ["upgrade", name, Chart, "--reuse-values", .. Set(values)];
 
     private static string[] Set(string[] values) => [.. values.Select(value => $"--set={value}")];
-
-    private Task<string> HelmAsync(params string[] args)
-    {
-        Note($"helm {string.Join(' ', args)}");
-        return cluster.HelmAsync(["-n", space, .. args]);
-    }
 }
