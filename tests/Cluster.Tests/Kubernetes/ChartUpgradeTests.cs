@@ -1,0 +1,115 @@
+using System.Text.Json.Nodes;
+using Quicksilver.Testing;
+using Quicksilver.Testing.Hosts;
+using Quicksilver.Testing.Kubernetes;
+using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+
+namespace Quicksilver.Cluster.Tests.Kubernetes;
+
+/// <summary>
+/// Goal: <c>helm upgrade</c> alone brings an installation of the last release to this build, with its data and its backups.
+/// Method: the chart and the image of that release's commit on real kubelets, under a checked load.
+/// </summary>
+[Collection(Alone.Name)]
+public sealed class ChartUpgradeTests
+{
+    /// <summary>Version 0.3.</summary>
+    private const string Commit = "afb51be3";
+
+    /// <summary>Names an image of that commit in buildah's store, so that none is built.</summary>
+    private const string ImageVariable = "QS_RELEASED_IMAGE";
+
+    private const string ReleasedImage = $"{KubeCluster.ImageName}:{Commit}";
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact(Explicit = true)]
+    public async Task The_last_release_is_upgraded_by_helm_alone_and_its_backup_job_loses_the_right_to_write()
+    {
+        using var source = new TempDirectory();
+        var image = await PrepareReleaseAsync(source);
+        await InClusterAsync(async cluster =>
+        {
+            await cluster.LoadImageAsync(image, ReleasedImage);
+            var release = new HelmRelease(cluster, "store");
+            await release.CreateBackupVolumeAsync();
+            await release.InstallFromAsync(source.Sub(Chart), [.. BackupValues, $"image.tag={Commit}", "regions.local.replicas=1"]);
+            await release.QsAsync("keyspace", "create", "flags");
+            await release.QsAsync("put", "flags", "checkout", "on");
+            await using var load = await release.StartLoadAsync("local");
+            await load.ProgressAsync(SomeWrites);
+            await release.BackUpAsync("released");
+
+            var order = await release.OneAtATimeAsync(() => release.HelmAsync(
+                "upgrade", "store", Chart, "--reset-then-reuse-values", $"--set=image.tag={KubeCluster.Tag}", "--wait", "--timeout=6m"));
+            Assert.Equal("store-local-0", order[0]);
+            Assert.Equal(["store-hub-0", "store-hub-1", "store-hub-2"], order.Skip(1).Order(StringComparer.Ordinal));
+            var images = await release.PodsAsync(".spec.containers[0].image");
+            Assert.All(images, pod => Assert.Equal($"{KubeCluster.ImageName}:{KubeCluster.Tag}", pod.Value));
+            await release.BackUpAsync("old-level");
+
+            await release.QsAsync("hub", "upgrade");
+            await release.WaitForOperatorAsync();
+            await release.BackUpAsync("new-level");
+            Assert.Contains("may not", await WriteAsBackupJobAsync(release), StringComparison.Ordinal);
+            Assert.Equal("on", await release.QsAsync("get", "flags", "checkout"));
+            await release.FinishAsync(load);
+        });
+    }
+
+    /// <summary>Extracts the source of the release, and returns the name of its image in buildah's store.</summary>
+    private static async Task<string> PrepareReleaseAsync(TempDirectory source)
+    {
+        if (KubeCluster.Missing is { } missing)
+        {
+            throw Needs.Skip(missing);
+        }
+
+        if (Needs.Find("git") is null || (await RunAsync("git", "-C", Repository.Root, "cat-file", "-e", Commit)).ExitCode != 0)
+        {
+            throw Needs.Skip($"git, and a clone with the commit {Commit} (git fetch --unshallow)");
+        }
+
+        var archive = source.Sub("source.tar");
+        (await RunAsync("git", "-C", Repository.Root, "archive", "--output", archive, Commit)).OrThrow();
+        (await RunAsync("tar", "-xf", archive, "-C", source.Path)).OrThrow();
+        if (Environment.GetEnvironmentVariable(ImageVariable) is { Length: > 0 } image)
+        {
+            return image;
+        }
+
+        (await RunAsync("bash", source.Sub("infra/image/build.sh"), ReleasedImage)).OrThrow();
+        return ReleasedImage;
+    }
+
+    private static async Task<KubeResult> RunAsync(string program, params string[] args)
+    {
+        await using var process = ChildProcess.StartFile(program, args, HostPrograms.Runtime);
+        var code = await process.WaitAsync(Stop, TimeSpan.FromMinutes(20));
+        return new($"{program} {string.Join(' ', args)}", code, process.Output, process.Errors);
+    }
+
+    /// <summary>Runs a put in a pod that differs from that of the backup only by its command, and returns its log.</summary>
+    private static async Task<string> WriteAsBackupJobAsync(HelmRelease release)
+    {
+        var template = await release.KubectlAsync("get", "cronjob/store-backup", "-o", "jsonpath={.spec.jobTemplate.spec.template}");
+        var pod = JsonNode.Parse(template)!;
+        pod["apiVersion"] = "v1";
+        pod["kind"] = "Pod";
+        pod["metadata"]!["name"] = "write";
+        pod["spec"]!["containers"]![0]!["command"] = new JsonArray("qs", "put", "flags", "checkout", "off", "--timeout", "30");
+        await release.ApplyAsync(pod.ToJsonString());
+        await release.KubectlAsync("wait", "pod/write", "--for=jsonpath={.status.phase}=Failed", "--timeout=1m");
+
+        // A certificate has all rights, even if the command does not use it.
+        foreach (var secret in (await release.KubectlAsync("get", "pod/write", "-o", "jsonpath={..secretName} {..secret.name}"))
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        {
+            var files = await release.KubectlAsync(
+                "get", "secret", secret, "--ignore-not-found", "-o", "go-template={{range .data}}{{base64decode .}}{{end}}");
+            Assert.False(files.Contains("PRIVATE KEY-----", StringComparison.Ordinal), $"The job mounts a certificate's key: {secret}.");
+        }
+
+        return await release.KubectlAsync("logs", "pod/write");
+    }
+}
