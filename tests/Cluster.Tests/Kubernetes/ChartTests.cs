@@ -98,8 +98,7 @@ public sealed class ChartTests
     {
         var release = new HelmRelease(cluster, "store");
         await release.CreateBackupVolumeAsync();
-        string[] values = ["backup.enabled=true", "backup.url=/backup/store", "backup.volumeClaim=backups", "backup.schedule=0 0 29 2 *"];
-        await release.InstallAsync(values);
+        await release.InstallAsync(BackupValues);
         await using var load = await release.StartLoadAsync("local");
         await load.ProgressAsync(SomeWrites);
         await release.BackUpAsync("first");
@@ -110,9 +109,11 @@ public sealed class ChartTests
         Assert.Equal(pods, await release.PodsAsync(".metadata.uid"));
         Assert.Empty(load.Errors);
 
-        // Only the copy to the volume finds this mistake. The hub then starts as it was.
+        // The verification finds this mistake too, so the hub does not stop.
         await release.BeginUpgradeAsync("restore.name=future", "restore.url=", "restore.at=99999999");
         Assert.Contains("does not have revision", await release.StatusAsync("restore future has failed"), StringComparison.Ordinal);
+        Assert.Equal(pods, await release.PodsAsync(".metadata.uid"));
+        Assert.Empty(load.Errors);
         await load.ProgressAsync(SomeWrites);
         await load.PauseAsync();
         await load.VerifyAsync();
@@ -138,7 +139,7 @@ public sealed class ChartTests
         // The values still name the restore, which must not run again. The load keeps the certificate of the first installation.
         await release.UninstallAsync();
         Assert.Empty(await release.PodsAsync(".metadata.uid"));
-        await release.InstallAsync([.. values, "restore.name=good"]);
+        await release.InstallAsync([.. BackupValues, "restore.name=good"]);
         await release.FinishAsync(load);
     });
 
@@ -151,7 +152,7 @@ public sealed class ChartTests
         var value = new string('v', 200);
         await store.QsAsync("put", KubeLoad.Keyspace, "divided", value);
 
-        // Three changes in one upgrade. Nothing here can enlarge a disk, so only its claim grows.
+        // Three changes in one upgrade. The volume has 64Gi already, so only its claim grows, and the release becomes ready.
         await cluster.KubectlAsync("patch", "storageclass/local", "-p", """{"allowVolumeExpansion":true}""");
         await store.OneAtATimeAsync(() => store.UpgradeAsync("regions.local.owners=2", "regions.local.settings.Scrub:Every=2d", "hub.growTo=20Gi"));
         Assert.Equal("20Gi", await store.KubectlAsync("get", "pvc/data-store-hub-0", "-o", "jsonpath={.spec.resources.requests.storage}"));
