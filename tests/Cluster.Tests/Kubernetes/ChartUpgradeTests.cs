@@ -51,7 +51,9 @@ public sealed class ChartUpgradeTests
             await release.QsAsync("hub", "upgrade");
             await release.WaitForOperatorAsync();
             await release.BackUpAsync("new-level");
-            Assert.Contains("may not", await WriteAsBackupJobAsync(release), StringComparison.Ordinal);
+
+            // A keyspace without a right answers like a missing one. A failure to connect would not name it.
+            Assert.Contains("'flags'", await WriteAsBackupJobAsync(release), StringComparison.Ordinal);
             Assert.Equal("on", await release.QsAsync("get", "flags", "checkout"));
             await release.FinishAsync(load);
         });
@@ -101,13 +103,13 @@ public sealed class ChartUpgradeTests
         await release.ApplyAsync(pod.ToJsonString());
         await release.KubectlAsync("wait", "pod/write", "--for=jsonpath={.status.phase}=Failed", "--timeout=1m");
 
-        // A certificate has all rights, even if the command does not use it.
+        // The key of a certificate gives all rights, even if the command does not use it.
         foreach (var secret in (await release.KubectlAsync("get", "pod/write", "-o", "jsonpath={..secretName} {..secret.name}"))
             .Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
             var files = await release.KubectlAsync(
-                "get", "secret", secret, "--ignore-not-found", "-o", "go-template={{range .data}}{{base64decode .}}{{end}}");
-            Assert.False(files.Contains("PRIVATE KEY-----", StringComparison.Ordinal), $"The job mounts a certificate's key: {secret}.");
+                "get", "secret", secret, "--ignore-not-found", "-o", "go-template={{range $file, $_ := .data}}{{$file}} {{end}}");
+            Assert.DoesNotContain(".key", files, StringComparison.Ordinal);
         }
 
         return await release.KubectlAsync("logs", "pod/write");
