@@ -11,6 +11,9 @@ internal sealed record NodeSet(SetSpec Spec, int Replicas, IReadOnlyList<Pod> Po
     /// <summary>Changes with the template of the pods.</summary>
     public string Template { get; init; } = "";
 
+    /// <summary>Of new pods, in bytes; null for none.</summary>
+    public decimal? MemoryLimit { get; init; }
+
     /// <summary>The labels of its pods and volume claims.</summary>
     public IDictionary<string, string> Labels { get; init; } = new Dictionary<string, string>();
 
@@ -38,6 +41,9 @@ internal sealed record Pod(string Name, string Uid)
     public bool IsReady => ReadyFor is not null;
 
     public string? Address { get; init; }
+
+    /// <summary>In bytes; null for none.</summary>
+    public decimal? MemoryLimit { get; init; }
 
     /// <summary>Null until it is scheduled.</summary>
     public string? Machine { get; init; }

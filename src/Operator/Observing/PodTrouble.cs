@@ -11,12 +11,19 @@ internal static class PodTrouble
     /// <summary>A member exits with it to join the hub again.</summary>
     private const int RemovedExit = 15;
 
+    /// <summary>Not every container runtime says that the memory was the reason.</summary>
+    private const int KilledExit = 137;
+
     /// <summary>The container runtime reports it after a restart of the machine.</summary>
     private const int UnknownExit = 255;
 
     /// <summary>The node or the step of a restore, and not a sidecar.</summary>
     public static V1ContainerStatus? OwnContainer(V1Pod pod) =>
-        pod.Status?.ContainerStatuses?.FirstOrDefault(container => container.Name is "node" or "restore");
+        pod.Status?.ContainerStatuses?.FirstOrDefault(container => IsOwn(container.Name));
+
+    /// <summary>Null if it has none.</summary>
+    public static ResourceQuantity? MemoryLimitOf(V1PodSpec pod) =>
+        pod.Containers.FirstOrDefault(one => IsOwn(one.Name))?.Resources?.Limits?.FirstOrDefault(limit => limit.Key == "memory").Value;
 
     public static Crash? CrashOf(V1Pod pod, DateTimeOffset now) => OwnContainer(pod) is { } container
         && LastEnd(container) is { ExitCode: not (0 or RemovedExit or UnknownExit), FinishedAt: { } at } end
@@ -41,11 +48,13 @@ internal static class PodTrouble
         return LastEnd(container) is { } end ? Describe(pod, end) : InOneLine(waiting?.Message ?? waiting?.Reason);
     }
 
+    private static bool IsOwn(string container) => container is "node" or "restore";
+
     private static V1ContainerStateTerminated? LastEnd(V1ContainerStatus? container) =>
         container?.State?.Terminated ?? container?.LastState?.Terminated;
 
     /// <summary>The kernel ends a process at the limit of its container, and .NET at the part of it that is for the heap.</summary>
-    private static bool LacksMemory(V1ContainerStateTerminated end) => end.Reason == "OOMKilled"
+    private static bool LacksMemory(V1ContainerStateTerminated end) => end.ExitCode == KilledExit
         || end.Message?.Contains(nameof(OutOfMemoryException), StringComparison.Ordinal) == true
         || end.Message?.Contains("Out of memory", StringComparison.Ordinal) == true;
 
@@ -57,10 +66,10 @@ internal static class PodTrouble
             return $"exit code {end.ExitCode}: {InOneLine(end.Message ?? end.Reason)}";
         }
 
-        var limits = pod.Spec.Containers.First(container => container.Name == OwnContainer(pod)?.Name).Resources?.Limits;
-        return limits?.TryGetValue("memory", out var limit) == true
-            ? $"it needs more than its memory limit of {limit}: raise resources.limits.memory"
-            : "its machine ran out of memory: raise resources.requests.memory";
+        var how = end is { ExitCode: KilledExit, Reason: not "OOMKilled" } ? "it was killed, probably because " : "";
+        return MemoryLimitOf(pod.Spec) is { } limit
+            ? $"{how}it needs more than its memory limit of {limit}: raise resources.limits.memory"
+            : $"{how}its machine ran out of memory: raise resources.requests.memory";
     }
 
     private static string? InOneLine(string? text)

@@ -28,6 +28,7 @@ internal sealed class SetObserver(Spec spec, KubernetesApi api, TimeProvider tim
                 IsCurrent = set.Status?.ObservedGeneration == set.Generation()
                     && (spec.Revision is null || set.GetAnnotation(Spec.RevisionAnnotation) == spec.Revision),
                 Template = set.Status?.UpdateRevision ?? "",
+                MemoryLimit = PodTrouble.MemoryLimitOf(set.Spec.Template.Spec)?.ToDecimal(),
                 Labels = set.Spec.Selector.MatchLabels,
                 ScaleEntry = set.Metadata.ManagedFields?.ToList().FindIndex(entry => entry.Subresource == "scale") is >= 0 and int index
                     ? index
@@ -57,6 +58,7 @@ internal sealed class SetObserver(Spec spec, KubernetesApi api, TimeProvider tim
             IsRunning = PodTrouble.OwnContainer(pod)?.State?.Running is not null,
             ReadyFor = readyFor,
             Address = pod.Status?.PodIP,
+            MemoryLimit = PodTrouble.MemoryLimitOf(pod.Spec)?.ToDecimal(),
             Machine = isDeleting ? null : pod.Spec.NodeName,
             AloneMark = pod.GetLabel(MachinePlanner.Label),
             KnownAddresses = [.. pod.Spec.HostAliases?.Select(alias => alias.Ip) ?? []],

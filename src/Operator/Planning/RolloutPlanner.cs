@@ -6,6 +6,9 @@ namespace Quicksilver.Operator;
 /// </summary>
 internal static class RolloutPlanner
 {
+    /// <summary>An idle node and the smallest default block cache, by docs/performance.md.</summary>
+    private const int LeastMemoryMi = 256;
+
     /// <summary>How long after a crash that may repeat a pod counts as healthy again.</summary>
     private static readonly TimeSpan StableAfter = TimeSpan.FromMinutes(5);
 
@@ -19,11 +22,9 @@ internal static class RolloutPlanner
             .OrderBy(one => !IsUnstable(one.Pod))
             .ThenBy(one => (one.Set.Spec.Role, one.Pod.Name == view?.Leader, -one.Set.Spec.OrdinalOf(one.Pod.Name))).ToList();
 
-        // Such a pod can be ready between its crashes.
-        if (outdated.Count > 0 && pods.Find(one => !one.Pod.IsOutdated && one.Pod.Crash?.Ago < sinceChange).Pod is { } crashed)
+        if (outdated.Count > 0 && HarmOfChange(sets, sinceChange) is { } harm)
         {
-            return [new Step.Refuse($"{crashed.Name} has crashed ({crashed.Crash!.Cause}), so the change goes no further. "
-                + "Correct the values or roll back. To try the same values again, delete that pod.")];
+            return [new Step.Refuse(harm)];
         }
 
         // Otherwise a wrong image or setting could not be taken back.
@@ -52,6 +53,23 @@ internal static class RolloutPlanner
         }
 
         return [Stop(next, set, view, progress)];
+    }
+
+    /// <summary>A pod can be ready between its crashes, and with too little memory until it gets the work of the next one.</summary>
+    private static string? HarmOfChange(IReadOnlyList<NodeSet> sets, TimeSpan sinceChange)
+    {
+        static bool IsStarved(NodeSet set) =>
+            set.MemoryLimit < LeastMemoryMi << 20 && set.Pods.Any(pod => pod.MemoryLimit is null || pod.MemoryLimit > set.MemoryLimit);
+        if (sets.FirstOrDefault(IsStarved) is { } starved)
+        {
+            return $"The new memory limit of {starved.Spec.Name} is below the {LeastMemoryMi}Mi that even an idle node needs, so the "
+                + "change goes no further. Raise resources.limits.memory; the default is 1Gi.";
+        }
+
+        return sets.SelectMany(set => set.Wanted).FirstOrDefault(pod => !pod.IsOutdated && pod.Crash?.Ago < sinceChange) is { } crashed
+            ? $"{crashed.Name} has crashed ({crashed.Crash!.Cause}), so the change goes no further. Correct the values or roll back. "
+                + "To try the same values again, delete that pod."
+            : null;
     }
 
     private static bool IsUnstable(Pod pod) => pod.Crash is { MayRepeat: true } crash && crash.Ago < StableAfter;

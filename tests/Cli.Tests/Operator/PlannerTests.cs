@@ -139,6 +139,17 @@ public sealed class PlannerTests
         Assert.Contains("no memory", Next(Region("ready").With(0, pod => pod with { Crash = crash }), 3), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(1024, 128, false)]
+    [InlineData(null, 128, false)]
+    [InlineData(1024, 512, true)]
+    [InlineData(200, 200, true)]
+    public void A_limit_that_is_lowered_below_the_memory_of_an_idle_node_reaches_no_pod(int? before, int after, bool isReplaced)
+    {
+        var region = Region("old ready").With(0, pod => pod with { MemoryLimit = before << 20 }) with { MemoryLimit = after << 20 };
+        Assert.Equal(isReplaced, Assert.Single(Plan(View(3), region)) is Step.Replace);
+    }
+
     [Fact]
     public void Members_may_share_a_machine_until_they_have_been_apart()
     {

@@ -8,6 +8,7 @@ public sealed class PodTroubleTests
 {
     [Theory]
     [InlineData(137, "OOMKilled", "", "its memory limit of 128Mi")]
+    [InlineData(137, "Error", "", "probably because it needs more than its memory limit")]
     [InlineData(134, "Error", "Unhandled exception. System.OutOfMemoryException", "its memory limit of 128Mi")]
     [InlineData(2, "Error", "a wrong setting", "exit code 2: a wrong setting")]
     [InlineData(15, "Error", "the hub was restored", null)]

@@ -81,7 +81,8 @@ public sealed class ChartGuardTests
             ("drain", ADrainLeavesTheMembersApartAsync, ReturnMachinesAsync),
             ("image", AMissingImageIsNotReadyAsync, () => release.UpgradeAsync($"image.tag={KubeCluster.Tag}")),
             ("grow", VolumesThatHaveNotGrownAreNamedAsync, GrowVolumesAsync),
-            ("memory", TooLittleMemoryReachesOnePodAsync, () => release.UpgradeAsync(Memory("1Gi", DnsSeconds))),
+            ("memory", TooLittleMemoryReachesNoPodAsync, () => release.UpgradeAsync(Memory("1Gi", DnsSeconds))),
+            ("crash", ACrashOfTheFirstPodStopsTheChangeAsync, () => release.UpgradeAsync(Memory("1Gi", DnsSeconds))),
             ("scale", HelmScalesAfterKubectlAsync, () => release.UpgradeAsync("regions.local.replicas=2")),
             ("restart", ARestartCanBeAwaitedAsync, () => Task.CompletedTask),
             ("machine", AnUpgradeWorksAfterTheOperatorsMachineIsLostAsync, ReturnMachinesAsync),
@@ -134,17 +135,25 @@ public sealed class ChartGuardTests
             }
         }
 
-        private async Task TooLittleMemoryReachesOnePodAsync()
+        private async Task TooLittleMemoryReachesNoPodAsync()
+        {
+            var pods = await release.PodsAsync(".metadata.uid");
+            await release.BeginUpgradeAsync(Memory("128Mi", DnsSeconds));
+            await StatusWhilePodsStayAsync(pods, "memory limit", "goes no further");
+        }
+
+        private async Task ACrashOfTheFirstPodStopsTheChangeAsync()
         {
             var pods = await release.PodsAsync(".metadata.uid");
             pods.Remove("store-local-1");
+            await release.BeginUpgradeAsync(Memory("900Mi", readySeconds: 10));
+            await release.StatusAsync("to stay ready for 10 s; 1 of 5");
 
-            // A new pod has as long to fail as it has by default.
-            await release.BeginUpgradeAsync(Memory("128Mi", readySeconds: 30));
-            await StatusWhilePodsStayAsync(pods, "memory limit", "goes no further");
-
-            // The pod looks ready most of the time. It may crash only when it gets the work of the other one.
-            await load.ProgressAsync(5 * SomeWrites);
+            // As the kernel does at the limit. The pod is soon ready again, for longer than a rollout waits.
+            await cluster.RunAsync("pkill", "-KILL", "--newest", "--full", "^/node/Quicksilver");
+            await StatusWhilePodsStayAsync(pods, "store-local-1 has crashed", "memory limit of 900Mi");
+            await release.KubectlAsync("wait", "--for=condition=Ready", "pod/store-local-1", "--timeout=1m");
+            await load.ProgressAsync(7 * SomeWrites);
             await StatusWhilePodsStayAsync(pods, "goes no further");
         }
 
