@@ -209,6 +209,10 @@ internal static class CertificateCommands
         foreach (var certificate in isAuthority ? certificates : certificates.Take(1))
         {
             var name = CertificateAuthority.NameIn(certificate) ?? (isAuthority ? $"authority of {certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false)}" : "not of a Quicksilver cluster");
+            var now = TimeProvider.System.GetUtcNow();
+            var end = isAuthority
+                ? certificate.NotAfter.ToUniversalTime()
+                : CertificateEnd.Of(certificate, [.. certificates.Skip(1)], AuthoritiesBeside(file), now).UtcDateTime;
             if (run.Json)
             {
                 run.WriteJson(json =>
@@ -216,13 +220,26 @@ internal static class CertificateCommands
                     json.WriteString("file", file);
                     json.WriteString("name", name);
                     json.WriteString("key", KeyId.Of(certificate));
-                    json.WriteString("expires", certificate.NotAfter.ToUniversalTime());
+                    json.WriteString("expires", end);
                 });
             }
             else
             {
-                run.WriteLine($"{file}  {name}  {(certificate.NotAfter < TimeProvider.System.GetLocalNow().DateTime ? "EXPIRED" : "valid until")} {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}  key {KeyId.Of(certificate)}");
+                var state = end < now.UtcDateTime ? "EXPIRED" : "valid until";
+                run.WriteLine($"{file}  {name}  {state} {end:yyyy-MM-dd}  key {KeyId.Of(certificate)}");
             }
+        }
+    }
+
+    private static X509Certificate2Collection AuthoritiesBeside(string file)
+    {
+        try
+        {
+            return PeerCertificate.ReadAll(CertificateFiles.Of(file).Authorities);
+        }
+        catch (CertificateException)
+        {
+            return [];
         }
     }
 }

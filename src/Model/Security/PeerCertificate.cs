@@ -47,7 +47,8 @@ internal sealed class PeerCertificate
     /// <summary>What is sent in a handshake.</summary>
     public SslStreamCertificateContext Context { get; }
 
-    public DateTimeOffset Expires => new(Own.NotAfter.ToUniversalTime());
+    /// <inheritdoc cref="CertificateEnd.Of"/>
+    public DateTimeOffset Expires { get; private init; }
 
     /// <summary>
     /// Reads the files. Throws <see cref="CertificateException"/> with the file, what is wrong and what to do: also where others may read the key, or where
@@ -64,7 +65,10 @@ internal sealed class PeerCertificate
             : $"{ChainProblems.NoName}. Make it with qs certificates.");
         var own = ReadKey(files, chain[0]);
         var between = new X509Certificate2Collection(chain.Skip(1).ToArray());
-        var loaded = new PeerCertificate(own, between, authorities, name, isRevoked);
+        var loaded = new PeerCertificate(own, between, authorities, name, isRevoked)
+        {
+            Expires = CertificateEnd.Of(own, between, authorities, now),
+        };
         return loaded.ProblemOfChain(own, between, now) switch
         {
             null => loaded,

@@ -12,6 +12,9 @@ internal sealed class Authority : IDisposable
     public const string PrivateKey = "tls.key";
     private const string RootKey = "ca.crt";
 
+    /// <summary>The authority above may be that of a company, whose renewal takes weeks.</summary>
+    private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(90);
+
     private readonly X509Certificate2 _issuer;
     private readonly AsymmetricAlgorithm _key;
 
@@ -31,7 +34,8 @@ internal sealed class Authority : IDisposable
     /// <summary>What <see cref="ConflictWith"/> needs to know later: the cluster and the <see cref="RootKeys"/>.</summary>
     public string Signer => string.Join(' ', RootKeys.Prepend(Cluster));
 
-    public DateTimeOffset Expires => new(_issuer.NotAfter);
+    /// <inheritdoc cref="CertificateEnd.Of"/>
+    public required DateTimeOffset Expires { get; init; }
 
     /// <summary>The content of a new Secret. With the key of an earlier one, what that has signed stays valid.</summary>
     public static Dictionary<string, byte[]> Generate(string cluster, DateTimeOffset now, Authority? earlier = null)
@@ -64,7 +68,10 @@ internal sealed class Authority : IDisposable
         var certificates = Parse(CertificateKey, Pem.RequireCertificates);
         var (issuer, key) = (certificates[0], Parse(PrivateKey, Pem.ReadKey));
         List<X509Certificate2> roots = [.. certificates.Where(IsRoot), .. secret.ContainsKey(RootKey) ? Parse(RootKey, Pem.ReadCertificates) : []];
-        if (ProblemOf(issuer, key, roots, now) is { } problem)
+        X509Certificate2Collection trusted = [.. roots.Concat(AlsoTrusted(tls)).DistinctBy(root => root.Thumbprint)];
+        var end = CertificateEnd.Of(issuer, certificates, trusted, now);
+        var expiry = end > now ? null : $"it has expired on {end:u}, the earliest end in its chain. {AdviceOnRenewal(tls)}";
+        if ((ProblemOf(issuer, key, roots) ?? expiry) is { } problem)
         {
             key.Dispose();
             throw Unusable(tls, problem);
@@ -74,11 +81,40 @@ internal sealed class Authority : IDisposable
         {
             // 'qs certificates init' names an authority after its cluster.
             Cluster = tls.Cluster ?? (Names.IsValid(NameOf(issuer)) ? NameOf(issuer) : tls.DefaultCluster),
-            Trusted = PemOf(roots.Concat(AlsoTrusted(tls)).DistinctBy(root => root.Thumbprint)),
+            Trusted = PemOf(trusted),
+            Expires = end,
             RootKeys = KeysOf(roots),
             Chain = PemOf(certificates.Where(certificate => !IsRoot(certificate))),
         };
     }
+
+    /// <summary>Signs one certificate, and throws <see cref="OperatorException"/> if a node would not load it.</summary>
+    /// <param name="hosts">Of all certificates, because an authority can restrict names.</param>
+    public void Verify(TlsSpec tls, IReadOnlyCollection<string> hosts, DateTimeOffset now)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var name = new PeerName(Cluster, null, NodeId.Parse(CertificateKeeper.OwnName));
+        using var signed = CertificateSigning.Sign(_issuer, _key, name, key, hosts, now, TimeSpan.FromDays(1));
+        using var chain = NodeTrust.ChainOf(Pem.ReadCertificates(Chain), Pem.ReadCertificates(Trusted), now);
+        if (!chain.Build(signed))
+        {
+            var remedy = chain.ChainStatus.Any(one => one.Status == X509ChainStatusFlags.PartialChain)
+                ? $"{CertificateKey} and {RootKey} must lead to a root. Give the issuer its whole chain, or put the root into tls.alsoTrust"
+                : "The issuer must permit one more authority below it, and the names of the nodes";
+            throw Unusable(tls, $"nodes would refuse what it signs, because {ChainProblems.Of(chain, now)}. {remedy}");
+        }
+    }
+
+    /// <summary>Null while the end is far. cert-manager renews an authority when a third of its life is left.</summary>
+    public string? WarningAt(DateTimeOffset now, TlsSpec tls) =>
+        Expires - now < WarnBefore && Expires - now < (_issuer.NotAfter - _issuer.NotBefore) / 4
+            ? $"The authority in the Secret {tls.AuthoritySecret} expires on {Expires:u}, the earliest end in its chain. "
+                + $"From then on no node starts, and new connections fail. {AdviceOnRenewal(tls)}."
+            : null;
+
+    private static string AdviceOnRenewal(TlsSpec tls) =>
+        "Renew any authority above it that ends then. Then renew this one with the tool that made it; "
+        + $"with cert-manager, run 'cmctl renew {tls.AuthoritySecret}'";
 
     /// <summary>The file of a certificate.</summary>
     public string Sign(PeerName name, AsymmetricAlgorithm key, IReadOnlyCollection<string> hosts, DateTimeOffset now, TimeSpan life)
@@ -109,7 +145,7 @@ internal sealed class Authority : IDisposable
     /// <summary>Differs for two authorities, and after a renewal of one.</summary>
     public string Thumbprint => _issuer.Thumbprint;
 
-    private static string? ProblemOf(X509Certificate2 issuer, AsymmetricAlgorithm key, List<X509Certificate2> roots, DateTimeOffset now)
+    private static string? ProblemOf(X509Certificate2 issuer, AsymmetricAlgorithm key, List<X509Certificate2> roots)
     {
         if (issuer.Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault() is not { CertificateAuthority: true })
         {
@@ -119,11 +155,6 @@ internal sealed class Authority : IDisposable
         if (!CertificateSigning.IsOf(issuer, key))
         {
             return $"{PrivateKey} is not the key of the first certificate in {CertificateKey}";
-        }
-
-        if (new DateTimeOffset(issuer.NotAfter) <= now)
-        {
-            return "it has expired. Renew it with the tool that made it";
         }
 
         return roots.Count == 0 ? $"it is an intermediate authority, and its root is missing. Add that as {RootKey}" : null;

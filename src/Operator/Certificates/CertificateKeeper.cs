@@ -23,8 +23,15 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
     private static readonly TimeSpan AuthorityMargin = TimeSpan.FromDays(2 * 365);
 
     private Dictionary<string, byte[]> _own = [];
+    private IDictionary<string, byte[]>? _inUse;
 
-    private TimeSpan Life => TimeSpan.FromDays(tls.Days);
+    public TimeSpan Life => TimeSpan.FromDays(tls.Days);
+
+    /// <summary>What the last round has found, and does no harm yet.</summary>
+    public IReadOnlyList<string> Warnings { get; private set; } = [];
+
+    /// <summary>The last authority that has passed all checks; null before that. Owned by the caller.</summary>
+    public Authority? OpenAuthority() => _inUse is null ? null : Authority.Read(_inUse, tls, time.GetUtcNow());
 
     /// <summary>Throws <see cref="OperatorException"/> if there is no usable authority.</summary>
     /// <param name="mayStartHub">
@@ -33,9 +40,13 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
     public async Task KeepAsync(IReadOnlyList<NodeSet> sets, bool mayStartHub, CancellationToken cancellation)
     {
         var published = await api.FindConfigMapAsync(tls.AuthoritiesConfigMap, cancellation);
-        using var authority = await OpenAuthorityAsync(hasExisted: published is not null, cancellation);
+        var (content, now) = (await KeepAuthorityAsync(hasExisted: published is not null, cancellation), time.GetUtcNow());
+        using var authority = Authority.Read(content, tls, now);
+        authority.Verify(tls, [.. sets.SelectMany(set => set.Spec.Hosts).Union(tls.Applications.SelectMany(one => one.Hosts))], now);
+        Warnings = authority.WarningAt(now, tls) is { } warning ? [warning] : [];
         await PublishAsync(published ?? new() { Metadata = new() { Name = tls.AuthoritiesConfigMap } }, authority, cancellation);
         KeepOwn(authority);
+        _inUse = content;
         foreach (var set in sets)
         {
             var isHub = set.Spec.Role == SetRole.Hub;
@@ -91,7 +102,8 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
         await api.SaveAsync(map, cancellation);
     }
 
-    private async Task<Authority> OpenAuthorityAsync(bool hasExisted, CancellationToken cancellation)
+    /// <summary>Returns the content of its Secret.</summary>
+    private async Task<IDictionary<string, byte[]>> KeepAuthorityAsync(bool hasExisted, CancellationToken cancellation)
     {
         var (name, now) = (tls.AuthoritySecret, time.GetUtcNow());
         var secret = await api.FindSecretAsync(name, cancellation);
@@ -115,19 +127,16 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
             log($"made the authority in the Secret {name}");
         }
 
-        var authority = Authority.Read(secret.Data ?? new Dictionary<string, byte[]>(), tls, now);
-        if (!tls.Generate || authority.Expires - now > AuthorityMargin)
-        {
-            return authority;
-        }
-
-        using (authority)
+        secret.Data ??= new Dictionary<string, byte[]>();
+        using var authority = tls.Generate ? Authority.Read(secret.Data, tls, now) : null;
+        if (authority is not null && authority.Expires - now <= AuthorityMargin)
         {
             secret.Data = Authority.Generate(authority.Cluster, now, authority);
             await api.SaveAsync(secret, cancellation);
             log($"renewed the authority in the Secret {name}");
-            return Authority.Read(secret.Data, tls, now);
         }
+
+        return secret.Data;
     }
 
     private void KeepOwn(Authority authority)

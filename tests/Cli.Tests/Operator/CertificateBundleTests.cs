@@ -88,6 +88,68 @@ public sealed class CertificateBundleTests : IDisposable
         Assert.Contains("not that of an authority", Refusal(Now), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_certificate_ends_with_the_first_authority_of_its_chain_that_ends()
+    {
+        using var rootKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var root = Sign("CN=Root", rootKey, "CN=Root", rootKey, days: 30);
+        using var authority = Below(root, rootKey, Tls);
+        var end = new DateTimeOffset(root.NotAfter);
+        Assert.Equal((end, end), (authority.Expires, Load(Two.Update(Files(), authority, Now)!, "eu-0", Now).Expires));
+        var shown = await QsRun.StartAsync("certificates", "show", "--directory", _directory.Path);
+        Assert.Contains($"eu-0  valid until {end.UtcDateTime:yyyy-MM-dd}", shown.Output, StringComparison.Ordinal);
+        Assert.Contains("'cmctl renew authority'", authority.WarningAt(Now, Tls), StringComparison.Ordinal);
+        var refusal = Assert.Throws<OperatorException>(() => Below(root, rootKey, Tls, afterDays: 31));
+        Assert.Matches("it has expired.*cmctl renew", refusal.Message);
+
+        // Beside its renewed certificate, the old one of a root does not count.
+        using var renewed = Sign("CN=Root", rootKey, "CN=Root", rootKey, days: 500);
+        using var withBoth = Below(root, rootKey, Tls with { AlsoTrust = renewed.ExportCertificatePem() });
+        Assert.Equal((new DateTimeOffset(renewed.NotAfter), null), (withBoth.Expires, withBoth.WarningAt(Now, Tls)));
+    }
+
+    [Fact]
+    public void An_authority_whose_certificates_no_node_would_load_is_refused()
+    {
+        using var rootKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var middleKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var root = Sign("CN=Root", rootKey, "CN=Root", rootKey, days: 500);
+        using var middle = Sign("CN=Middle", middleKey, "CN=Root", rootKey, days: 500);
+        using var last = CertificateSigning.MakeAuthority("last", rootKey, Now);
+        using var withoutRoot = Below(middle, middleKey, Tls);
+        using var tooDeep = Below(last, rootKey, Tls);
+        static string Refusal(Authority authority) => Assert.Throws<OperatorException>(() => authority.Verify(Tls, [], Now)).Message;
+        Assert.Contains("put the root into tls.alsoTrust", Refusal(withoutRoot), StringComparison.Ordinal);
+        Assert.Contains("must permit one more authority", Refusal(tooDeep), StringComparison.Ordinal);
+
+        using var mended = Below(middle, middleKey, Tls with { AlsoTrust = root.ExportCertificatePem() });
+        using var generated = Authority.Read(Authority.Generate("prod", Now), Tls, Now);
+        foreach (var authority in new[] { mended, generated })
+        {
+            authority.Verify(Tls, ["*.store-hub", "127.0.0.1"], Now);
+            Load(Two.Update(Files(), authority, Now)!, "eu-0", Now);
+        }
+    }
+
+    /// <summary>As a CA issuer of cert-manager makes it: for five years, whatever the issuer permits.</summary>
+    private static Authority Below(X509Certificate2 issuer, ECDsa issuerKey, TlsSpec tls, int afterDays = 0)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var own = Sign("CN=store", key, issuer.Subject, issuerKey, days: 5 * 365);
+        var secret = Files(
+            ("tls.crt", own.ExportCertificatePem()), ("tls.key", key.ExportPkcs8PrivateKeyPem()),
+            ("ca.crt", issuer.ExportCertificatePem()));
+        return Authority.Read(secret, tls, Now.AddDays(afterDays));
+    }
+
+    private static X509Certificate2 Sign(string name, ECDsa key, string issuer, ECDsa issuerKey, int days)
+    {
+        var request = new CertificateRequest(name, key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, critical: true));
+        var signer = X509SignatureGenerator.CreateForECDsa(issuerKey);
+        return request.Create(new(issuer), signer, Now.AddDays(-1), Now.AddDays(days), RandomNumberGenerator.GetBytes(8));
+    }
+
     private static CertificateRequest RequestFor(string name, RSA key) => new(name, key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
     {
         CertificateExtensions = { new X509BasicConstraintsExtension(true, false, 0, critical: true) },

@@ -1,0 +1,34 @@
+using System.Security.Cryptography.X509Certificates;
+
+namespace Quicksilver.Model;
+
+/// <summary>When a certificate stops being accepted. An authority can sign beyond its own end, so its own date does not tell.</summary>
+internal static class CertificateEnd
+{
+    /// <summary>The earliest end in its chain.</summary>
+    public static DateTimeOffset Of(
+        X509Certificate2 certificate, X509Certificate2Collection between, X509Certificate2Collection authorities, DateTimeOffset now)
+    {
+        var own = EndOf(certificate);
+        if (between.Concat(authorities).All(authority => EndOf(authority) >= own))
+        {
+            return own;
+        }
+
+        // An authority can be there twice, from before and after a renewal. When the first one ends, the chain has the other.
+        for (DateTimeOffset? end = null; ;)
+        {
+            using var chain = NodeTrust.ChainOf(between, authorities, end?.AddSeconds(1) ?? now);
+            var isValid = chain.Build(certificate);
+            var earliest = chain.ChainElements.Select(element => EndOf(element.Certificate)).Append(own).Min();
+            if (!isValid || earliest <= end)
+            {
+                return end ?? earliest;
+            }
+
+            end = earliest;
+        }
+    }
+
+    private static DateTimeOffset EndOf(X509Certificate2 certificate) => new(certificate.NotAfter.ToUniversalTime());
+}
