@@ -62,7 +62,7 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         }
 
         var steps = await PlanAsync(state, sets, view, cancellation);
-        if (steps.Count == 0 && IssuerPlanner.Next(spec, () => File.ReadAllText(IssuerPlanner.TokenFile), _commands.Succeeded()) is { } issuer)
+        if (steps.Count == 0 && NextForIssuer() is { } issuer)
         {
             steps.Add(issuer);
         }
@@ -74,6 +74,9 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
             await _turn.ReturnAsync(_cluster.HubGateways, cancellation);
         }
     }
+
+    private Step.Run? NextForIssuer() => IssuerPlanner.Next(
+        spec.Issuer, spec.IssuerRegions, spec.IssuerKeysUrl, () => File.ReadAllText(IssuerPlanner.TokenFile), _commands.Succeeded());
 
     /// <summary>Gives the planners what only earlier rounds know.</summary>
     private async Task<List<Step>> PlanAsync(OperatorState state, List<NodeSet> sets, ClusterView? view, CancellationToken cancellation)

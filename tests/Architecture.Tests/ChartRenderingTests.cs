@@ -43,7 +43,7 @@ public sealed class ChartRenderingTests
         Assert.Empty(variables.Where(name => name.StartsWith("Quicksilver:", StringComparison.Ordinal)).Except(settings));
 
         var token = $"e30.{System.Buffers.Text.Base64Url.EncodeToString("""{"iss":"https://k8s"}"""u8)}.x";
-        var issuer = IssuerPlanner.Next(spec, () => token, new HashSet<string>())!.Line;
+        var issuer = IssuerPlanner.Next(spec.Issuer, spec.Sets.Select(set => set.Region), null, () => token, new HashSet<string>())!.Line;
         Assert.StartsWith("access issuer add k8s-hub https://k8s --audience quicksilver --regions hub,ap,local ", issuer);
         Assert.Empty(Cli.QsCommand.Parse(Cli.QsCommand.Build(Stream.Null, TextWriter.Null), issuer.Split(' ')).Errors);
         Assert.Contains("Quicksilver:Discovery:TokenFile", variables);

@@ -8,26 +8,30 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Trust;
 
-/// <summary><c>qs access issuer add|remove</c></summary>
+/// <summary><c>qs access issuer add|set-url|remove</c></summary>
 internal static class IssuerCommands
 {
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) =>
         new("issuer", "Accepts the tokens of Kubernetes, Entra ID, GitHub Actions or another OpenID Connect provider")
         {
-            Add(add), Remove(add),
+            Add(add), SetUrl(add), Remove(add),
         };
 
     private static Argument<string> NameArgument() => new("name") { Description = "Your name for it: a-z, 0-9, '.', '_', '-'" };
 
+    private static Argument<string> UrlArgument() => new("url") { Description = "Exactly as in the claim 'iss' of its tokens" };
+
+    private static Option<string?> KeysOption() => Text("--keys-url", "URL", "Of its keys. Default: as its discovery document says");
+
     private static Command Add(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var (name, url) = (NameArgument(), new Argument<string>("url") { Description = "Exactly as in the claim 'iss' of its tokens" });
+        var (name, url) = (NameArgument(), UrlArgument());
         var audiences = new Option<string[]>("--audience")
         {
             Description = "Of the tokens; repeat it for more. The first is the client ID of qs login", HelpName = "TEXT", Required = true,
         };
         var regions = Text("--regions", "REGIONS", "Whose nodes accept them, such as 'eu-*,hub'. Default: all");
-        var keys = Text("--keys-url", "URL", "Of its keys. Default: as its discovery document says");
+        var keys = KeysOption();
         var authorities = Text("--ca", "FILE", "The authorities of its server's certificate. Default: those of the system");
         var claim = Text("--name-claim", "CLAIM", "That names the user in the audit. Default: sub");
         var verb = new Verb(
@@ -69,12 +73,25 @@ internal static class IssuerCommands
 
     private static async Task<int> AddAsync(Invocation run, string name, Issuer issuer)
     {
+        issuer = issuer with { Id = RandomNumberGenerator.GetHexString(16, lowercase: true) };
+        await CheckAsync(run, issuer);
+        var keys = issuer.KeysUrl is null ? "" : $" --keys-url {issuer.KeysUrl}";
+        var result = await TrustRows.ChangeAsync(
+            run, policy => (policy.Trust.Issuers.GetValueOrDefault(name) ?? issuer) is var old && old.Url != issuer.Url
+                ? throw new FormatException(
+                    $"'{name}' is the issuer {old.Url}. If the new one replaces it, keep its rules with "
+                    + $"'qs access issuer set-url {name} {issuer.Url}{keys}'. Otherwise choose another name.")
+                : [new(AccessRows.IssuerPrefix + name, (issuer with { Id = old.Id }).ToString())]);
+        return run.Report(result!.Value, $"set issuer {name}");
+    }
+
+    private static async Task CheckAsync(Invocation run, Issuer issuer)
+    {
         if (issuer.Url.Contains("/.well-known/", StringComparison.Ordinal))
         {
             throw new FormatException("That is the URL of a document of the issuer. Leave out '/.well-known/' and what follows it.");
         }
 
-        issuer = issuer with { Id = RandomNumberGenerator.GetHexString(16, lowercase: true) };
         if (Issuer.Read(Encoding.ASCII.GetBytes(issuer.ToString())) is null)
         {
             throw new FormatException(
@@ -96,12 +113,35 @@ internal static class IssuerCommands
         {
             run.Warn($"qs cannot get the keys from here: {e.Message.TrimEnd('.')}. The nodes fetch them by themselves, and log a failure.");
         }
+    }
 
-        var result = await TrustRows.ChangeAsync(
-            run, policy => (policy.Trust.Issuers.GetValueOrDefault(name) ?? issuer) is var old && old.Url != issuer.Url
-                ? throw new FormatException($"'{name}' is the issuer {old.Url}. Remove it with its rules, or choose another name.")
-                : [new(AccessRows.IssuerPrefix + name, (issuer with { Id = old.Id }).ToString())]);
-        return run.Report(result!.Value, $"set issuer {name}");
+    private static Command SetUrl(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var (argument, url, keys) = (NameArgument(), UrlArgument(), KeysOption());
+        var authorities = Text("--ca", "FILE", "The authorities of its server's certificate. Default: as before");
+        var verb = new Verb(
+            "set-url", Needs.ChangeAccess.WithOtherServers,
+            "Changes the URL of an issuer, and keeps its trust rules. Tokens with the old URL are refused",
+            "qs access issuer set-url github https://token.actions.githubusercontent.com") { argument, url, keys, authorities };
+        return add(verb, async (parsed, run) =>
+        {
+            var (name, address) = (AccessCommands.Check(parsed.GetRequiredValue(argument)), CheckUrl(parsed.GetRequiredValue(url)));
+            var keysUrl = parsed.GetValue(keys) is { } given ? CheckUrl(given) : null;
+            var trusted = parsed.GetValue(authorities) is { } file ? ReadAuthorities(file) : null;
+
+            // The old URL of the keys does not stay: the old issuer could then sign for the new one.
+            Issuer Moved(Issuer old) => old with { Url = address, KeysUrl = keysUrl, Authorities = trusted ?? old.Authorities };
+            if ((await TrustRows.ReadAsync(run)).Policy.Trust.Issuers.TryGetValue(name, out var current))
+            {
+                await CheckAsync(run, Moved(current));
+            }
+
+            var result = await TrustRows.ChangeAsync(run, policy =>
+                policy.Trust.Issuers.TryGetValue(name, out var old) ? [new(AccessRows.IssuerPrefix + name, Moved(old).ToString())] : []);
+            return result is { } done
+                ? run.Report(done, $"set the URL of issuer {name}")
+                : Removal.NotFound(run, $"There is no issuer '{name}', so nothing was changed. See qs access list.");
+        });
     }
 
     private static Command Remove(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)

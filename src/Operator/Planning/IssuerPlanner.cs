@@ -12,17 +12,25 @@ internal static class IssuerPlanner
     private const string KeysUrl = "https://kubernetes.default.svc/openid/v1/jwks";
 
     /// <summary>Null if there is nothing to do.</summary>
+    /// <param name="name">Of the issuer; null for none.</param>
+    /// <param name="keysUrl">Null or empty for the usual place.</param>
     /// <param name="token">Returns that of the operator's service account.</param>
-    public static Step.Run? Next(Spec spec, Func<string> token, IReadOnlySet<string> succeeded)
+    public static Step.Run? Next(
+        string? name, IEnumerable<string> regions, string? keysUrl, Func<string> token, IReadOnlySet<string> succeeded)
     {
         const string Key = "issuer";
-        if (spec.Issuer is not { } name || succeeded.Contains(Key))
+        if (name is null || succeeded.Contains(Key))
         {
             return null;
         }
 
         var url = JsonElement.Parse(Base64Url.DecodeFromChars(token().Split('.')[1])).GetProperty("iss").GetString();
-        var regions = string.Join(',', spec.Sets.Select(set => set.Region).Distinct());
-        return new(Key, $"access issuer add {name} {url} --audience quicksilver --regions {regions} --keys-url {KeysUrl}") { Key = Key };
+        var keys = keysUrl is { Length: > 0 } ? $" --keys-url {keysUrl}" : IsOfEks(url) ? "" : $" --keys-url {KeysUrl}";
+        var line = $"access issuer add {name} {url} --audience quicksilver --regions {string.Join(',', regions.Distinct())}{keys}";
+        return new(Key, line) { Key = Key };
     }
+
+    /// <summary>EKS publishes its keys at the URL of the issuer. Its API server may lack those that sign the tokens of pods.</summary>
+    private static bool IsOfEks(string? issuer) => Uri.TryCreate(issuer, UriKind.Absolute, out var url)
+        && url.Host.Split('.') is ["oidc", "eks", _, "amazonaws", ..] or ["oidc-eks", _, "api", ..];
 }
