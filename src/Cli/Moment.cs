@@ -11,6 +11,8 @@ internal static class Moment
 {
     public const string HelpName = "REVISION|TIME";
 
+    private const string End = "end";
+
     private const string Forms = "a revision, how long ago (such as 15m, 12h or 30d), or a time (such as 2026-01-31T12:00:00Z)";
 
     public static Option<string?> Option(string name, string description) => new(name)
@@ -19,6 +21,28 @@ internal static class Moment
         HelpName = HelpName,
         Validators = { Check },
     };
+
+    /// <summary>As <see cref="Option"/>, for a place in a backup.</summary>
+    public static Option<string?> OptionWithEnd(string name, string description) => new(name)
+    {
+        Description = $"{description}: {End}, {Forms}",
+        HelpName = HelpName,
+        Validators = { CheckUnlessEnd },
+    };
+
+    private static void CheckUnlessEnd(OptionResult result)
+    {
+        if (result.Tokens is not [.., { Value: End }])
+        {
+            Check(result);
+        }
+    }
+
+    /// <summary>Reads the value of an <see cref="OptionWithEnd"/>. Both are null for the end.</summary>
+    public static (Revision? Revision, DateTimeOffset? Time) InBackup(string? text) =>
+        text is not (null or End) && TryParse(text, TimeProvider.System.GetUtcNow(), out var revision, out var time)
+            ? (revision, revision is null ? time : null)
+            : (null, null);
 
     private static void Check(OptionResult result)
     {

@@ -190,6 +190,7 @@ public static class QsCommand
             }
         }
 
+        gateways = NewestSource.IsAskedFor(parsed) ? await NewestSource.ResolveAsync(gateways, around.OwnsProcess) : gateways;
         await using var invocation = new Invocation(gateways, parsed.GetValue(common.Json), TimeSpan.FromSeconds(parsed.GetValue(common.Timeout)), around)
         {
             Certificate = identity.Certificate, Credentials = identity.Credentials, Token = identity.Token,

@@ -28,15 +28,20 @@ internal static class BackupCommands
         var fullEvery = DurationOption("--full-every", "Write the whole state again if the newest one is this old, such as 7d");
         var keep = DurationOption("--keep", "After the backup, delete the files that no restore within this time needs, such as 30d");
         var follow = new Option<bool>("--follow-restore") { Description = "If the hub was restored, start a new backup in a folder restored-TIME, instead of failing" };
+        var newest = new Option<bool>(NewestSource.OptionName)
+        {
+            Description = "Ask the nodes at all addresses of all gateways, and read the one that has the most writes",
+        };
         var backup = add(
             new Verb(
                 "backup", Needs.Backup.WithUrls,
                 "Backs up all keyspaces while writes continue: the first run writes the whole state, later ones what has changed since",
                 "qs backup /backups/prod", "qs backup https://ACCOUNT.blob.core.windows.net/CONTAINER/prod --full-every 7d --keep 30d")
-            { directory, full, fullEvery, keep, follow },
+            { directory, full, fullEvery, keep, follow, newest },
             BackupPlaces.With(directory, async (parsed, run, place) =>
             {
-                var writer = new BackupWriter(run.Gateways, run.Time, NullLoggerFactory.Instance)
+                var source = parsed.GetValue(newest) ? await NewestSource.FindAsync(run) : null;
+                var writer = new BackupWriter(source is null ? run.Gateways : [source.Gateway], run.Time, NullLoggerFactory.Instance)
                 {
                     Timeout = run.Deadline, Certificate = run.Certificate, FollowsRestore = parsed.GetValue(follow), Relay = run.Relay,
                     FullEvery = parsed.GetValue(fullEvery) is { } period ? Durations.Parse(period) : null,
@@ -81,6 +86,14 @@ internal static class BackupCommands
                     }
                 }
 
+                if (source is { MayLackWrites: true })
+                {
+                    await run.Errors.WriteLineAsync(
+                        $"qs: The backup is complete up to revision {done.Revision}, but {source.Node.Node} gets no changes from the hub, "
+                        + $"and {string.Join(", ", source.Silent)} may have later writes. Run it again when all nodes answer.");
+                    return ExitCodes.Error;
+                }
+
                 return ExitCodes.Ok;
             }));
         backup.Subcommands.Add(Verify(add));
@@ -103,14 +116,19 @@ internal static class BackupCommands
     {
         var directory = PlaceArgument("directory");
         var exact = ExactOption();
+        var at = Moment.OptionWithEnd("--at", "Read only the files that a restore of this state needs");
         return add(
             new Verb(
                 "verify", Needs.Local.WithUrls, "Reads a backup and checks every block and record. Needs no node",
-                "qs backup verify /backups/prod") { directory, exact },
+                "qs backup verify /backups/prod", "qs backup verify /backups/prod --at end") { directory, at, exact },
             WithNewest(directory, exact, (parsed, run, place) =>
             {
                 var code = ExitCodes.NotFound;
-                foreach (var file in BackupReader.Check(place, run.Cancellation))
+                var then = Moment.InBackup(parsed.GetValue(at));
+                var files = parsed.GetValue(at) is null
+                    ? BackupReader.Check(place, run.Cancellation)
+                    : BackupReader.CheckRestore(place, then.Revision, then.Time, run.Cancellation);
+                foreach (var file in files)
                 {
                     code = file.Problem is not null ? ExitCodes.Error : code == ExitCodes.NotFound ? ExitCodes.Ok : code;
                     if (run.Json)
@@ -147,7 +165,7 @@ internal static class BackupCommands
     {
         var backup = PlaceArgument("backup");
         var data = new Argument<string>("data") { Description = "Empty data directory of the first node of the new hub" };
-        var at = Moment.Option("--at", "State to restore, if not the end of the backup");
+        var at = Moment.OptionWithEnd("--at", "State to restore, by default the end of the backup");
         var copy = new Option<bool>("--copy")
         {
             Description = "Make another cluster, for a test or for staging. Without it the new hub replaces the running one",
@@ -163,13 +181,7 @@ internal static class BackupCommands
             { backup, data, copy, at, ignore, exact },
             WithNewest(backup, exact, (parsed, run, place) =>
             {
-                (Revision? Revision, DateTimeOffset? Time) then = default;
-                if (parsed.GetValue(at) is { } text)
-                {
-                    Moment.TryParse(text, TimeProvider.System.GetUtcNow(), out then.Revision, out var time);
-                    then.Time = then.Revision is null ? time : null;
-                }
-
+                var then = Moment.InBackup(parsed.GetValue(at));
                 var access = new RestoredAccess(keepsRevocations: !parsed.GetValue(ignore)) { IsCopy = parsed.GetValue(copy) };
                 var done = BackupReader.PrepareRestore(place, parsed.GetRequiredValue(data), then.Revision, then.Time, run.Cancellation, access);
                 RestoredAccessReport.Write(run, access);

@@ -108,6 +108,49 @@ public static class BackupReader
         var restore = Path.Combine(data, RestoreDirectory);
         RestoreCopy.RequireEmpty(data);
         var files = backup.List(cancellation);
+        var (wanted, chosen) = Choose(backup, files, at, time, cancellation);
+        RestoreCopy.Prepare(data, chosen);
+        var end = ReadChosen(
+            backup, files, chosen, wanted,
+            file => RestoreCopy.Fetch(backup, file, restore, copy => Read(file, copy, wanted, cancellation), cancellation));
+        (access ?? new()).Prepare(backup, files, chosen, wanted, restore, cancellation);
+        var plan = Path.Combine(restore, PlanFile);
+        using (var partial = PrivateFiles.Open(plan + ".partial", new() { Mode = FileMode.Create, Access = FileAccess.Write, Options = FileOptions.WriteThrough }))
+        {
+            partial.Write(Encoding.ASCII.GetBytes(new RestorePlan(wanted, access?.IsCopy == true).ToString()));
+        }
+
+        // Invariant: also after a power cut, there is no plan without its files and revocations.
+        DurableNames.Flush(restore);
+        File.Move(plan + ".partial", plan);
+        DurableNames.Flush(restore);
+        return (wanted, TimeOf(end.LogTime));
+    }
+
+    /// <summary>Checks the files that a restore would copy, and throws as that would. Each result ends where the restore would.</summary>
+    internal static List<CheckedBackupFile> CheckRestore(
+        IBackupPlace backup, Revision? at, DateTimeOffset? time, CancellationToken cancellation)
+    {
+        var files = backup.List(cancellation);
+        List<CheckedBackupFile> whole = [];
+        if (files.Count > 0)
+        {
+            var (wanted, chosen) = Choose(backup, files, at, time, cancellation);
+            ReadChosen(backup, files, chosen, wanted, file =>
+            {
+                using var stream = backup.Open(file, cancellation);
+                var end = Read(file, stream, wanted, cancellation);
+                whole.Add(new(file.Name, end.Position.Revision, TimeOf(end.LogTime), stream.Length, null));
+                return end;
+            });
+        }
+
+        return whole;
+    }
+
+    private static (Revision Wanted, IReadOnlyList<BackupFile> Chosen) Choose(
+        IBackupPlace backup, IReadOnlyList<BackupFile> files, Revision? at, DateTimeOffset? time, CancellationToken cancellation)
+    {
         if (files.Count == 0)
         {
             throw new InvalidDataException($"'{backup.Name}' has no backup.");
@@ -122,14 +165,21 @@ public static class BackupReader
         }
 
         RequireOneLog(backup, files, chosen[0], cancellation);
-        RestoreCopy.Prepare(data, chosen);
+        return (wanted, chosen);
+    }
+
+    /// <param name="read">Checks a file up to the wanted revision.</param>
+    private static BackupPosition ReadChosen(
+        IBackupPlace backup, IReadOnlyList<BackupFile> files, IReadOnlyList<BackupFile> chosen, Revision wanted,
+        Func<BackupFile, BackupPosition> read)
+    {
         BackupPosition? end = null;
         foreach (var file in chosen)
         {
             var before = end;
             try
             {
-                end = RestoreCopy.Fetch(backup, file, restore, copy => Read(file, copy, wanted, cancellation), cancellation);
+                end = read(file);
             }
             catch (MalformedDataException e)
             {
@@ -143,18 +193,7 @@ public static class BackupReader
             }
         }
 
-        (access ?? new()).Prepare(backup, files, chosen, wanted, restore, cancellation);
-        var plan = Path.Combine(restore, PlanFile);
-        using (var partial = PrivateFiles.Open(plan + ".partial", new() { Mode = FileMode.Create, Access = FileAccess.Write, Options = FileOptions.WriteThrough }))
-        {
-            partial.Write(Encoding.ASCII.GetBytes(new RestorePlan(wanted, access?.IsCopy == true).ToString()));
-        }
-
-        // Invariant: also after a power cut, there is no plan without its files and revocations.
-        DurableNames.Flush(restore);
-        File.Move(plan + ".partial", plan);
-        DurableNames.Flush(restore);
-        return (wanted, TimeOf(end!.LogTime));
+        return end!;
     }
 
     /// <summary>

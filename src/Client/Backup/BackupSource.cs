@@ -9,6 +9,8 @@ namespace Quicksilver.Client;
 /// <param name="Prove">That it may be asked under that name; asked for each time, because a certificate may be replaced during a long run.</param>
 internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain Changes, NodeId Name, string Text, Func<PeerProof?> Prove)
 {
+    public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
+
     public static BackupSource Of(LinkSession session, DateTimeOffset now)
     {
         // A node sends to each name once: two backups at the same time have two. A certificate allows some names only.
@@ -18,6 +20,24 @@ internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain 
         return new(
             session.Grains.GetGrain<ISnapshotSourceGrain>(node.Value), session.Grains.GetGrain<ILogSourceGrain>(node.Value), name, $"{node} ({session.Gateway})",
             () => session.Prove(name));
+    }
+
+    public async Task<T> AskAsync<T>(ValueTask<T> call, TimeProvider time, CancellationToken cancellation)
+    {
+        try
+        {
+            return await call.AsTask().WaitAsync(CallTimeout, time, cancellation).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw Refused("did not answer in time. What was whole before is kept; run it again.");
+        }
+        catch (Exception e) when (e is not (QuicksilverException or OutOfMemoryException)
+            && !(e is OperationCanceledException && cancellation.IsCancellationRequested))
+        {
+            // As Orleans says it of a node that stops.
+            throw Refused($"did not answer: {e.Message.TrimEnd('.')}. What was whole before is kept; run it again.");
+        }
     }
 
     public QuicksilverException Refused(string why) => new(QuicksilverErrorCode.Unavailable, $"{Text} {why}", WriteOutcome.NotCommitted);

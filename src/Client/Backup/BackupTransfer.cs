@@ -15,7 +15,7 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
 
     private const string LacksValues = "is in a sharded region and has only some of the values. Use a gateway of the hub or of a region that is not sharded.";
 
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CallTimeout = BackupSource.CallTimeout;
 
     /// <summary>A node forgets a state that it was not asked for in 2 minutes.</summary>
     private static readonly TimeSpan HoldPeriod = TimeSpan.FromSeconds(30);
@@ -61,22 +61,7 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
         $"'{place.Name}' has the backup of another cluster, or of another history of this one. Use another directory. "
         + "Only if this hub was restored without --copy, 'qs backup --follow-restore' continues in the same one.");
 
-    private async Task<T> AskAsync<T>(ValueTask<T> call, CancellationToken cancellation)
-    {
-        try
-        {
-            return await call.AsTask().WaitAsync(CallTimeout, time, cancellation).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            throw source.Refused("did not answer in time. What was whole before is kept; run it again.");
-        }
-        catch (Exception e) when (e is not (QuicksilverException or OutOfMemoryException) && !(e is OperationCanceledException && cancellation.IsCancellationRequested))
-        {
-            // As Orleans says it of a node that stops.
-            throw source.Refused($"did not answer: {e.Message.TrimEnd('.')}. What was whole before is kept; run it again.");
-        }
-    }
+    private Task<T> AskAsync<T>(ValueTask<T> call, CancellationToken cancellation) => source.AskAsync(call, time, cancellation);
 
     /// <param name="end">Of the backup; null where there is none.</param>
     private async Task<BackupRun> WriteStateAsync(BackupPosition? end, CancellationToken cancellation)

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -41,17 +42,24 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
     public Task<BackupRun> WriteAsync(string directory, bool full, Action<long>? onBytes, CancellationToken cancellation) =>
         WriteAsync(new BackupDirectory(directory), full, onBytes, cancellation);
 
-    /// <summary>The same at any place.</summary>
+    /// <summary>How far the node is that a run would read. Throws <see cref="QuicksilverException"/>.</summary>
+    internal async Task<SourceDescription> DescribeAsync(CancellationToken cancellation)
+    {
+        await using var connection = Connect();
+        var source = BackupSource.Of(await connection.Link.ConnectAsync(Timeout, cancellation).ConfigureAwait(false), time.GetUtcNow());
+        return await source.AskAsync(source.Changes.Describe(), time, cancellation).ConfigureAwait(false);
+    }
+
+    private AdminConnection Connect() => new(gateways, Certificate, time, loggers) { Relay = Relay, Target = AdminTarget.AllData };
+
+    /// <summary>Writes a backup to any place.</summary>
     internal async Task<BackupRun> WriteAsync(IBackupPlace root, bool full, Action<long>? onBytes, CancellationToken cancellation)
     {
         root.Prepare(time.GetUtcNow());
         var place = BackupHistories.Newest(root, cancellation);
         var ends = BackupEnds.Find(place, cancellation);
         full = full || (FullEvery is { } period && BackupRetention.IsFullDue(place, period, time.GetUtcNow(), cancellation));
-        await using var connection = new AdminConnection(gateways, Certificate, time, loggers)
-        {
-            Relay = Relay, Target = AdminTarget.AllData,
-        };
+        await using var connection = Connect();
         var session = await connection.Link.ConnectAsync(Timeout, cancellation).ConfigureAwait(false);
         using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.Lost);
         try
