@@ -144,6 +144,9 @@ public sealed class LiveCluster : IAsyncDisposable
 
     public int ConsulPort(string node) => _settings[node].Consul!.Port;
 
+    public static NodeSettings WithCertificate(NodeSettings settings, string file) =>
+        settings with { Certificate = CertificateFiles.Of(file) };
+
     /// <summary>The settings with a Consul port for a keyspace.</summary>
     public static NodeSettings WithConsul(NodeSettings settings, string keyspace, bool isLinearizable = false) =>
         settings with { Consul = new(Testing.Ports.Free(), KeyspaceName.Parse(keyspace), isLinearizable) };

@@ -1,9 +1,38 @@
-{{/* The pod of a backup or a restore. Takes the root, its command, and true if it connects to the hub. */}}
+{{/* The StatefulSet that the backup reads: the hub's, or that of the first region with all data. Empty if there is none. */}}
+{{- define "quicksilver.backupSet" -}}
+{{- $found := "" }}
+{{- $sharded := list }}
+{{- range include "quicksilver.sets" . | fromYamlArray }}
+  {{- /* The owners of a region come before its edges. */}}
+  {{- if eq .role "owners" }}{{ $sharded = append $sharded .region }}{{ end }}
+  {{- $hasAll := and (not (has .region $sharded)) (or (eq .role "hub") (gt (int .replicas) 0)) }}
+  {{- $settings := deepCopy (.node.settings | default dict) }}
+  {{- range .node.env }}
+    {{- if hasPrefix "quicksilver__" (lower .name) }}{{ $_ := set $settings (substr 13 -1 .name) (.value | default .valueFrom) }}{{ end }}
+  {{- end }}
+  {{- range $key, $value := $settings }}
+    {{- if and (regexMatch "^keyspaces($|:|__)" (lower $key)) $value (ne (toString $value) "*") }}{{ $hasAll = false }}{{ end }}
+  {{- end }}
+  {{- if and $hasAll (not $found) }}{{ $found = .name }}{{ end }}
+{{- end }}
+{{- $found }}
+{{- end }}
+
+{{/* For the operator, as JSON: BackupSpec in src/Operator/Backup. No two releases of a cluster have a StatefulSet of the same name. */}}
+{{- define "quicksilver.backupSpec" -}}
+{{- $set := include "quicksilver.backupSet" . }}
+{{- /* The name is that of version 0.3, so that the credentials replace the certificate which it has left there. */}}
+{{- $secret := print (include "quicksilver.prefix" .) "backup-certificate" }}
+{{- dict "principal" (print "backup.job." $set) "secret" $secret "set" $set | toJson }}
+{{- end }}
+
+{{/* The pod of a backup or a restore. Takes the root, its command, and true if it connects to the nodes. */}}
 {{- define "quicksilver.backupPod" -}}
 {{- $command := index . 1 }}
 {{- $connects := index . 2 }}
 {{- with first . }}
 {{- $prefix := include "quicksilver.prefix" . }}
+{{- $access := include "quicksilver.backupSpec" . | fromJson }}
 {{- $backup := .Values.backup -}}
 metadata:
   labels:
@@ -33,8 +62,15 @@ spec:
         - { name: BACKUP, value: {{ . | quote }} }
         {{- end }}
         {{- if $connects }}
-        - { name: QUICKSILVER_GATEWAY, value: {{ include "quicksilver.hubGateways" . | quote }} }
-        - { name: QUICKSILVER_CERTIFICATE, value: /etc/quicksilver/backup.pem }
+        # The operator chooses: credentials and the HTTP port, or a certificate while the hub cannot give the right to back up.
+        - name: SOURCE_PORT
+          valueFrom: { secretKeyRef: { name: {{ $access.secret }}, key: port } }
+        - name: QUICKSILVER_CREDENTIALS
+          valueFrom: { secretKeyRef: { name: {{ $access.secret }}, key: credentials-path, optional: true } }
+        - name: QUICKSILVER_CERTIFICATE
+          valueFrom: { secretKeyRef: { name: {{ $access.secret }}, key: certificate-path, optional: true } }
+        # This name has the address of every pod, also of one that is not ready.
+        - { name: QUICKSILVER_GATEWAY, value: "{{ $access.set }}:$(SOURCE_PORT)" }
         {{- else }}
         - { name: RESTORE_FROM, value: {{ .Values.restore.url | default "$(BACKUP)" | quote }} }
         {{- end }}
@@ -49,7 +85,7 @@ spec:
   volumes:
     - { name: tmp, emptyDir: {} }
     {{- if $connects }}
-    - { name: secrets, secret: { secretName: {{ $prefix }}backup-certificate, defaultMode: 288 } }
+    - { name: secrets, secret: { secretName: {{ $access.secret }}, defaultMode: 288 } }
     {{- end }}
     {{- with $backup.volumeClaim }}
     - { name: backup, persistentVolumeClaim: { claimName: {{ . | quote }} } }

@@ -1,4 +1,4 @@
-{{- if .Values.hub.enabled }}
+{{- if or .Values.hub.enabled .Values.backup.enabled }}
 {{- $name := print (include "quicksilver.prefix" .) "backup" }}
 # Of the backup and of a restore.
 apiVersion: v1
@@ -12,8 +12,18 @@ metadata:
   {{- end }}
 {{- with .Values.backup }}
 {{- if .enabled }}
+{{- if not (include "quicksilver.backupSet" $) }}
+  {{- $remedy := "Add a region that has replicas, no owners and no setting Keyspaces, or enable the backup in another release." }}
+  {{- fail (print "backup.enabled needs the hub, or a region that is neither sharded nor partial. " $remedy) }}
+{{- end }}
+{{- $deadline := kindIs "invalid" .deadline | ternary "6h" .deadline | include "quicksilver.text" }}
+{{- if not (regexMatch "^[1-9][0-9]{0,6}[smhd]?$" $deadline) }}
+  {{- fail (printf "backup.deadline is '%s'. Write a number of seconds, or a number with one unit, such as 90m, 12h or 2d." $deadline) }}
+{{- end }}
+{{- $unit := dig (regexFind "[mhd]" $deadline) 1 (dict "m" 60 "h" 3600 "d" 86400) }}
 {{- /* With its small share of CPU on a busy machine, the default timeout would fail every attempt. */}}
 {{- $command := list "/qs/qs" "backup" "$(BACKUP)" "--full-every" .fullEvery "--keep" .keep "--follow-restore" "--timeout" "2m" }}
+{{- $command = append $command "--newest" }}
 ---
 apiVersion: batch/v1
 kind: CronJob
@@ -28,7 +38,7 @@ spec:
     spec:
       backoffLimit: 2
       # No other job starts while one runs. It must be enough for a full backup.
-      activeDeadlineSeconds: 21600
+      activeDeadlineSeconds: {{ mul (regexFind "[0-9]+" $deadline | atoi) $unit }}
       template: {{- include "quicksilver.backupPod" (list $ $command true) | nindent 8 }}
 {{- end }}
 {{- end }}

@@ -1,0 +1,130 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.Json;
+using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Operator;
+
+internal enum GrantResult
+{
+    Granted,
+
+    /// <summary>No node with data answers, so a certificate would not help either.</summary>
+    NoNode,
+
+    /// <summary>A node has data, and the hub takes no write.</summary>
+    NoHub,
+
+    /// <summary>As below feature level 6.</summary>
+    Refused,
+}
+
+/// <param name="Made">New credentials, owned by the caller; null if the earlier ones stay.</param>
+internal sealed record Grant(GrantResult Result, string Why = "", Credentials? Made = null);
+
+/// <summary>The calls to the nodes about the principal of the backup job. It can be used again after it was disposed.</summary>
+/// <param name="certificate">Path of the operator's own.</param>
+internal sealed class BackupPrincipal(string name, string certificate, TimeProvider time) : IAsyncDisposable
+{
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(5);
+    private static readonly AccessGrant Right = new(AccessRight.Backup, "", default);
+
+    private QuicksilverClient? _client;
+    private IReadOnlyList<BackupNode> _connected = [];
+
+    /// <summary>Whether a node gives the credentials the right to back up, and no other; null if it does not say. Needs no hub.</summary>
+    public async Task<bool?> IsAcceptedAsync(Credentials credentials, BackupNode node, CancellationToken cancellation)
+    {
+        var address = new Uri($"https://{node.Http}/access");
+        using var token = new FixedToken(credentials.CreateToken(time.GetUtcNow()), address.Scheme, new(credentials.Authorities, time));
+        using var http = new NodeHttp().Open(address, token, handler => handler.UseProxy = false);
+        http.Timeout = NodeTimeout;
+        try
+        {
+            using var response = await http.GetAsync(address, cancellation);
+            if (!response.IsSuccessStatusCode)
+            {
+                return response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden ? false : null;
+            }
+
+            var rights = JsonElement.Parse(await response.Content.ReadAsStringAsync(cancellation)).GetProperty("rights");
+            return rights.GetArrayLength() == 1 && rights[0].GetString() == Right.Line;
+        }
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Leaves the principal with one key and one right. A key that the hub lacks is never added: it may be revoked.</summary>
+    public async Task<Grant> GrantAsync(
+        Credentials? held, IReadOnlyList<BackupNode> nodes, X509Certificate2Collection trusted, CancellationToken cancellation)
+    {
+        var client = await ConnectAsync(nodes);
+        var (keyspace, key) = (AccessRows.Keyspace.Value, AccessRows.PrincipalPrefix + name);
+        var (newest, failure) = (ReadOptions.Linearizable, GrantResult.NoNode);
+        Credentials? made = null;
+        try
+        {
+            await client.Catalog.FindAsync(keyspace, new(), cancellation);
+            failure = GrantResult.NoHub;
+            if (await client.Catalog.FindAsync(keyspace, newest, cancellation) is null)
+            {
+                await client.Catalog.CreateAsync(keyspace, cancellation: cancellation);
+            }
+
+            var row = await client.Keyspace(keyspace).GetAsync(key, newest, cancellation);
+            var cluster = client.Session!.Value.Cluster;
+            var isKnown = held?.Principal == name && held.Cluster == cluster.ToString()
+                && row is { } found && AccessRule.TryParse(found.Value.Span, out var rule, out _) && rule.Keys.Contains(held.PublicKey);
+            made = isKnown ? null : Credentials.Create(name, cluster, trusted);
+            var wanted = Encoding.ASCII.GetBytes(new AccessRule { Keys = [(made ?? held)!.PublicKey], Grants = [Right] }.ToString());
+            if (row?.Value.Span.SequenceEqual(wanted) != true)
+            {
+                // The condition stops a late write of an earlier round. If it stops this one, the next round sees the key refused.
+                WriteOptions unchanged = row is { } old ? new() { IfRevision = old.Revision } : new() { IfAbsent = true };
+                await client.Keyspace(keyspace).PutAsync(key, wanted, unchanged, cancellation);
+            }
+
+            return new(GrantResult.Granted, Made: made);
+        }
+        catch (QuicksilverException e)
+        {
+            made?.Dispose();
+            if (failure == GrantResult.NoHub && e.Code == QuicksilverErrorCode.AccessDenied)
+            {
+                return new(GrantResult.Refused, e.Message);
+            }
+
+            // A client stays with the cluster that it saw first, and the nodes may have another one by now.
+            await DisposeAsync();
+            return new(failure, e.Message);
+        }
+    }
+
+    private async Task<QuicksilverClient> ConnectAsync(IReadOnlyList<BackupNode> nodes)
+    {
+        if (_client is null || !nodes.SequenceEqual(_connected))
+        {
+            await DisposeAsync();
+            var options = new QuicksilverClientOptions { Certificate = certificate, ReportState = false, Deadline = NodeTimeout };
+            foreach (var node in nodes)
+            {
+                options.Gateways.Add(node.Gateway.ToString());
+            }
+
+            (_client, _connected) = (new(options, time, NullLoggerFactory.Instance), nodes);
+        }
+
+        return _client;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_client?.DisposeAsync() ?? default);
+        _client = null;
+    }
+}
