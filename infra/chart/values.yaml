@@ -90,7 +90,7 @@ tls:
   applications: []
 
 backup:
-  # Runs the CronJob. A restore does not need it.
+  # Runs the CronJob. Without a hub in this release, it reads a region. A restore does not need it.
   enabled: false
   # s3://BUCKET/PREFIX, the URL of an Azure container, or a directory below /backup.
   url: ""
@@ -101,6 +101,8 @@ backup:
   schedule: "17 * * * *"
   fullEvery: 7d
   keep: 30d
+  # A job ends after this time, such as 90m or 2d. It must be enough for a full backup.
+  deadline: 6h
   # For a workload identity.
   serviceAccountAnnotations: {}
   podLabels: {}

@@ -83,6 +83,13 @@ patches:
   - target: { kind: CronJob }
     patch: |-
       - { op: replace, path: /metadata, value: { name: backup } }
+      - { op: test, path: /spec/jobTemplate/spec/template/spec/containers/0/command/10, value: --newest }
+      - { op: remove, path: /spec/jobTemplate/spec/template/spec/containers/0/command/10 }
+      - op: replace
+        path: /spec/jobTemplate/spec/template/spec/containers/0/env
+        value:
+          - { name: QUICKSILVER_GATEWAY, value: "hub-0.hub:30000,hub-1.hub:30000,hub-2.hub:30000" }
+          - { name: QUICKSILVER_CERTIFICATE, value: /etc/quicksilver/backup.pem }
       - { op: test, path: /spec/jobTemplate/spec/template/spec/volumes/1/name, value: secrets }
       - op: replace
         path: /spec/jobTemplate/spec/template/spec/volumes/1

@@ -11,6 +11,7 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
     private readonly SetObserver _sets = new(spec, api, time);
     private readonly ClusterObserver _cluster = new(spec, certificate, time);
     private readonly CertificateKeeper? _certificates = spec.Tls is null ? null : new(spec, spec.Tls, api, certificate, log, time);
+    private readonly BackupKeeper? _backup = spec.Backup is null ? null : new(spec.Backup, spec.Name, api, certificate, log, time);
     private readonly CommandRunner _commands = new(certificate, log, time);
     private readonly VolumeKeeper _volumes = new(api);
     private readonly HubTurn _turn = new(spec.Sets[0].Name, certificate, time);
@@ -32,6 +33,7 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
 
         // With a broken authority the nodes still have their certificates, and the rest goes on.
         await findings.TryAsync(() => _certificates.KeepAsync(sets, mayStartHub: restore.IsSettled, cancellation));
+        findings.Warnings.AddRange(_certificates.Warnings);
         await findings.TryAsync(() => new Leftovers(spec, api, time).RemoveAsync(sets, cancellation));
         foreach (var set in sets)
         {
@@ -45,11 +47,17 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
 
         if (restore.HoldsHub)
         {
+            // While an upgrade is half applied, the restore takes no step and says nothing.
             findings.Add(findings.IsReady ? "the hub is stopped for a restore" : null);
             return;
         }
 
-        await SteerNodesAsync(state, sets, findings, cancellation);
+        await findings.TryAsync(() => SteerNodesAsync(state, sets, findings, cancellation));
+        if (_backup is not null)
+        {
+            findings.Lines.AddRange(await _backup.KeepAsync(sets, _certificates, cancellation));
+            findings.Warnings.AddRange(_backup.Warnings);
+        }
     }
 
     private async Task SteerNodesAsync(OperatorState state, List<NodeSet> sets, Findings findings, CancellationToken cancellation)
@@ -123,5 +131,9 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         return step.Text;
     }
 
-    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _cluster.DisposeAsync();
+        await (_backup?.DisposeAsync() ?? default);
+    }
 }

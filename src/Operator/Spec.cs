@@ -43,6 +43,9 @@ internal sealed record Spec(string Name, IReadOnlyList<SetSpec> Sets)
     /// <summary>A Secret that gets the dashboard's first user, if it does not exist.</summary>
     public string? DashboardUsers { get; init; }
 
+    /// <summary>Null if the release has no backup job.</summary>
+    public BackupSpec? Backup { get; init; }
+
     /// <summary>The template of the pods that verify and restore a backup.</summary>
     public JsonElement? RestorePod { get; init; }
 
@@ -152,4 +155,7 @@ internal sealed record ApplicationSpec(string Name, string Secret, IReadOnlyList
 internal sealed record RestoreSpec(string Name, IReadOnlyList<string> Options)
 {
     public bool IsCopy => Options.Contains("--copy");
+
+    /// <summary>The revision or time to restore, as <c>qs backup verify</c> takes it.</summary>
+    public string At => Options.SkipWhile(option => option != "--at").ElementAtOrDefault(1) ?? "end";
 }

@@ -43,7 +43,7 @@ public sealed class ChartRenderingTests
         Assert.Empty(variables.Where(name => name.StartsWith("Quicksilver:", StringComparison.Ordinal)).Except(settings));
 
         var token = $"e30.{System.Buffers.Text.Base64Url.EncodeToString("""{"iss":"https://k8s"}"""u8)}.x";
-        var issuer = IssuerPlanner.Next(spec.Issuer, spec.Sets.Select(set => set.Region), null, () => token, new HashSet<string>())!.Line;
+        var issuer = IssuerPlanner.Next(spec.Issuer, spec.IssuerRegions, null, () => token, new HashSet<string>())!.Line;
         Assert.StartsWith("access issuer add k8s-hub https://k8s --audience quicksilver --regions hub,ap,local ", issuer);
         Assert.Empty(Cli.QsCommand.Parse(Cli.QsCommand.Build(Stream.Null, TextWriter.Null), issuer.Split(' ')).Errors);
         Assert.Contains("Quicksilver:Discovery:TokenFile", variables);
@@ -54,6 +54,7 @@ public sealed class ChartRenderingTests
         var mounted = sets.Select(set => set.Spec.Template.Spec).Append(backup).Concat(objects.OfType<V1Pod>().Select(pod => pod.Spec))
             .SelectMany(pod => pod.Volumes).Select(volume => volume.Secret?.SecretName).OfType<string>().ToHashSet();
         var made = spec.Tls!.Applications.Select(one => one.Secret).Concat(spec.Sets.Select(set => $"{set.Name}-certificates")).ToHashSet();
+        made.Add(spec.Backup!.Secret);
         Assert.Subset(made, mounted);
         Assert.Subset(objects.OfType<V1Role>().Single().Rules.SelectMany(rule => rule.ResourceNames ?? []).ToHashSet(), made);
     }
@@ -136,6 +137,7 @@ public sealed class ChartRenderingTests
     [InlineData($"{Spread},restore.name=x,restore.url=s3://b,restore.copy=true", "Empty hub.spread for a copy")]
     [InlineData("image.repository=r:1", "Put that into image.tag")]
     [InlineData("nodes.resources.requests.memory=4Gi", "request 4Gi of memory, but have a limit of 1Gi")]
+    [InlineData($"{Spread},hub.enabled=false,backup.enabled=true,backup.url=s3://b,regions.eu.settings.Keyspaces=a", "nor partial")]
     [InlineData("hub.growTo=1Gi", "Volumes cannot shrink")]
     [InlineData("tls.alsoTrust=ca.pem", "use --set-file")]
     [InlineData("image.repository=", "Set image.repository")]

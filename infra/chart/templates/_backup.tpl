@@ -35,10 +35,8 @@
 {{- $access := include "quicksilver.backupSpec" . | fromJson }}
 {{- $backup := .Values.backup -}}
 metadata:
-  labels:
-    app.kubernetes.io/name: quicksilver-backup
-    app.kubernetes.io/instance: {{ .Release.Name | quote }}
-    {{- with $backup.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- $labels := dict "app.kubernetes.io/name" "quicksilver-backup" "app.kubernetes.io/instance" .Release.Name }}
+  {{- include "quicksilver.podMetadata" (list . (merge $labels ($backup.podLabels | default dict)) dict) | nindent 2 }}
 spec:
   serviceAccountName: {{ $prefix }}backup
   automountServiceAccountToken: false

@@ -47,7 +47,6 @@ tls:
   alsoTrust: {{ $tls.alsoTrust | toJson }}
   applications:
     {{- $applications := prepend ($tls.applications | default list) "admin" }}
-    {{- if .Values.backup.enabled }}{{ $applications = append $applications "backup" }}{{ end }}
     {{- if and .Values.podMonitor.enabled (not .Values.podMonitor.tokenSecret) }}{{ $applications = append $applications "prometheus" }}{{ end }}
     {{- range uniq $applications }}
     - { name: {{ . | quote }}, secret: {{ $prefix }}{{ . }}-certificate, hosts: [] }
@@ -65,6 +64,9 @@ tls:
     {{- end }}
 {{- if and .Values.dashboard.enabled (not .Values.dashboard.usersSecret) }}
 dashboardUsers: {{ $prefix }}dashboard-users
+{{- end }}
+{{- if .Values.backup.enabled }}
+backup: {{ include "quicksilver.backupSpec" . }}
 {{- end }}
 {{- if not .Values.hub.enabled }}
 upstreams: {{ (include "quicksilver.sets" . | fromYamlArray | first).upstreams | splitList "," | toJson }}

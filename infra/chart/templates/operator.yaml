@@ -10,6 +10,7 @@
   {{- $secrets = append $secrets (print .name "-certificates") }}
 {{- end }}
 {{- range $spec.tls.applications }}{{ $secrets = append $secrets .secret }}{{ end }}
+{{- with $spec.backup }}{{ $secrets = append $secrets .secret }}{{ end }}
 {{- /* By default, Kubernetes would move the operator from a lost machine only after five minutes. */}}
 {{- $place := deepCopy .Values.operator }}
 {{- range list "not-ready" "unreachable" }}

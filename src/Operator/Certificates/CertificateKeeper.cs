@@ -51,9 +51,8 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
         {
             var isHub = set.Spec.Role == SetRole.Hub;
             var count = isHub ? MaxHubMembers : Math.Max(set.Replicas, set.Spec.Size) + Spare;
-            var owner = new V1OwnerReference { ApiVersion = "apps/v1", Kind = V1StatefulSet.KubeKind, Name = set.Spec.Name, Uid = set.Uid };
             var bundle = new CertificateBundle(set.Spec.Region, set.Spec.FirstNodes(count), set.Spec.Hosts, Life);
-            await KeepAsync($"{set.Spec.Name}-certificates", bundle, owner, mayCreate: mayStartHub || !isHub);
+            await KeepAsync(set.Spec.CertificatesSecret, bundle, KubernetesApi.ReferTo(set), mayCreate: mayStartHub || !isHub);
         }
 
         var deployment = await api.ReferToDeploymentAsync(spec.Name, cancellation);

@@ -129,7 +129,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
 
     private async Task<string> VerifyAsync(Attempt attempt, CancellationToken cancellation)
     {
-        string[] command = ["/qs/qs", "backup", "verify", Backup, "--timeout", "60"];
+        string[] command = ["/qs/qs", "backup", "verify", Backup, "--at", spec.Restore!.At, "--timeout", "60"];
         var job = await _jobs.RunAsync("verify", attempt.Id, null, command, cancellation);
         return await AfterAsync(job, "verifying the backup", attempt, attempt with { Phase = Phase.Fetching }, cancellation);
     }
