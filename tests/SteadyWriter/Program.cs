@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -10,7 +12,7 @@ if (args is ["--fragile", var node, var settings])
 
 // KEYSPACE NAME CERTIFICATE GATEWAY...: puts a new key and gets it, up to ten times a second, as an application with the defaults of the SDK. Says of
 // each call when it ended, which it was, how many milliseconds it took and whether it was right. Ends with its input.
-// With --scan as NAME it prints all keys and values instead.
+// With --scan as NAME it prints all keys and values instead, and with --fill=N it writes N MiB of random values.
 await using var services = new ServiceCollection()
     .AddQuicksilverClient(options =>
     {
@@ -31,6 +33,29 @@ if (args[1] == "--scan")
         Console.WriteLine($"{row.Key} {row.Entry.Text}");
     }
 
+    return;
+}
+
+if (args[1].Split('=') is ["--fill", var mebibytes])
+{
+    const int ValuesPerMebibyte = 64;
+    var count = ValuesPerMebibyte * int.Parse(mebibytes, CultureInfo.InvariantCulture);
+    await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = ValuesPerMebibyte }, async (index, stop) =>
+    {
+        var bytes = RandomNumberGenerator.GetBytes((1 << 20) / ValuesPerMebibyte);
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                await keyspace.PutAsync($"{index:000000}", bytes, cancellation: stop);
+                return;
+            }
+            catch (QuicksilverException e) when (attempt < 5)
+            {
+                await Console.Error.WriteLineAsync(e.Message);
+            }
+        }
+    });
     return;
 }
 

@@ -9,14 +9,16 @@ namespace Quicksilver.Testing;
 /// sent there and writes them to the device of their destination when they are due. So connections are the kernel's own TCP, with
 /// handshakes and slow start. The devices disappear with this process. Needs root.
 /// </summary>
-/// <param name="delay">One way, between members. Packets to and from the test have none.</param>
-internal sealed partial class DelayedLinks(TimeSpan delay) : IAsyncDisposable
+/// <param name="placeAt">Which number of an address, from 0, is its place.</param>
+/// <param name="delayOf">One way, from a place to another; null drops the packet. Called for each packet, by several threads.</param>
+internal sealed partial class DelayedLinks(int placeAt, Func<byte, byte, TimeSpan?> delayOf) : IAsyncDisposable
 {
     /// <summary>The last number of the test's own address.</summary>
     public const byte Test = 254;
 
-    private const int DestinationAt = 19;
-    private const int MaxPacketBytes = 2_048;
+    private const int DestinationAt = 16;
+    private const int HeaderBytes = 20;
+    private const int MaxPacketBytes = 65_535;
 
     /// <summary>Read and write, non-blocking, and closed in child processes: a device exists as long as any process has it open.</summary>
     private const int OpenFlags = 0x80802;
@@ -25,9 +27,15 @@ internal sealed partial class DelayedLinks(TimeSpan delay) : IAsyncDisposable
     private const short TunWithoutHeader = 0x1001;
     private const short Readable = 1;
 
-    private readonly Dictionary<byte, (int Device, Channel<(byte[] Packet, long Due)> Queue)> _places = [];
+    private readonly Dictionary<byte, int> _devices = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _running = [];
+
+    /// <param name="delay">One way, between members, whose places end their addresses. Packets to and from the test have none.</param>
+    public DelayedLinks(TimeSpan delay)
+        : this(3, (from, to) => from == Test || to == Test ? TimeSpan.Zero : delay)
+    {
+    }
 
     /// <summary>Creates the device of a place, in this process's own namespace.</summary>
     public void Add(byte place, string name)
@@ -41,7 +49,7 @@ internal sealed partial class DelayedLinks(TimeSpan delay) : IAsyncDisposable
             throw new InvalidOperationException($"/dev/net/tun cannot be opened: error {Marshal.GetLastPInvokeError()}.");
         }
 
-        _places.Add(place, (device, Channel.CreateUnbounded<(byte[], long)>(new() { SingleReader = true })));
+        _devices.Add(place, device);
         if (Control(device, SetInterface, request) < 0)
         {
             throw new InvalidOperationException($"No device {name}: error {Marshal.GetLastPInvokeError()}.");
@@ -51,37 +59,41 @@ internal sealed partial class DelayedLinks(TimeSpan delay) : IAsyncDisposable
     /// <summary>Starts to carry packets. No place can be added any more.</summary>
     public void Start()
     {
-        foreach (var (place, (device, queue)) in _places)
+        foreach (var (place, device) in _devices)
         {
-            _running.Add(Task.Factory.StartNew(() => Receive(place, device), _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default));
-            _running.Add(Task.Run(() => DeliverAsync(device, queue.Reader)));
+            // A queue for each pair, or the packets of a short link would wait behind those of a long one.
+            var queues = _devices.Keys.ToDictionary(to => to, _ => Channel.CreateUnbounded<(byte[], long)>(new() { SingleReader = true }));
+            _running.Add(Task.Factory.StartNew(
+                () => Receive(place, device, queues), _stop.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default));
+            _running.AddRange(queues.Select(queue => Task.Run(() => DeliverAsync(_devices[queue.Key], queue.Value.Reader))));
         }
     }
 
-    private void Receive(byte place, int device)
+    private void Receive(byte place, int device, Dictionary<byte, Channel<(byte[], long)>> queues)
     {
         var packet = new byte[MaxPacketBytes];
         while (!_stop.IsCancellationRequested)
         {
             var wait = new PollRequest { Device = device, Events = Readable };
-            if (Poll(ref wait, 1, 100) <= 0 || Read(device, packet, packet.Length) is var length && length <= DestinationAt)
+            if (Poll(ref wait, 1, 100) <= 0 || Read(device, packet, packet.Length) is var length && length < HeaderBytes)
             {
                 continue;
             }
 
-            var destination = packet[DestinationAt];
-            if (packet[0] >> 4 != 4 || !_places.TryGetValue(destination, out var to))
+            var destination = packet[DestinationAt + placeAt];
+            if (packet[0] >> 4 != 4 || !queues.TryGetValue(destination, out var queue) || delayOf(place, destination) is not { } delay)
             {
                 continue;
             }
 
-            if (place == Test || destination == Test)
+            if (delay == TimeSpan.Zero)
             {
-                _ = Write(to.Device, packet, length);
+                _ = Write(_devices[destination], packet, length);
             }
             else
             {
-                to.Queue.Writer.TryWrite((packet[..(int)length], TimeProvider.System.GetTimestamp() + (long)(delay.TotalSeconds * TimeProvider.System.TimestampFrequency)));
+                var due = TimeProvider.System.GetTimestamp() + (long)(delay.TotalSeconds * TimeProvider.System.TimestampFrequency);
+                queue.Writer.TryWrite((packet[..(int)length], due));
             }
         }
     }
@@ -103,7 +115,7 @@ internal sealed partial class DelayedLinks(TimeSpan delay) : IAsyncDisposable
     {
         await _stop.CancelAsync();
         await ((Task)Task.WhenAll(_running)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        foreach (var (device, _) in _places.Values)
+        foreach (var device in _devices.Values)
         {
             _ = Close(device);
         }

@@ -135,6 +135,9 @@ public sealed class KubeCluster : IAsyncDisposable
 
     public Task StartMachineAsync(int machine) => ScriptAsync("start", $"{machine}");
 
+    /// <summary>A command under which a program is in the network of a machine.</summary>
+    public string[] Under(int machine) => ["nsenter", "--target", File.ReadAllText(PathOf($"kube/node-{machine}.pid")).Trim(), "--net"];
+
     public Task<string> KubectlAsync(params string[] args) => RunAsync(["kubectl", .. args]);
 
     public Task<string> HelmAsync(params string[] args) => RunAsync(["helm", .. args]);
@@ -201,7 +204,7 @@ public sealed class KubeCluster : IAsyncDisposable
         _directory.Dispose();
     }
 
-    private async Task ScriptAsync(params string[] args) => (await WaitAsync(Script, args, _stop)).OrThrow();
+    internal async Task ScriptAsync(params string[] args) => (await WaitAsync(Script, args, _stop)).OrThrow();
 
     private async Task<KubeResult> WaitAsync(string program, string[] args, CancellationToken stop)
     {

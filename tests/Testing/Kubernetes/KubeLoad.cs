@@ -18,14 +18,17 @@ public sealed class KubeLoad : IAsyncDisposable
     private readonly KubeCluster _cluster;
     private readonly string _certificate;
     private readonly string[] _gateways;
+    private readonly string[] _under;
     private readonly CancellationToken _stop;
     private readonly List<Call> _earlier = [];
     private ChildProcess? _writer;
 
-    private KubeLoad(KubeCluster cluster, string certificate, string[] gateways, CancellationToken stop) =>
-        (_cluster, _certificate, _gateways, _stop) = (cluster, certificate, gateways, stop);
+    private KubeLoad(KubeCluster cluster, string certificate, string[] gateways, string[] under, CancellationToken stop) =>
+        (_cluster, _certificate, _gateways, _under, _stop) = (cluster, certificate, gateways, under, stop);
 
     public int Acknowledged => Puts.Count(put => put.IsRight);
+
+    public IReadOnlyList<string> AcknowledgedKeys => [.. Puts.Where(put => put.IsRight).Select(put => put.Key)];
 
     /// <summary>Puts with an unknown outcome.</summary>
     public int Unknown => Puts.Count(put => put.IsUnknown);
@@ -43,9 +46,11 @@ public sealed class KubeLoad : IAsyncDisposable
     /// <summary>Creates the keyspace if necessary, and returns after the first acknowledged write.</summary>
     /// <param name="certificate">The PEM file of an application, with its key and <c>ca.pem</c> beside it.</param>
     /// <param name="gateways">Such as <c>eu-gateway.quicksilver.svc:30000</c>.</param>
-    public static async Task<KubeLoad> StartAsync(KubeCluster cluster, string certificate, string[] gateways, CancellationToken stop)
+    /// <param name="machine">In whose network it runs, as it must with <see cref="KubeSites"/>.</param>
+    public static async Task<KubeLoad> StartAsync(
+        KubeCluster cluster, string certificate, string[] gateways, CancellationToken stop, int? machine = null)
     {
-        var load = new KubeLoad(cluster, certificate, gateways, stop);
+        var load = new KubeLoad(cluster, certificate, gateways, machine is { } number ? cluster.Under(number) : [], stop);
         KubeResult? last = null;
         await Eventually.TrueAsync(
             async () => (last = await load.QsAsync("keyspace", "create", Keyspace)).ExitCode == 0
@@ -57,10 +62,25 @@ public sealed class KubeLoad : IAsyncDisposable
 
     /// <summary>Runs <c>qs</c> with the gateways and the certificate of the load.</summary>
     public Task<KubeResult> QsAsync(params string[] args) => _cluster.TryRunAsync(
-        ["env", $"QUICKSILVER_GATEWAY={string.Join(',', _gateways)}", $"QUICKSILVER_CERTIFICATE={_certificate}", HostPrograms.Qs, .. args]);
+    [
+        .. _under, "env", $"QUICKSILVER_GATEWAY={string.Join(',', _gateways)}", $"QUICKSILVER_CERTIFICATE={_certificate}",
+        HostPrograms.Qs, .. args,
+    ]);
+
+    /// <summary>Writes values that cannot be compressed to an existing keyspace, as fast as possible.</summary>
+    public Task FillAsync(string keyspace, int mebibytes) =>
+        _cluster.RunAsync([.. _under, Writer, keyspace, $"--fill={mebibytes}", _certificate, .. _gateways]);
+
+    /// <summary>The longest time between two acknowledged writes.</summary>
+    /// <param name="since">An earlier value of <see cref="Acknowledged"/>.</param>
+    public TimeSpan LongestGap(int since = 0)
+    {
+        var times = Puts.Where(put => put.IsRight).Skip(since - 1).Select(put => put.EndedAt).ToList();
+        return times.Zip(times.Skip(1), (earlier, later) => later - earlier).DefaultIfEmpty().Max();
+    }
 
     /// <summary>Waits until that many more writes are acknowledged.</summary>
-    public async Task ProgressAsync(int writes)
+    public async Task ProgressAsync(int writes, TimeSpan? limit = null)
     {
         var writer = _writer ?? throw new InvalidOperationException("The load is paused.");
         var goal = Acknowledged + writes;
@@ -70,7 +90,7 @@ public sealed class KubeLoad : IAsyncDisposable
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
         while (Acknowledged < goal && await timer.WaitForNextTickAsync(_stop))
         {
-            if (writer.HasExited || TimeProvider.System.GetElapsedTime(start) > ChildProcess.Limit)
+            if (writer.HasExited || TimeProvider.System.GetElapsedTime(start) > (limit ?? ChildProcess.Limit))
             {
                 throw new TimeoutException($"The load did not get {writes} more writes: {this}. {Calls.LastOrDefault()?.Line} {writer.Errors}");
             }
@@ -95,7 +115,8 @@ public sealed class KubeLoad : IAsyncDisposable
     /// <summary>Starts a new session with new keys, and returns after its first acknowledged write.</summary>
     public Task ResumeAsync()
     {
-        _writer ??= _cluster.Start([Writer, Keyspace, RandomNumberGenerator.GetHexString(8, lowercase: true), _certificate, .. _gateways]);
+        _writer ??= _cluster.Start(
+            [.. _under, Writer, Keyspace, RandomNumberGenerator.GetHexString(8, lowercase: true), _certificate, .. _gateways]);
         return ProgressAsync(1);
     }
 
@@ -108,7 +129,7 @@ public sealed class KubeLoad : IAsyncDisposable
     {
         var calls = Calls.ToList();
         KubeResult? scan = null;
-        string[] command = [Writer, Keyspace, "--scan", _certificate, .. gateways.Length > 0 ? gateways : _gateways];
+        string[] command = [.. _under, Writer, Keyspace, "--scan", _certificate, .. gateways.Length > 0 ? gateways : _gateways];
         await Eventually.TrueAsync(
             async () => (scan = await _cluster.TryRunAsync(command)).ExitCode == 0, "a scan of the load", _stop, ChildProcess.Limit, () => scan?.Errors);
 
@@ -129,6 +150,8 @@ public sealed class KubeLoad : IAsyncDisposable
     private sealed record Call(string Line, string Kind, string Key, string Ended)
     {
         public bool IsRight => Ended == "right";
+
+        public TimeOnly EndedAt => TimeOnly.Parse(Line.Split(' ')[0], CultureInfo.InvariantCulture);
 
         public bool IsUnknown => Ended.Contains(", Unknown:", StringComparison.Ordinal);
 

@@ -8,6 +8,7 @@
 #   kube.sh kubectl ... | helm ...
 #   kube.sh run COMMAND...   in the cluster's network, with its DNS and with kubectl and helm on the PATH
 #   kube.sh stop N | start N machine N loses power, or gets it back
+#   kube.sh site N DEVICE    machine N reaches the pods of others only through Services and this TUN device, until it stops
 # The cluster's files are in KUBE_DIR, which down deletes. The programs stay in KUBE_TOOLS. Network policies are not enforced.
 # DNS caches names for KUBE_DNS_SECONDS (default 30, as in most clusters).
 set -euo pipefail
@@ -17,6 +18,8 @@ programs=(kubernetes-{server,node,client}==1.34.3 kubernetes-helm==4.2.0 etcd==3
 # Other versions get another folder.
 export KUBE_TOOLS=${KUBE_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/quicksilver/kube-$(cksum <<<"${programs[*]}" | cut -d ' ' -f 1)}
 dir=$KUBE_DIR tools=$KUBE_TOOLS control=10.200.0.1
+# A process carries each packet between sites, so large ones save CPU time.
+mtu=9000
 
 install() (
     mkdir -p "$tools" && exec 8>"$tools/lock" && flock 8
@@ -101,7 +104,7 @@ _node() {
         file=$(mktemp -p /run) && echo "${setting#*=}" >"$file" && mount --bind "$file" "/proc/sys/${setting%=*}"
     done
     cat >cni/pods.conflist <<END
-{ "cniVersion": "1.0.0", "name": "pods", "plugins": [{ "type": "bridge", "isDefaultGateway": true, "hairpinMode": true,
+{ "cniVersion": "1.0.0", "name": "pods", "plugins": [{ "type": "bridge", "isDefaultGateway": true, "hairpinMode": true, "mtu": $mtu,
   "ipam": { "type": "host-local", "subnet": "10.244.$1.0/24", "dataDir": "/run/addresses" } }] }
 END
     cat >containerd.toml <<END
@@ -132,7 +135,7 @@ _start() {
     [ "$HOSTNAME" = control ] || { echo "Only for kube.sh itself." >&2; exit 2; }
     rm -f "$dir/node-$1.pid" && ip link delete "node-$1" 2>/dev/null || true
     spawn "node-$1" "node-$1" && retry test -s "$dir/node-$1.pid"
-    ip link add "node-$1" master lan up type veth peer name eth0 netns "$(<"$dir/node-$1.pid")"
+    ip link add "node-$1" mtu $mtu master lan up type veth peer name eth0 mtu $mtu netns "$(<"$dir/node-$1.pid")"
     ip route replace "10.244.$1.0/24" via "10.200.0.1$1"
     [ "$1" != 1 ] || ip route replace 10.96.0.0/16 via 10.200.0.11
 }
@@ -146,6 +149,33 @@ enter() {
 }
 
 run() (enter "$@")
+
+site() {
+    machine=$(<"$dir/node-$1.pid")
+    ip link set "$2" netns "$(<"$dir/control.pid")"
+    run ip link set "$2" netns "$machine" name wan
+    {
+        echo "link set wan mtu $mtu txqueuelen 10000 up"
+        # The source of programs on the machine itself. It is in the range of its pods, so that answers take the same link.
+        echo "address add 10.244.$1.254/32 dev wan"
+        for other in $(seq "$KUBE_NODES"); do [ "$other" = "$1" ] || echo "route replace 10.244.$other.0/24 dev wan"; done
+    } | run nsenter --target "$machine" --net ip -batch -
+    # The API server and DNS stay on eth0, but no connection comes from there to a pod.
+    run nsenter --target "$machine" --net nft -f - <<END
+table ip site {
+    chain leaving {
+        type filter hook postrouting priority 0
+        ct status dnat accept
+        ct direction reply accept
+        oifname "wan" drop
+    }
+    chain passing {
+        type filter hook forward priority 0
+        iifname "eth0" ct state new drop
+    }
+}
+END
+}
 
 images() {
     for file in "$dir"/node-*.pid; do
@@ -199,12 +229,12 @@ hold() {
 }
 
 case ${1:-} in
-    up | down | hold | install | _control | _node | _start) "$@" ;;
+    up | down | hold | install | site | _control | _node | _start) "$@" ;;
     run) enter "${@:2}" ;;
     kubectl | helm) enter "$@" ;;
     load) images import "$(readlink -f "$2")" ;;
     tag) images tag --force "$2" "$3" ;;
     stop) run ip link set "node-$2" down && run kill -KILL "$(<"$dir/node-$2.pid")" && rm "$dir/node-$2.pid" ;;
     start) run "$self" _start "$2" ;;
-    *) sed -n '2,12s/^# //p' "$self" >&2 && exit 2 ;;
+    *) sed -n '2,13s/^# //p' "$self" >&2 && exit 2 ;;
 esac
