@@ -169,11 +169,13 @@ public sealed class KubeCluster : IAsyncDisposable
         return directory;
     }
 
-    /// <summary>The objects, last events and last log lines of a namespace, for a failure message. Works after a cancellation too.</summary>
+    /// <summary>The objects, statuses, last events and last log lines of a namespace. Works after a cancellation too.</summary>
     public async Task<string> DescribeAsync(string space, int lines = 20)
     {
         var text = new StringBuilder();
-        text.AppendLine(await AskAsync("get", "pods,statefulsets,jobs,persistentvolumeclaims", "-o", "wide"));
+        text.AppendLine(await AskAsync("get", "pods,statefulsets,services,jobs,persistentvolumeclaims", "-o", "wide"));
+        const string Statuses = "{{range .items}}{{if .data}}{{if .data.status}}{{.metadata.name}}: {{.data}} {{end}}{{end}}{{end}}";
+        text.AppendLine(await AskAsync("get", "configmaps", "-o", $"go-template={Statuses}"));
         text.AppendJoin('\n', (await AskAsync("get", "events", "--sort-by=.lastTimestamp")).Split('\n').TakeLast(2 * lines)).AppendLine();
         foreach (var pod in (await AskAsync("get", "pods", "-o", "name")).Split('\n').Where(line => line.StartsWith("pod/", StringComparison.Ordinal)))
         {

@@ -1,0 +1,88 @@
+using Quicksilver.Testing.Kubernetes;
+using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+
+namespace Quicksilver.Cluster.Tests.Kubernetes;
+
+/// <summary>
+/// One of several clusters, played by a machine of <see cref="KubeSites"/>. It has the release <c>store</c> with a region of one replica,
+/// in a namespace with the name of that region. The first site generates the authority, and its hub has the default name.
+/// </summary>
+internal sealed class Site(KubeCluster cluster, int machine, string region)
+{
+    public static readonly string[] BackupValues =
+        ["backup.enabled=true", "backup.url=/backup/store", "backup.volumeClaim=backups", "backup.schedule=0 0 29 2 *"];
+
+    private const string Authority = "store-authority";
+    private const string Operator = "deployment/store-operator";
+
+    public int Machine => machine;
+
+    public string Region => region;
+
+    public string HubName => machine == 1 ? "hub" : $"hub-{region}";
+
+    /// <summary>The first member of the hub in this site.</summary>
+    public string Member => $"store-{HubName}-0";
+
+    public string Replica => $"store-{region}-0";
+
+    public HelmRelease Release => new(cluster, "store", region, HubName);
+
+    /// <summary>Runs a story in a new cluster, with a site for each region.</summary>
+    public static Task InSitesAsync(string[] regions, Func<KubeCluster, KubeSites, Site[], Task> story) =>
+        InClusterAsync(regions, async cluster =>
+        {
+            await using var network = await KubeSites.CreateAsync(cluster);
+            await story(cluster, network, [.. regions.Select((name, index) => new Site(cluster, index + 1, name))]);
+        });
+
+    /// <summary>Installs or upgrades the release without waiting. No earlier value is kept.</summary>
+    /// <param name="file">More values, which the others override.</param>
+    public Task ApplyAsync(string[] values, string file = "/dev/null")
+    {
+        Note($"{region}: helm upgrade --install {string.Join(' ', values)}");
+        var place = $@"nodeSelector.kubernetes\.io/hostname=node-{machine}";
+        string[] all =
+        [
+            $"image.repository={KubeCluster.ImageName}", $"image.tag={KubeCluster.Tag}", $"nodes.minReadySeconds={DnsSeconds}",
+            $"nodes.{place}", $"operator.{place}", "hub.external.type=ClusterIP", $"tls.authoritySecret={(machine == 1 ? "" : Authority)}",
+            "regions.local.enabled=false", $"regions.{region}.replicas=1", .. values,
+        ];
+        return cluster.HelmAsync(
+            ["-n", region, "upgrade", "--install", "store", "infra/chart", "-f", file, .. all.Select(value => $"--set={value}")]);
+    }
+
+    public async Task CopyAuthorityAsync(Site first)
+    {
+        await first.Release.KubectlAsync("wait", "--for=create", $"secret/{Authority}", "--timeout=1m");
+        var directory = await cluster.SaveSecretAsync(first.Region, Authority);
+        await Release.KubectlAsync("create", "secret", "generic", Authority, $"--from-file={directory}");
+    }
+
+    /// <summary>Waits until the operator with the newest values has found nothing missing, in a round that began after this call.</summary>
+    public async Task ReadyAsync(int seconds)
+    {
+        await Release.KubectlAsync("rollout", "status", Operator, $"--timeout={seconds}s");
+        await cluster.RunAsync("timeout", $"{seconds}", "kubectl", "-n", region, "exec", Operator, "--", "quicksilver-operator", "wait");
+        Note($"{region} is ready");
+    }
+
+    /// <summary>Starts a load in this site, which writes through its region.</summary>
+    public async Task<KubeLoad> StartLoadAsync(params string[] fallbacks) => await KubeLoad.StartAsync(
+        cluster, await Release.SaveCertificateAsync(), [Release.GatewayOf(region), .. fallbacks], TestContext.Current.CancellationToken,
+        machine);
+
+    /// <summary>Runs the precompiled <c>qs</c> of a pod, with its node as the gateway.</summary>
+    public Task<KubeResult> TryQsAsync(string pod, params string[] args) =>
+        cluster.TryKubectlAsync(["-n", region, "exec", pod, "--", "qs", .. args]);
+
+    /// <summary>Fails unless these members and this site's replica have one history and the same data.</summary>
+    public async Task VerifyAsync(IEnumerable<string> members)
+    {
+        // The replicas of other sites have no address here, so qs leaves them out and exits with 6.
+        var result = await TryQsAsync(Replica, "verify", "--timeout", "30");
+        Note($"{region}: {result}");
+        Assert.True(result.ExitCode is 0 or 6, result.ToString());
+        Assert.All(members.Append(Replica), node => Assert.Matches($"(?m)^{node} +equal ", result.Output));
+    }
+}
