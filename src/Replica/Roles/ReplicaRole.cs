@@ -28,6 +28,7 @@ internal sealed class ReplicaRole : INodeRole
     private readonly Replicator _replicator;
     private readonly AccessFollower _access;
     private readonly NodeShards? _shards;
+    private readonly OldHubCheck? _oldHub;
 
     public ReplicaRole(RuntimeSettings settings, NodeStore store, Neighbours neighbours, TimeProvider time, ILoggerFactory loggers)
     {
@@ -57,6 +58,8 @@ internal sealed class ReplicaRole : INodeRole
             _shards = new(store, sources, () => _link.Session?.Node, time, loggers);
         }
 
+        // A hub does not believe an embedded replica.
+        _oldHub = settings.Gateway.Length == 0 ? null : new(settings, store, time);
         Node = node with { Values = _shards?.Resolver };
     }
 
@@ -216,6 +219,7 @@ internal sealed class ReplicaRole : INodeRole
         _link.Start();
         _access.Start();
         _shards?.Start();
+        _oldHub?.Start();
     }
 
     public async Task StopAsync(CancellationToken cancellation)
@@ -228,6 +232,7 @@ internal sealed class ReplicaRole : INodeRole
     {
         try
         {
+            await (_oldHub?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
             await _access.DisposeAsync().ConfigureAwait(false);
             if (_shards is not null)
             {
