@@ -53,6 +53,45 @@ public sealed class FormationTests
         Assert.Equal(3, first.Formation.CommonLevel);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Members_whose_lists_differ_name_each_other_and_form_no_hub_until_they_agree(bool isEndpointWrong)
+    {
+        var all = Addresses(4);
+        var first = Start(all[..3], 0, run: 1);
+        var forming = FormAsync(first);
+        var other = Start(isEndpointWrong ? [all[0], all[1], all[2] with { Endpoint = all[0].Endpoint }] : all, 1, run: 2);
+        const string Differs = "has a different list in Quicksilver:Hub:Members";
+        var rest = isEndpointWrong ? "hub-2 has an endpoint at which hub-0 answers" : "hub-2 does not answer; hub-3 does not answer";
+        await using (other.Port)
+        {
+            await Eventually.TrueAsync(
+                async () =>
+                {
+                    await other.Port.AskAsync(Stop);
+                    return first.Formation.Obstacles == $"hub-1 {Differs}; hub-2 does not answer"
+                        && other.Formation.Obstacles == $"hub-0 {Differs}; {rest}";
+                },
+                "both reasons", Stop, found: () => $"{first.Formation.Obstacles} / {other.Formation.Obstacles}");
+        }
+
+        Assert.Null(other.Formation.FormedWithout);
+        Task<bool>[] others = [FormAsync(Start([all[2], all[1], all[0]], 1, run: 3)), FormAsync(Start(all[..3], 2, run: 4))];
+        Assert.All(await Task.WhenAll([forming, .. others]), Assert.True);
+    }
+
+    [Fact]
+    public void A_member_that_names_no_list_counts_until_it_restarts_with_a_different_one()
+    {
+        var members = Addresses(3);
+        var formation = new Formation(new(members[0].Node, 1, Run: 1), members);
+        formation.OnEmpty(new(members[1].Node, 1, Run: 2));
+        Assert.Equal(members[2..], formation.Missing);
+        formation.OnAsked(new(members[1].Node, 1, Run: 3, formation.ListHash + 1));
+        Assert.Equal(members[1..], formation.Missing);
+    }
+
     [Fact]
     public async Task A_member_that_has_no_time_to_answer_another_is_not_taken_for_one_of_a_hub_that_was_formed()
     {

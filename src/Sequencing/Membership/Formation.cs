@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
 using Quicksilver.Model;
 
 namespace Quicksilver.Sequencing;
@@ -5,11 +7,13 @@ namespace Quicksilver.Sequencing;
 /// <summary>"I am this member, and have no data": question and answer alike.</summary>
 /// <param name="Level">The highest feature level that it can apply.</param>
 /// <param name="Run">Random, and another one after each start; 0 from the first release.</param>
-internal readonly record struct EmptyMember(NodeId Node, int Level, UInt128 Run);
+/// <param name="ListHash">Of its configured members; 0 from versions before 0.4.</param>
+internal readonly record struct EmptyMember(NodeId Node, int Level, UInt128 Run, ulong ListHash = 0);
 
 /// <summary>
 /// What a node without data has learned of the other configured members. A hub is formed once: a node takes part only after every other member has said, while this
-/// process runs, that it has no data either. Safe for concurrent use, because others ask while this node does.
+/// process runs, that it has no data either, and has the same members.
+/// Safe for concurrent use, because others ask while this node does.
 /// </summary>
 internal sealed class Formation(EmptyMember self, IReadOnlyList<HubMember> members)
 {
@@ -18,9 +22,29 @@ internal sealed class Formation(EmptyMember self, IReadOnlyList<HubMember> membe
 
     // Have said that they are empty, and may not have received the answer yet.
     private readonly Dictionary<NodeId, EmptyMember> _askers = [];
+
+    // Why the last answer of a missing member did not count.
+    private readonly Dictionary<NodeId, string> _objections = [];
     private HubMember? _formedWithout;
 
     public EmptyMember Self => self;
+
+    /// <summary>Of the names and endpoints of the members, in whatever order they are configured.</summary>
+    public ulong ListHash { get; } =
+        BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(MembershipText.Encode(new(members, LogIndex.None))));
+
+    /// <summary>For people: why each of <see cref="Missing"/> is missing.</summary>
+    public string Obstacles
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return string.Join(
+                    "; ", Missing.Select(member => $"{member.Node} {_objections.GetValueOrDefault(member.Node, "does not answer")}"));
+            }
+        }
+    }
 
     /// <summary>The members that have not said that they are empty.</summary>
     public IReadOnlyList<HubMember> Missing
@@ -59,9 +83,34 @@ internal sealed class Formation(EmptyMember self, IReadOnlyList<HubMember> membe
     {
         lock (_gate)
         {
-            if (other.Node != self.Node && members.Any(member => member.Node == other.Node))
+            if (other.Node == self.Node || !members.Any(member => member.Node == other.Node))
+            {
+                return;
+            }
+
+            if (other.ListHash == 0 || other.ListHash == ListHash)
             {
                 notes[other.Node] = other;
+                return;
+            }
+
+            // Members with different lists would count different majorities. What an earlier run of it has said is void.
+            _empty.Remove(other.Node);
+            _askers.Remove(other.Node);
+            _objections[other.Node] = "has a different list in Quicksilver:Hub:Members";
+        }
+    }
+
+    /// <summary>A member was asked, and has not answered.</summary>
+    /// <param name="instead">Another node without data that answered at its endpoint; null if none did.</param>
+    public void OnUnanswered(NodeId member, NodeId? instead = null)
+    {
+        lock (_gate)
+        {
+            _objections.Remove(member);
+            if (instead is { } other)
+            {
+                _objections[member] = $"has an endpoint at which {other} answers";
             }
         }
     }

@@ -67,12 +67,17 @@ internal sealed partial class FormationPort(Formation formation, RaftNodeOptions
         catch (Exception e) when (e is SocketException or IOException and not NoTlsException or OperationCanceledException)
         {
             // It does not run, or is starting Raft.
+            formation.OnUnanswered(member.Node);
             return;
         }
 
         if (answered is { } empty && empty.Node == member.Node)
         {
             formation.OnEmpty(empty);
+        }
+        else if (answered is { } other)
+        {
+            formation.OnUnanswered(member.Node, instead: other.Node);
         }
         else
         {
@@ -143,6 +148,9 @@ internal sealed partial class FormationPort(Formation formation, RaftNodeOptions
         writer.WriteByte((byte)formation.Self.Level);
         BinaryPrimitives.WriteUInt128LittleEndian(run, formation.Self.Run);
         writer.WriteRaw(run);
+        Span<byte> hash = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(hash, formation.ListHash);
+        writer.WriteRaw(hash);
         return writer.ToArray();
     }
 
@@ -203,6 +211,11 @@ internal sealed partial class FormationPort(Formation formation, RaftNodeOptions
         // The first builds say no more.
         var rest = received[end..];
         member = rest.Length > RunBytes ? new(node, rest[0], BinaryPrimitives.ReadUInt128LittleEndian(rest[1..])) : new(node, EntryApplier.FirstFeatureLevel, default);
+        if (rest.Length > RunBytes + sizeof(ulong))
+        {
+            member = member.Value with { ListHash = BinaryPrimitives.ReadUInt64LittleEndian(rest[(1 + RunBytes)..]) };
+        }
+
         return OperationStatus.Done;
     }
 

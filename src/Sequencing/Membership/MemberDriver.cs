@@ -205,6 +205,10 @@ internal sealed partial class MemberDriver : IAsyncDisposable
     {
         switch (action)
         {
+            case MemberAction.AskMembers:
+                await _formation.AskAsync(stop).ConfigureAwait(false);
+                _reporter.ReportForming();
+                return Done;
             case MemberAction.AskLeader:
                 MembershipAnswer? answer = null;
                 await UntilChangedAsync(async end => answer = await (_peers?.AskAsync(end) ?? Task.FromResult(answer)).ConfigureAwait(false)).ConfigureAwait(false);
@@ -218,7 +222,6 @@ internal sealed partial class MemberDriver : IAsyncDisposable
         await (action switch
         {
             MemberAction.Open => OpenAsync(stop),
-            MemberAction.AskMembers => _formation.AskAsync(stop),
             MemberAction.Wait wait => UntilChangedAsync(end => Task.Delay(wait.Time, _time, end)),
             MemberAction.TellCommitted tell => _copier!.TellCommittedAsync(_members!.Agreed.Members, tell.Entry, NewNetwork(), stop),
             MemberAction.StartRaft => StartRaftAsync(stop),

@@ -12,7 +12,7 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
         switch (state)
         {
             case LifecycleState.Forming:
-                report("waiting for the other members of a new hub");
+                ReportForming();
                 break;
             case LifecycleState.AwaitingApproval or LifecycleState.AwaitingRepair:
                 report("asking the hub whether it is a member");
@@ -44,12 +44,15 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
         }
     }
 
+    public void ReportForming() =>
+        report($"waiting for the other members of a new hub{(formation.Obstacles is { Length: > 0 } obstacles ? $": {obstacles}" : "")}");
+
     public void Report(MemberAction.Report notice)
     {
         switch (notice.Notice)
         {
             case MemberNotice.MembersMissing:
-                LogMissing(string.Join(", ", formation.Missing.Select(member => member.Node)));
+                LogMissing(formation.Obstacles);
                 break;
             case MemberNotice.FormedWithoutIt:
                 LogFormedWithout(notice.Member!.Node, notice.Member.EndpointText);
@@ -85,7 +88,7 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
         LogAwaitsRepair(why is MemberRemovedException ? "The restored hub counts this node as a member." : why.Message, self.Node);
     }
 
-    [LoggerMessage(21, LogLevel.Information, "Waiting for the initial hub members; no response from {Missing}")]
+    [LoggerMessage(21, LogLevel.Information, "Waiting for the initial hub members: {Missing}")]
     private partial void LogMissing(string missing);
 
     [LoggerMessage(22, LogLevel.Information, "Hub bootstrapped with {Count} members")]
