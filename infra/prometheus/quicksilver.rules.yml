@@ -3,12 +3,17 @@ groups:
   - name: quicksilver
     rules:
       - alert: QuicksilverNoLeader
-        expr: absent(quicksilver_raft_leader == 1)
+        expr: absent(quicksilver_raft_leader == 1 or quicksilver_raft_has_leader == 1)
         for: 30s
         labels: { severity: critical }
         annotations: { summary: The hub has no leader. Writes fail; regions still serve reads. }
       - alert: QuicksilverHubDegraded
-        expr: count(quicksilver_raft_leader) < max(quicksilver_raft_members) or max(quicksilver_raft_members) < 3 or count(quicksilver_raft_leader) < 3
+        # The last term is for members before version 0.4, which can only be counted.
+        expr: >-
+          max(quicksilver_raft_members) < 3 or min(quicksilver_raft_has_leader) == 0
+          or max(quicksilver_raft_members_answering > 0) < max(quicksilver_raft_members)
+          or ((count(quicksilver_raft_leader) < max(quicksilver_raft_members) or count(quicksilver_raft_leader) < 3)
+          and count(quicksilver_raft_leader unless quicksilver_raft_has_leader))
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "A hub member does not run, or there are fewer than three. Remove this alert for a hub of one." }

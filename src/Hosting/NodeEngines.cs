@@ -85,8 +85,8 @@ internal sealed class NodeEngines : IAsyncDisposable
 
                 var locator = new HubLocator(settings, directory, registration, time);
                 (store, var hub) = await OpenHubAsync(settings, directory, locator, time, loggers, report, cancellation);
-                role = new HubRole(settings, store, hub, locator, findPeer, time, loggers);
                 peers = new(settings, store, registration, (hub, locator), time, loggers);
+                role = new HubRole(settings, store, hub, locator, findPeer, time, loggers) { TroubleOf = peers.Links.TroubleOf };
             }
             else
             {
@@ -191,7 +191,7 @@ internal sealed class NodeEngines : IAsyncDisposable
                 "quicksilver.certificate.expires", () => (_transport.Current.Expires - _time.GetUtcNow()).TotalSeconds, unit: "s", description: "Time until the node's certificate expires.");
         }
 
-        Peers.Start(() => _runtime.Role.Upstream);
+        Peers.Start(() => _runtime.Role.Upstream, () => (_runtime.Role as HubRole)?.CheckLeaderLink());
         _runtime.Start();
         _recorder.Start();
     }

@@ -164,6 +164,20 @@ tests:
         exp_alerts:
           - { exp_labels: { severity: warning }, exp_annotations: { summary: "No backup has completed for 3 hours, or no node knows of one." } }
 
+  # Prometheus scrapes one member of three. For 10 minutes each it follows, leads all, leads one other, and has no leader.
+  - interval: 1m
+    input_series:
+      - { series: 'quicksilver_raft_leader{otel_scope_node="hub-0"}', values: "0x9 1x19 0x9" }
+      - { series: 'quicksilver_raft_has_leader{otel_scope_node="hub-0"}', values: "1x29 0x9" }
+      - { series: 'quicksilver_raft_members_answering{otel_scope_node="hub-0"}', values: "0x9 3x9 2x9 0x9" }
+      - { series: 'quicksilver_raft_members{otel_scope_node="hub-0"}', values: "3x39" }
+    promql_expr_test:
+      - expr: &hub count by (alertname) (ALERTS{alertstate="firing", alertname=~"Quicksilver(NoLeader|HubDegraded)"})
+        eval_time: 9m
+      - { expr: *hub, eval_time: 19m }
+      - { expr: *hub, eval_time: 29m, exp_samples: [&degraded { labels: '{alertname="QuicksilverHubDegraded"}', value: 1 }] }
+      - { expr: *hub, eval_time: 39m, exp_samples: [*degraded, { labels: '{alertname="QuicksilverNoLeader"}', value: 1 }] }
+
   # A hub of five has lost one member, and was never backed up.
   - interval: 1m
     input_series:

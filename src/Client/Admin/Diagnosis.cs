@@ -82,12 +82,21 @@ internal static class Diagnosis
         {
             yield return Say(HealthLevel.Failed, "No hub node is reachable: writes fail. Nodes with data still serve reads.", "quicksilvernoleader");
         }
-        else if (leaders.Count == 0 && !hubs.Exists(node => node.Restore is not null))
+        else if (leaders.Count == 0 && !hubs.Exists(node => node.Restore is not null || node.CannotForward is not null))
         {
             yield return Say(
                 HealthLevel.Failed,
                 "The hub has no leader: writes fail. Nodes with data still serve reads. A majority of the members must run and reach each other.",
                 "quicksilvernoleader");
+        }
+
+        foreach (var node in hubs.Where(node => node.CannotForward is not null))
+        {
+            yield return Say(
+                leaders.Count == 0 ? HealthLevel.Failed : HealthLevel.Attention,
+                $"{node.Node} cannot forward writes: {node.CannotForward}. Open that port between the members, "
+                + "and set Quicksilver:Address of each to an address that the others reach.",
+                "quicksilverhubdegraded", node.Node);
         }
 
         if (leaders.Count > 1 && leaders.DistinctBy(node => node.Cluster).Count() == 1)

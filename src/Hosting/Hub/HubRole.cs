@@ -86,7 +86,15 @@ internal sealed class HubRole : INodeRole
     }
 
     public string? NotPreferred =>
-        RaftRole == RaftRole.Candidate && Node.Clock.Age > MaxLeaderless ? "this hub member has no leader" : _router.CheckLeaderLink();
+        RaftRole == RaftRole.Candidate && Node.Clock.Age > MaxLeaderless ? "this hub member has no leader"
+        : _router.CheckLeaderLink() is null ? null
+        : _router.Unreachable;
+
+    /// <inheritdoc cref="PeerLinks.TroubleOf"/>
+    public required Func<NodeId, string?> TroubleOf { get; init; }
+
+    /// <summary>Notices a missing link to the leader while no write needs it.</summary>
+    public void CheckLeaderLink() => _router.CheckLeaderLink();
 
     private RaftRole RaftRole => RoleOf(_hub.Sequencer.Leadership);
 
@@ -114,6 +122,9 @@ internal sealed class HubRole : INodeRole
             RaftRole = RoleOf(leadership), Term = leadership.Term, QueuedCommands = _hub.Sequencer.QueuedCommands,
             Members = [.. _hub.Agreed.Members.Select(member => member.Node.Value)],
             ConfiguredMembers = _configured,
+            CannotForward = _router.CheckLeaderLink() is { } leader && TroubleOf(leader) is { } trouble
+                ? $"it does not reach the gateway port of the leader {leader} ({trouble})"
+                : null,
             SupportedFeatureLevel = EntryApplier.SupportedFeatureLevel,
             Holds = [.. Held().Take(MaxHolds).Select(staged => $"{staged.Name} {staged.State.Reason}")],
         };
@@ -162,6 +173,12 @@ internal sealed class HubRole : INodeRole
             description: "Operation ids kept to deduplicate retries.");
         meter.CreateObservableGauge(
             "quicksilver.raft.leader", () => _hub.Sequencer.Leadership.IsLeader ? 1 : 0, description: "1 if this node is the hub leader.");
+        meter.CreateObservableGauge(
+            "quicksilver.raft.has.leader", () => RaftRole == RaftRole.Candidate ? 0 : 1,
+            description: "1 if this member leads or follows a leader.");
+        meter.CreateObservableGauge(
+            "quicksilver.raft.members.answering", () => _hub.Raft.AnsweringMembers,
+            description: "On the leader: voting members that accept its entries, itself included. Else 0.");
         meter.CreateObservableGauge("quicksilver.raft.term", () => _hub.Sequencer.Leadership.Term.Value, description: "Raft term.");
         meter.CreateObservableGauge("quicksilver.rollouts.held", () => Held().Count, description: "Staged keyspaces that are held.");
     }

@@ -14,11 +14,8 @@ namespace Quicksilver.Hosting;
 /// </summary>
 internal sealed class HubRouter : ICommitRouter, IHubReader
 {
-    /// <summary>Longer than it takes to connect to a new leader.</summary>
-    private static readonly TimeSpan LinkPatience = TimeSpan.FromSeconds(3);
-
     private readonly NodeContext _node;
-    private readonly TimeProvider _time;
+    private readonly LeaderLinkWatch _link;
     private readonly ISequencer _sequencer;
     private readonly Func<NodeId, Peer?> _findPeer;
     private readonly HandOverWait _handOver;
@@ -28,14 +25,13 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
     private ulong _calls;
     private readonly Lock _gate = new();
     private (Peer Leader, SingleFlight<Revision?> Round)? _barriers;
-    private long? _unreachableSince;
 
     /// <param name="findPeer">Another member, if it can be called now.</param>
     public HubRouter(NodeContext node, ISequencer sequencer, Func<NodeId, Peer?> findPeer, HandOverWait handOver, TimeProvider time)
     {
         _handOver = handOver;
         _node = node;
-        _time = time;
+        _link = new(time);
         _sequencer = sequencer;
         _findPeer = findPeer;
         _leaders = new(() => sequencer.Leadership.Leader, time);
@@ -82,20 +78,15 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
         return await _leaders.AnswerAsync(leader.Node, leader.Service.Sequence(request with { Call = new(_caller, ++_calls) }).WaitAsync(leader.Lost));
     }
 
-    private string? Unreachable => _sequencer.Leadership.Leader is { } leader && leader != _node.Node && _findPeer(leader) is null
-        ? $"'{_node.Node}' cannot reach the gateway port of the leader '{leader}'"
-        : null;
+    private NodeId? UnreachableLeader =>
+        _sequencer.Leadership.Leader is { } leader && leader != _node.Node && _findPeer(leader) is null ? leader : null;
 
-    /// <summary>Why this member cannot pass on writes although it has a leader, if that was also so when it was asked some seconds ago. Else null.</summary>
-    public string? CheckLeaderLink()
-    {
-        var problem = Unreachable;
-        lock (_gate)
-        {
-            _unreachableSince = problem is null ? null : _unreachableSince ?? _time.GetTimestamp();
-            return _unreachableSince is { } since && _time.GetElapsedTime(since) > LinkPatience ? problem : null;
-        }
-    }
+    /// <summary>Why this member cannot forward writes at this moment although it has a leader; else null.</summary>
+    public string? Unreachable =>
+        UnreachableLeader is { } leader ? $"'{_node.Node}' cannot reach the gateway port of the leader '{leader}'" : null;
+
+    /// <summary>The leader, if this member has had no link to it for some seconds; else null. Must be called periodically.</summary>
+    public NodeId? CheckLeaderLink() => _link.Observe(UnreachableLeader);
 
     private Peer? FindLeader() => _sequencer.Leadership.Leader is { } leader && leader != _node.Node ? _findPeer(leader) : null;
 

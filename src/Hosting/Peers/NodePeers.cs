@@ -46,9 +46,14 @@ internal sealed class NodePeers : IAsyncDisposable
     public RegionRelays? Relays { get; }
 
     /// <param name="upstream">The session with the node that this one replicates from; null while there is none.</param>
-    public void Start(Func<LinkSession?> upstream)
+    /// <param name="afterStep">Is called each time that the links have been checked.</param>
+    public void Start(Func<LinkSession?> upstream, Action afterStep)
     {
-        _loop.Start(_store.Loops, () => Step(upstream(), _loop.Stopping));
+        _loop.Start(_store.Loops, () =>
+        {
+            Step(upstream(), _loop.Stopping);
+            afterStep();
+        });
         _loop.Wake();
         _restoreCheck?.Start(_store.Loops, stop => _locator!.CheckTableAsync(_store, stop));
         _restoreCheck?.Wake();

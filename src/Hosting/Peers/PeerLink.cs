@@ -70,6 +70,9 @@ internal sealed partial class PeerLink : GatewayPolicy, IAsyncDisposable
     /// <inheritdoc cref="IPeerLinks.StartingStepOf"/>
     public string? StartingStep => _dialer.StartingStep;
 
+    /// <inheritdoc cref="PeerLinks.TroubleOf"/>
+    public string? Trouble => IsConnecting ? null : Diagnosis.InShort(_link.Trouble);
+
     public void Start()
     {
         // Without the request context of the call that first asked for this peer.

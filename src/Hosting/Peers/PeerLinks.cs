@@ -61,6 +61,9 @@ internal sealed class PeerLinks : IPeerLinks, IAsyncDisposable
     /// <inheritdoc/>
     public string? StartingStepOf(NodeId node) => Use(node)?.StartingStep;
 
+    /// <summary>Why there is no link to a peer, with the address that was tried. Null until the first attempt has ended.</summary>
+    public string? TroubleOf(NodeId node) => Use(node)?.Trouble;
+
     /// <summary>Null for a node that is not a peer.</summary>
     private PeerLink? Use(NodeId node)
     {

@@ -38,7 +38,7 @@ internal sealed class HubCluster : RaftCluster<RaftPeer>
         : base(new Settings(electionTimeout))
     {
         (_log, _members, _knownCommitted, _network, _shortestTimeout) = (log, members, knownCommitted, network, electionTimeout);
-        (AuditTrail, Logger) = (log, logger);
+        (AuditTrail, Logger, Time) = (log, logger, time);
         Id = ClusterMemberId.FromEndPoint(self.Address);
         Ballots = new(time);
         log.CommitLimit = () => HeldByMajority(AuditTrail.Term);
@@ -46,6 +46,8 @@ internal sealed class HubCluster : RaftCluster<RaftPeer>
     }
 
     public ClusterMemberId Id { get; }
+
+    public TimeProvider Time { get; }
 
     public Ballots Ballots { get; }
 

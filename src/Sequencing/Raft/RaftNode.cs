@@ -40,6 +40,10 @@ public sealed partial class RaftNode : IConsensusLog, IAsyncDisposable
     /// <summary>Entries of this member's log.</summary>
     public long LogEntries => _session?.LogEntries ?? 0;
 
+    /// <summary>The members that accept the entries of this leader, itself included; 0 if it does not lead.</summary>
+    internal int AnsweringMembers =>
+        _session is { Leadership.IsLeader: true } session ? session.Cluster.Members.Count(member => member.IsAnswering) : 0;
+
     /// <summary>For how long this member has had no leader, accurate to 250 ms; zero while it has one, or leads.</summary>
     public TimeSpan Leaderless => _session?.Watch.Leaderless ?? _time.GetElapsedTime(Volatile.Read(ref _stoppedAt));
 

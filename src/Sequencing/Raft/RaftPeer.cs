@@ -15,6 +15,9 @@ internal sealed class RaftPeer(HubMember member, HubCluster cluster, RaftNetwork
 {
     private const int Version = HubStateMachine.ProtocolVersion;
 
+    /// <summary>Many heartbeats, and longer than the largest entry takes.</summary>
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(10);
+
     private readonly RaftChannel _channel = new(member.Address, network);
     private IRaftClusterMember.ReplicationState _state;
     private volatile Acknowledgement? _acknowledged;
@@ -22,7 +25,7 @@ internal sealed class RaftPeer(HubMember member, HubCluster cluster, RaftNetwork
     // The last entry that the member was told is committed.
     private long _told;
 
-    private sealed record Acknowledgement(long Term, LogIndex Index);
+    private sealed record Acknowledgement(long Term, LogIndex Index, long At);
 
     public HubMember Member => member;
 
@@ -36,6 +39,9 @@ internal sealed class RaftPeer(HubMember member, HubCluster cluster, RaftNetwork
 
     /// <summary>The last entry that this member has acknowledged to the leader of a term (the paper's matchIndex).</summary>
     public LogIndex MatchIn(long term) => _acknowledged is { } known && known.Term == term ? known.Index : LogIndex.None;
+
+    /// <summary>On the leader: true for itself, and for a member that has recently accepted entries or a heartbeat.</summary>
+    public bool IsAnswering => !IsRemote || (_acknowledged is { } known && cluster.Time.GetElapsedTime(known.At) < MaxSilence);
 
     ref IRaftClusterMember.ReplicationState IRaftClusterMember.State => ref _state;
 
@@ -113,7 +119,7 @@ internal sealed class RaftPeer(HubMember member, HubCluster cluster, RaftNetwork
         if (HubCluster.IsAccepted(answer.Value.Result))
         {
             TryRaiseTold(Math.Min(commitIndex, prevLogIndex + entries.Count));
-            _acknowledged = new(term, new(prevLogIndex + entries.Count));
+            _acknowledged = new(term, new(prevLogIndex + entries.Count), cluster.Time.GetTimestamp());
             await cluster.OnAcknowledgedAsync(term, token).ConfigureAwait(false);
         }
 
