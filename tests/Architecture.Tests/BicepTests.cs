@@ -1,49 +1,146 @@
-using System.Reflection;
-using System.Runtime.InteropServices;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Architecture.Tests;
 
 /// <summary>
-/// Goal: infra/azure has no fault that can be found without Azure. Method: Bicep's own check, which knows the properties of every resource.
+/// Goal: infra/azure has no fault that can be found without Azure, and keeps the resources of existing deployments. Method: Bicep's own
+/// check, which knows the properties of every resource, and its evaluation of this template and the released one.
 /// </summary>
-public sealed class BicepTests
+public sealed class BicepTests(BicepCompiler bicep) : IClassFixture<BicepCompiler>
 {
-    private const string Package = "azure.bicep.commandline.linux-x64";
-
-    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+    private static readonly string Source = Repository.PathOf("infra", "azure");
 
     [Fact(Explicit = true)]
-    public async Task Bicep_has_nothing_to_say_of_the_deployment()
+    public async Task Bicep_has_nothing_to_say_of_the_deployment() =>
+        Assert.Equal("", await bicep.RunAsync("lint", Path.Combine(Source, "main.bicep")));
+
+    [Theory(Explicit = true)]
+    [InlineData("")]
+    [InlineData("""
+        param regions = [{ name: 'only', location: 'uksouth', cidr: '10.50.0.0/16' }]
+        param prefix = 'own'
+        param machines = 5
+        param machineSize = 'Standard_E8ds_v5'
+        param password = 'not-a-real-password'
+        """)]
+    public async Task Released_parameters_give_the_released_resources_and_outputs(string parameters)
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture == System.Runtime.InteropServices.Architecture.X64, "The package of Bicep is for Linux on x64.");
+        var before = await EvaluateReleasedAsync(parameters);
+        var after = await EvaluateAsync(Source, parameters);
+
+        Assert.Equal(Resources(before).Select(one => one.ToJsonString()), Resources(after).Select(one => one.ToJsonString()));
+        Assert.True(JsonNode.DeepEquals(before["outputs"], after["outputs"]), after["outputs"]!.ToJsonString());
+    }
+
+    [Fact(Explicit = true)]
+    public async Task Spreading_a_released_deployment_changes_only_the_tier_of_its_registry()
+    {
+        var before = await EvaluateReleasedAsync("");
+        var after = await EvaluateAsync(Source, "param spread = true");
+
+        Assert.Single(OfType(before, "registries"))["sku"]!["name"] = "Premium";
+        var deployed = Resources(after).ToDictionary(one => Text(one, "id"), one => one.ToJsonString());
+        foreach (var resource in Resources(before))
+        {
+            // The first account and its identity leave the template, so a deployment does not touch them.
+            var id = Text(resource, "id");
+            Assert.Equal(id.Contains("backup", StringComparison.Ordinal) ? null : resource.ToJsonString(), deployed.GetValueOrDefault(id));
+        }
+
+        // The names of accounts are global.
+        Assert.NotEqual(Texts(before, "storageAccounts", "name"), Texts(after, "storageAccounts", "name"));
+        AssertIsSpread(after);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task New_deployment_on_Azure_depends_on_no_single_region()
+    {
         using var directory = new TempDirectory();
-        var bicep = await DownloadAsync(directory);
+        FileTree.Copy(Source, directory.Path);
 
-        // Packages lose the right to be executed.
-        File.SetUnixFileMode(bicep, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        await using var lint = ChildProcess.StartFile(bicep, ["lint", Repository.PathOf("infra", "azure", "main.bicep")]);
+        var deployment = await bicep.EvaluateAsync(directory.Sub("spread.bicepparam"));
 
-        var code = await lint.WaitAsync(Stop);
-
-        // It ends with 0 after a warning, too.
-        Assert.Equal((0, ""), (code, (lint.Output + lint.Errors).Trim()));
+        AssertIsSpread(deployment);
+        Assert.DoesNotContain("westeurope", deployment.ToJsonString(), StringComparison.Ordinal);
     }
 
-    /// <summary>Not with the build, which would then wait for 200 MB.</summary>
-    private static async Task<string> DownloadAsync(TempDirectory directory)
+    [Fact(Explicit = true)]
+    public async Task Parameters_avoid_a_family_of_machines_and_a_zone()
     {
-        var metadata = typeof(BicepTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>();
-        var version = metadata.First(data => data.Key == "BicepVersion").Value!;
-        var project = directory.Sub("Bicep.csproj");
-        File.WriteAllText(project, $"""
-            <Project Sdk="Microsoft.NET.Sdk">
-              <PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup>
-              <ItemGroup><PackageDownload Include="{Package}" Version="[{version}]" /></ItemGroup>
-            </Project>
+        var deployment = await EvaluateAsync(Source, """
+            param regions = [{ name: 'hub', location: 'uksouth', cidr: '10.10.0.0/16', zones: ['2', '3'] }]
+            param machineSize = 'Standard_D2s_v6'
+            param systemMachineSize = 'Standard_D4s_v6'
+            param systemMachines = 2
             """);
-        await using var restore = ChildProcess.StartFile("dotnet", ["restore", project, "--packages", directory.Sub("packages")]);
-        Assert.True(await restore.WaitAsync(Stop) == 0, restore.Output + restore.Errors);
-        return Path.Combine(directory.Sub("packages"), Package, version, "tools", "bicep");
+
+        static string Describe(JsonNode pool) =>
+            $"{pool["count"]} {pool["vmSize"]} {string.Join(",", pool["availabilityZones"]!.AsArray())}";
+        var cluster = Assert.Single(OfType(deployment, "managedClusters"));
+        Assert.Equal("2 Standard_D4s_v6 2,3", Describe(cluster["properties"]!["agentPoolProfiles"]![0]!));
+        Assert.Equal("3 Standard_D2s_v6 2,3", Describe(Assert.Single(OfType(deployment, "agentPools"))["properties"]!));
     }
+
+    private static void AssertIsSpread(JsonNode deployment)
+    {
+        // All lists are in the order eu, hub, us.
+        var locations = Texts(deployment, "managedClusters", "location");
+        Assert.Equal(3, locations.Distinct().Count());
+        Assert.Equal(locations, Texts(deployment, "resourceGroups", "location"));
+
+        var networks = Texts(deployment, "virtualNetworks", "id");
+        Assert.Equal(
+            networks.SelectMany(own => networks.Where(other => other != own).Select(other => (own, other))),
+            OfType(deployment, "virtualNetworkPeerings").Select(peering =>
+                (Text(peering, "id").Split("/virtualNetworkPeerings")[0], Text(peering, "properties.remoteVirtualNetwork.id"))));
+
+        Assert.Equal(["Premium"], Texts(deployment, "registries", "sku.name"));
+        var copies = Texts(deployment, "registries", "location").Concat(Texts(deployment, "replications", "location"));
+        Assert.Equal(locations.Order(), copies.Order());
+
+        Assert.Equal(
+            ["Wednesday", "Wednesday", "Monday", "Monday", "Friday", "Friday"],
+            Texts(deployment, "maintenanceConfigurations", "properties.maintenanceWindow.schedule.weekly.dayOfWeek"));
+
+        var account = Assert.Single(OfType(deployment, "storageAccounts"));
+        var identity = Assert.Single(OfType(deployment, "userAssignedIdentities"), one => Text(one, "name") == "quicksilver-backup");
+        Assert.Equal("Standard_RAGRS", Text(account, "sku.name"));
+        Assert.Equal((locations[0], locations[0]), (Text(account, "location"), Text(identity, "location")));
+        Assert.Equal(3, Texts(deployment, "federatedIdentityCredentials", "properties.issuer").Distinct().Count());
+
+        var values = string.Concat(Directory.GetFiles(Path.Combine(Source, "values", "spread")).Select(File.ReadAllText));
+        Assert.Equal(
+            Regex.Matches(values, @"hub[-a-z]*\d: [\d.]+").Select(member => $"quicksilver.internal/{member.Value}").Order(),
+            OfType(deployment, "A").Select(one => $"{one["name"]}: {one["properties"]!["aRecords"]![0]!["ipv4Address"]}").Order());
+    }
+
+    private async Task<JsonNode> EvaluateReleasedAsync(string parameters)
+    {
+        using var directory = new TempDirectory();
+        var archive = Repository.PathOf("tests", "Upgrade.Tests", "Released", "04-afb51be3", "azure.tar.gz");
+        await using var tar = ChildProcess.StartFile("tar", ["xzf", archive, "-C", directory.Path]);
+        Assert.True(await tar.WaitAsync(TestContext.Current.CancellationToken) == 0, tar.Errors);
+        return await EvaluateAsync(directory.Path, parameters);
+    }
+
+    private async Task<JsonNode> EvaluateAsync(string source, string parameters)
+    {
+        using var directory = new TempDirectory();
+        FileTree.Copy(source, directory.Path);
+        File.WriteAllText(directory.Sub("own.bicepparam"), $"using 'main.bicep'\nparam administrators = 'group'\n{parameters}\n");
+        return await bicep.EvaluateAsync(directory.Sub("own.bicepparam"));
+    }
+
+    private static IEnumerable<JsonNode> Resources(JsonNode deployment) =>
+        deployment["predictedResources"]!.AsArray().Select(one => one!).OrderBy(one => Text(one, "id"), StringComparer.Ordinal);
+
+    private static IEnumerable<JsonNode> OfType(JsonNode deployment, string type) =>
+        Resources(deployment).Where(one => Text(one, "type").EndsWith($"/{type}", StringComparison.Ordinal));
+
+    private static List<string> Texts(JsonNode deployment, string type, string path) =>
+        [.. OfType(deployment, type).Select(one => Text(one, path))];
+
+    private static string Text(JsonNode resource, string path) => path.Split('.').Aggregate(resource, (node, key) => node[key]!).ToString();
 }

@@ -2,14 +2,17 @@
 param name string
 param location string
 
-@description('OIDC issuer of the Kubernetes cluster in which the jobs run.')
-param issuer string
+@description('Whether the copy in the paired region can be read without a failover of the account.')
+param readableCopy bool
+
+@description('OIDC issuers of the Kubernetes clusters in which the jobs may run.')
+param issuers string[]
 
 resource storage 'Microsoft.Storage/storageAccounts@2024-01-01' = {
   name: 'qsbackup${uniqueString(resourceGroup().id)}'
   location: location
   kind: 'StorageV2'
-  sku: { name: 'Standard_GRS' }
+  sku: { name: readableCopy ? 'Standard_RAGRS' : 'Standard_GRS' }
   properties: { minimumTlsVersion: 'TLS1_2', allowBlobPublicAccess: false, allowSharedKeyAccess: false }
 
   resource blobs 'blobServices' = {
@@ -24,12 +27,15 @@ resource storage 'Microsoft.Storage/storageAccounts@2024-01-01' = {
 resource identity 'Microsoft.ManagedIdentity/userAssignedIdentities@2023-01-31' = {
   name: name
   location: location
-
-  resource jobs 'federatedIdentityCredentials' = {
-    name: 'kubernetes'
-    properties: { issuer: issuer, subject: 'system:serviceaccount:quicksilver:backup', audiences: ['api://AzureADTokenExchange'] }
-  }
 }
+
+// Azure rejects concurrent changes to the credentials of one identity.
+@batchSize(1)
+resource jobs 'Microsoft.ManagedIdentity/userAssignedIdentities/federatedIdentityCredentials@2023-01-31' = [for (issuer, i) in issuers: {
+  parent: identity
+  name: i == 0 ? 'kubernetes' : 'kubernetes-${i}'
+  properties: { issuer: issuer, subject: 'system:serviceaccount:quicksilver:backup', audiences: ['api://AzureADTokenExchange'] }
+}]
 
 // Storage Blob Data Contributor.
 var blobContributor = subscriptionResourceId('Microsoft.Authorization/roleDefinitions', 'ba92f5b4-2d11-453d-a403-e96b0029c9fe')

@@ -5,9 +5,14 @@ type networkType = { name: string, id: string }
 param name string
 param location string
 param cidr string
+param zones string[]
 param administrators string
 param machines int
 param machineSize string
+param systemMachines int
+param systemMachineSize string
+@description('The day of the week on which AKS replaces machines. If it is empty, the windows of the cluster stay as they are.')
+param maintenanceDay string
 @secure()
 param password string?
 
@@ -69,14 +74,15 @@ resource cluster 'Microsoft.ContainerService/managedClusters@2025-01-01' = {
     oidcIssuerProfile: { enabled: true }
     securityProfile: { workloadIdentity: { enabled: true } }
     autoUpgradeProfile: { upgradeChannel: 'patch', nodeOSUpgradeChannel: 'NodeImage' }
+    // Only a standard load balancer can be reached through a peering between regions.
     networkProfile: { networkPlugin: 'azure', networkDataplane: 'cilium', networkPolicy: 'cilium', loadBalancerSku: 'standard' }
     agentPoolProfiles: [
       {
         name: 'system'
         mode: 'System'
-        count: 3
-        vmSize: 'Standard_D4ds_v5'
-        availabilityZones: ['1', '2', '3']
+        count: systemMachines
+        vmSize: systemMachineSize
+        availabilityZones: zones
         vnetSubnetID: network::nodes.id
         podSubnetID: network::pods.id
       }
@@ -93,11 +99,30 @@ resource pool 'Microsoft.ContainerService/managedClusters/agentPools@2025-01-01'
     mode: 'User'
     count: machines
     vmSize: machineSize
-    availabilityZones: ['1', '2', '3']
+    availabilityZones: zones
     vnetSubnetID: network::nodes.id
     podSubnetID: network::pods.id
   }
 }
+
+var schedules = ['aksManagedAutoUpgradeSchedule', 'aksManagedNodeOSUpgradeSchedule']
+
+@batchSize(1)
+resource windows 'Microsoft.ContainerService/managedClusters/maintenanceConfigurations@2025-01-01' = [
+  for schedule in schedules: if (!empty(maintenanceDay)) {
+    parent: cluster
+    name: schedule
+    properties: {
+      maintenanceWindow: {
+        schedule: { weekly: { dayOfWeek: maintenanceDay, intervalWeeks: 1 } }
+        startTime: '01:00'
+        utcOffset: '+00:00'
+        durationHours: 6
+      }
+    }
+    dependsOn: [pool]
+  }
+]
 
 module store 'postgresql.bicep' = if (password != null) {
   name: 'postgresql'

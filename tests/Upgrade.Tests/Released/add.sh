@@ -157,6 +157,7 @@ tar --sort=name --owner=0 --group=0 --numeric-owner -czf data.tar.gz -C "$work/d
 manifests=$work/source/infra/kubernetes
 tar --sort=name --owner=0 --group=0 --numeric-owner -czf kubernetes.tar.gz -C "$manifests" $(ls "$manifests")
 tar --sort=name --owner=0 --group=0 --numeric-owner --dereference -czf chart.tar.gz -C "$work/source/infra/chart" .
+tar --sort=name --owner=0 --group=0 --numeric-owner -czf azure.tar.gz -C "$work/source/infra/azure" .
 head -n 1 "$work/verified" >verified.json
 head -n 1 "$work/verified-hub" >verified-hub.json
 cat "$work"/build/*.deps.json | grep -B 1 '"type": "package"' | grep -oE '[A-Za-z][^"/ ]*/[0-9][^"]*' | sort -u >packages.txt
