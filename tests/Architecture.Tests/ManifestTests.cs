@@ -13,6 +13,7 @@ namespace Quicksilver.Architecture.Tests;
 public sealed class ManifestTests
 {
     private const string Component = "app.kubernetes.io/component";
+    private const string Balancer = "service.beta.kubernetes.io/azure-load-balancer";
 
     /// <summary>Kinds of cert-manager, with the fields that the manifests use.</summary>
     private static readonly Dictionary<string, Type> OtherKinds = new()
@@ -106,9 +107,43 @@ public sealed class ManifestTests
         }
     }
 
+    [Theory]
+    [InlineData("hub", "central", false, "hub-0 10.10.16.10")]
+    [InlineData("eu", "eu", false, "hub-eu-0 10.20.16.10")]
+    [InlineData("us", "us", true, "hub-us-0 10.30.16.10")]
+    [InlineData("hub", "central", true, "hub-0 10.10.16.10,hub-1 10.10.16.11,hub-2 10.10.16.12")]
+    public async Task Values_for_Azure_spread_the_hub_behind_internal_load_balancers(
+        string cluster, string region, bool converting, string members)
+    {
+        var values = Repository.PathOf("infra", "azure", "values");
+        var objects = Load(await RunAsync(
+            "helm", "template", "quicksilver", Repository.PathOf("infra", "chart"), "--namespace=quicksilver",
+            $"--values={values}/common.yaml,{values}/spread/all.yaml,{values}/spread/{cluster}.yaml"
+                + (converting ? $",{values}/spread/converting.yaml" : ""),
+            "--set=image.repository=image,backup.url=s3://backup" + (converting && cluster == "hub" ? ",hub.members=3" : "")));
+
+        var balancers = objects.OfType<V1Service>().Where(service => service.Spec.Type == "LoadBalancer").ToList();
+        Assert.Equal(members.Split(','), balancers.Select(service => $"{service.Name()} {service.GetAnnotation($"{Balancer}-ipv4")}"));
+        foreach (var service in balancers)
+        {
+            Assert.Equal("true", service.GetAnnotation($"{Balancer}-internal"));
+            Assert.Equal("gateways", service.GetAnnotation($"{Balancer}-internal-subnet"));
+            Assert.Equal([30000, 32000], service.Spec.Ports.Select(port => port.Port));
+        }
+
+        var sets = objects.OfType<V1StatefulSet>().ToLookup(set => set.Name() == region);
+        Assert.Equal(converting ? 5 : 3, ValueOf(Assert.Single(sets[false]), "Quicksilver__Hub__Members").Split(',').Length);
+        Assert.Equal(converting ? 5 : 3, ValueOf(Assert.Single(sets[true]), "Quicksilver__Upstreams").Split(',').Length);
+
+        // Each cluster can restore, and one makes the backups.
+        Assert.Single(objects.OfType<V1ServiceAccount>(), account => account.Name() == "backup");
+        var jobs = objects.OfType<V1CronJob>().Select(job => job.Spec.JobTemplate.Spec.Template).ToList();
+        Assert.Equal(cluster == "eu" ? 1 : 0, jobs.Count);
+        Assert.All(jobs, pod => Assert.Equal("true", pod.Metadata.Labels["azure.workload.identity/use"]));
+    }
+
     private static void AssertFitsBicep(List<object> hub, V1StatefulSet region)
     {
-        const string Balancer = "service.beta.kubernetes.io/azure-load-balancer";
         static string Find(string file, string pattern) => Assert.Single(Regex.Matches(Bicep(file), pattern)).Groups[1].Value;
 
         // cidrHost counts from the first address after that of the network.
