@@ -172,12 +172,15 @@ public sealed class CommandTests
             "Installation_from_released_manifests_is_upgraded_restored_and_moved_to_the_chart_with_its_data",
         ["kubectl apply -f infra/kubernetes/azure/node/storage.yaml"] =
             "Values_for_Azure_have_the_names_and_addresses_of_the_deployment",
-        ["helm install quicksilver infra/chart -n quicksilver --create-namespace -f infra/azure/values/common.yaml -f infra/azure/values/hub.yaml -f own.yaml -f backup.yaml --wait"] =
-            "Values_for_Azure_have_the_names_and_addresses_of_the_deployment",
-        ["helm install quicksilver infra/chart -n quicksilver -f infra/azure/values/common.yaml -f infra/azure/values/eu.yaml -f own.yaml --wait"] =
-            "Values_for_Azure_have_the_names_and_addresses_of_the_deployment",
+        ["helm upgrade --install quicksilver infra/chart -n quicksilver --create-namespace "
+            + "-f $values/common.yaml -f $values/spread/all.yaml -f $values/spread/$CLUSTER.yaml -f own.yaml"] =
+            "Values_for_Azure_spread_the_hub_behind_internal_load_balancers",
         ["infra/kubernetes/hub/rollout.sh"] = "Script_waits_for_a_member_that_is_down_and_then_replaces_one_at_a_time",
-        ["az deployment sub create --name quicksilver --location westeurope --template-file infra/azure/main.bicep --parameters administrators=GROUP"] = "Bicep_has_nothing_to_say_of_the_deployment",
+        ["ADMINISTRATORS=GROUP az deployment sub create --name quicksilver --location francecentral "
+            + "--parameters infra/azure/spread.bicepparam --query properties.outputs"] =
+            "New_deployment_on_Azure_depends_on_no_single_region",
+        ["az deployment sub create --name quicksilver --location westeurope --template-file infra/azure/main.bicep "
+            + "--parameters administrators=GROUP spread=true"] = "Spreading_a_released_deployment_changes_only_the_tier_of_its_registry",
         ["helm install NAME infra/chart --set image.repository=R --set image.tag=T"] = "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
         ["helm install store infra/chart --set image.repository=registry.example.com/quicksilver --set image.tag=0.4.0 --wait"] =
             "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
