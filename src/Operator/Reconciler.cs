@@ -62,7 +62,7 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
 
     private async Task SteerNodesAsync(OperatorState state, List<NodeSet> sets, Findings findings, CancellationToken cancellation)
     {
-        var view = await _cluster.ReadAsync(sets, cancellation);
+        var view = await _cluster.ReadAsync(sets, FormerSets(state), cancellation);
         foreach (var edges in sets.Where(set => set is { Spec.Role: SetRole.Replicas, IsCurrent: true }))
         {
             var owners = sets.Find(set => set.Spec.Role == SetRole.Owners && set.Spec.Region == edges.Spec.Region);
@@ -86,17 +86,20 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
     private Step.Run? NextForIssuer() => IssuerPlanner.Next(
         spec.Issuer, spec.IssuerRegions, spec.IssuerKeysUrl, () => File.ReadAllText(IssuerPlanner.TokenFile), _commands.Succeeded());
 
+    private IEnumerable<string> RegionSets => spec.Sets.Where(set => set.Role != SetRole.Hub).Select(set => set.Name);
+
+    private IEnumerable<string> FormerSets(OperatorState state) =>
+        (state[SetsKey]?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? []).Except(RegionSets);
+
     /// <summary>Gives the planners what only earlier rounds know.</summary>
     private async Task<List<Step>> PlanAsync(OperatorState state, List<NodeSet> sets, ClusterView? view, CancellationToken cancellation)
     {
-        var regionSets = spec.Sets.Where(set => set.Role != SetRole.Hub).Select(set => set.Name).ToList();
-        var formerSets = (state[SetsKey]?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? []).Except(regionSets).ToList();
         var (templates, now) = (string.Join(' ', sets.Select(set => set.Template)), time.GetUtcNow());
         var changed = (state[TemplatesKey] == templates ? state.TimeOf(ChangedKey) : null) ?? now;
-        var allSets = string.Join(' ', regionSets.Concat(formerSets));
+        var allSets = string.Join(' ', RegionSets.Concat(FormerSets(state)));
         await state.WriteAsync([(SetsKey, allSets), (TemplatesKey, templates), (ChangedKey, OperatorState.Text(changed))], cancellation);
         view = view is null ? null : view with { HasTurn = _turn.IsUsable };
-        return Planner.Next(sets, view, formerSets, _commands.Succeeded(), now - changed);
+        return Planner.Next(sets, view, FormerSets(state), _commands.Succeeded(), now - changed);
     }
 
     private async Task ExecuteAsync(List<Step> steps, Findings findings, CancellationToken cancellation)

@@ -114,6 +114,9 @@ internal sealed record SetSpec(string Name, string Region, SetRole Role)
 
     public string CertificatesSecret => $"{Name}-certificates";
 
+    /// <summary>One that the values no longer have. Only the names of its nodes are known.</summary>
+    public static SetSpec Former(string name) => new(name, "", SetRole.Replicas);
+
     public string NodeAt(int ordinal) => $"{Name}-{ordinal}";
 
     public string ClaimAt(int ordinal) => $"data-{NodeAt(ordinal)}";

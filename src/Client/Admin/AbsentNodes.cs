@@ -53,13 +53,15 @@ internal sealed class AbsentNodes
     /// The gateways of missing nodes that are worth the wait for them: those that no peer has asked, and hub members as long as no leader was found.
     /// And those at which a node that was found has also been announced.
     /// </summary>
-    public IEnumerable<string> GatewaysToTry(IReadOnlyList<NodeStatus> found)
+    /// <param name="only">Selects the nodes of regions; null for all.</param>
+    public IEnumerable<string> GatewaysToTry(IReadOnlyList<NodeStatus> found, Func<NodeId, bool>? only = null)
     {
         var hasLeader = found.Any(node => node.RaftRole == RaftRole.Leader);
         var names = found.Select(node => node.Node).ToHashSet();
         var gateways = found.Select(node => node.Gateway).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var missing =
             from entry in _roster.Values
+            where entry.Role == NodeRole.Hub || only?.Invoke(entry.Node) != false
             let isSilent = _silent.ContainsKey(entry.Node.Value)
             where !names.Contains(entry.Node) && (entry.Role == NodeRole.Hub ? isSilent && !hasLeader : entry.IsExpected && !isSilent)
             select entry.Gateway;

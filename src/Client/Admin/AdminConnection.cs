@@ -33,6 +33,9 @@ internal sealed class AdminConnection(IReadOnlyList<string> gateways, string? ce
     /// <summary>What an HTTP port of <see cref="Relay"/> stands for.</summary>
     public AdminTarget Target { get; init; }
 
+    /// <inheritdoc cref="ClusterWalk.Only"/>
+    public Func<NodeId, bool>? Only { get; init; }
+
     /// <summary>Null without TLS.</summary>
     public PeerTransport? Transport
     {
@@ -80,7 +83,7 @@ internal sealed class AdminConnection(IReadOnlyList<string> gateways, string? ce
     {
         // Here, because the walk would report a bad certificate as a gateway that does not answer.
         _ = Transport;
-        var walk = new ClusterWalk(gateway => Use(gateway, [gateway]), timeout, time, reports);
+        var walk = new ClusterWalk(gateway => Use(gateway, [gateway]), timeout, time, reports) { Only = Only };
         try
         {
             await walk.RunAsync(gateways, cancellation).ConfigureAwait(false);

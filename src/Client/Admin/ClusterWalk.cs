@@ -53,6 +53,9 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
         public TimeSpan? Skew { get; init; }
     }
 
+    /// <summary>If set, it looks only for the hub and for these nodes, and reports other nodes as missing.</summary>
+    public Func<NodeId, bool>? Only { get; init; }
+
     /// <summary>Hub first.</summary>
     public IReadOnlyList<NodeStatus> Nodes => _nodes;
 
@@ -101,7 +104,7 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
                 else
                 {
                     // Last of all, and once: a node that no other one names may run, and only be partitioned from them.
-                    next.AddRange(from missing in hasSearched ? [] : _absent.GatewaysToTry(_nodes).Where(seen.Add).Take(MaxAtOnce)
+                    next.AddRange(from missing in hasSearched ? [] : _absent.GatewaysToTry(_nodes, Only).Where(seen.Add).Take(MaxAtOnce)
                                   select new Place(missing, "", IsReported: true));
                     hasSearched = true;
                     if (next.Count == 0)
@@ -178,7 +181,7 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
             var session = await link.ConnectAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, cancellation).ConfigureAwait(false);
             var connecting = time.GetElapsedTime(begun);
             QuicksilverException? refusal = null;
-            var overview = LookAsync(session, e => refusal = e);
+            var overview = Only is null ? LookAsync(session, e => refusal = e) : Task.FromResult<Overview?>(null);
             var roster = ListAsync(session, e => refusal = e);
             var status = await session.Grains.GetGrain<IClusterGrain>(0).Status().WaitOrAbandonAsync(session).ConfigureAwait(false);
             var skew = session.Hello.Role == NodeRole.Hub ? ClockSkew.Of(status.Context.LogTime, time.GetUtcNow()) : null;
@@ -291,10 +294,13 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
         _absent.AddRoster(answer.Roster);
 
         // A replica in an application's process has no gateway.
+        var looksUp = Only is null || !_nodes.Exists(node => node.Role == NodeRole.Hub);
         return
         [
-            .. from node in added from upstream in node.Upstreams select new Place(upstream, $"upstreams of {node.Region}"),
-            .. from node in added from child in node.Children where child.Gateway.Length > 0 select new Place(child.Gateway, child.Region.Value),
+            .. from node in added where looksUp from upstream in node.Upstreams select new Place(upstream, $"upstreams of {node.Region}"),
+            .. from child in added.SelectMany(node => node.Children)
+               where child.Gateway.Length > 0 && Only?.Invoke(child.Node) != false
+               select new Place(child.Gateway, child.Region.Value),
             .. from region in answer.Overview?.Regions ?? []
                where region.Level != HealthLevel.Silent
                from gateway in region.Gateways

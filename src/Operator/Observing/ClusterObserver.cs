@@ -6,13 +6,13 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Operator;
 
-/// <summary>Asks the nodes for their status, as <c>qs status</c> does, over connections that stay open.</summary>
+/// <summary>Asks the hub and this release's nodes for their status, over connections that stay open.</summary>
 /// <param name="certificate">Path of the operator's own.</param>
 internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvider time) : IAsyncDisposable
 {
     public const int GatewayPort = 30000;
 
-    private readonly NodeReports _reports = new(ClusterWalk.MaxAtOnce, time);
+    private List<SetSpec> _own = [];
     private AdminConnection? _connection;
 
     /// <summary>Of the last read: the ready hub members, then a node of each region. DNS would lag behind the pods.</summary>
@@ -21,7 +21,8 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
     /// <summary>Those of <see cref="Gateways"/> that take changes of the hub's members.</summary>
     public IReadOnlyList<string> HubGateways { get; private set; } = [];
 
-    public async Task<ClusterView> ReadAsync(IReadOnlyList<NodeSet> sets, CancellationToken cancellation)
+    /// <param name="formerSets">StatefulSets of regions that the values no longer have.</param>
+    public async Task<ClusterView> ReadAsync(IReadOnlyList<NodeSet> sets, IEnumerable<string> formerSets, CancellationToken cancellation)
     {
         // Without a usable authority, the operator has no certificate.
         if (!File.Exists(certificate))
@@ -29,6 +30,7 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
             return new();
         }
 
+        _own = [.. spec.Sets, .. formerSets.Select(SetSpec.Former)];
         var hub = sets.FirstOrDefault(set => set.Spec.Role == SetRole.Hub);
         var silent = hub is { Spec.IsSpread: true } ? await SpreadObserver.ReadAsync(hub.Spec, certificate, time, cancellation) : [];
         HubGateways = hub is null ? [] : [.. GatewaysOf(hub), .. ForeignGateways(hub.Spec, silent)];
@@ -38,7 +40,7 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
         {
             await DisposeAsync();
             Gateways = gateways;
-            _connection = gateways.Count == 0 ? null : new(gateways, certificate, time, NullLoggerFactory.Instance);
+            _connection = gateways.Count == 0 ? null : new(gateways, certificate, time, NullLoggerFactory.Instance) { Only = IsOwn };
         }
 
         var walk = await TryWalkAsync(cancellation);
@@ -49,11 +51,13 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
         };
     }
 
+    private bool IsOwn(NodeId node) => _own.Exists(set => set.OrdinalOf(node.Value) is not null);
+
     private async Task<ClusterWalk?> TryWalkAsync(CancellationToken cancellation)
     {
         try
         {
-            return _connection is null ? null : await _connection.WalkAsync(ClusterWalk.ConnectTimeout, _reports, cancellation);
+            return _connection is null ? null : await _connection.WalkAsync(ClusterWalk.ConnectTimeout, null, cancellation);
         }
         catch (QuicksilverException)
         {

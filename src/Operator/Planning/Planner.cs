@@ -20,7 +20,7 @@ internal static class Planner
             return rollout;
         }
 
-        List<SetSpec> former = [.. formerSets.Select(name => new SetSpec(name, "", SetRole.Replicas))];
+        List<SetSpec> former = [.. formerSets.Select(SetSpec.Former)];
         List<Pod> EdgesOf(string region) =>
             [.. sets.Where(set => set.Spec.Role == SetRole.Replicas && set.Spec.Region == region).SelectMany(set => set.Wanted)];
         var changes = sets.Where(set => set.IsCurrent).Select(set => set.Spec.Role switch
