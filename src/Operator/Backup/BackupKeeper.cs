@@ -34,7 +34,7 @@ internal sealed class BackupKeeper(
             from pod in sets.Where(set => set.Spec.Name == spec.Set).SelectMany(set => set.Pods)
             where pod.Address is not null
             let address = IPAddress.Parse(pod.Address!)
-            select new BackupNode(pod.Name, new(address, BackupSecret.GatewayPort), new(address, BackupSecret.HttpPort));
+            select new BackupNode(pod.Name, new(address, NodePorts.Gateway), new(address, NodePorts.Http));
         var secret = await api.FindSecretAsync(spec.Secret, cancellation);
         var before = new BackupSecret(secret?.Data ?? new Dictionary<string, byte[]>());
         var next = await _access.NextAsync(before, [.. nodes], authority, certificates.Life, cancellation);

@@ -2,7 +2,6 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
-using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -65,18 +64,14 @@ internal sealed class BackupPrincipal(string name, string certificate, TimeProvi
     {
         var client = await ConnectAsync(nodes);
         var (keyspace, key) = (AccessRows.Keyspace.Value, AccessRows.PrincipalPrefix + name);
-        var (newest, failure) = (ReadOptions.Linearizable, GrantResult.NoNode);
+        var failure = GrantResult.NoNode;
         Credentials? made = null;
         try
         {
             await client.Catalog.FindAsync(keyspace, new(), cancellation);
             failure = GrantResult.NoHub;
-            if (await client.Catalog.FindAsync(keyspace, newest, cancellation) is null)
-            {
-                await client.Catalog.CreateAsync(keyspace, cancellation: cancellation);
-            }
-
-            var row = await client.Keyspace(keyspace).GetAsync(key, newest, cancellation);
+            var rows = await client.EnsureKeyspaceAsync(keyspace, cancellation);
+            var row = await rows.GetAsync(key, ReadOptions.Linearizable, cancellation);
             var cluster = client.Session!.Value.Cluster;
             var isKnown = held?.Principal == name && held.Cluster == cluster.ToString()
                 && row is { } found && AccessRule.TryParse(found.Value.Span, out var rule, out _) && rule.Keys.Contains(held.PublicKey);
@@ -86,7 +81,7 @@ internal sealed class BackupPrincipal(string name, string certificate, TimeProvi
             {
                 // The condition stops a late write of an earlier round. If it stops this one, the next round sees the key refused.
                 WriteOptions unchanged = row is { } old ? new() { IfRevision = old.Revision } : new() { IfAbsent = true };
-                await client.Keyspace(keyspace).PutAsync(key, wanted, unchanged, cancellation);
+                await rows.PutAsync(key, wanted, unchanged, cancellation);
             }
 
             return new(GrantResult.Granted, Made: made);
@@ -110,13 +105,7 @@ internal sealed class BackupPrincipal(string name, string certificate, TimeProvi
         if (_client is null || !nodes.SequenceEqual(_connected))
         {
             await DisposeAsync();
-            var options = new QuicksilverClientOptions { Certificate = certificate, ReportState = false, Deadline = NodeTimeout };
-            foreach (var node in nodes)
-            {
-                options.Gateways.Add(node.Gateway.ToString());
-            }
-
-            (_client, _connected) = (new(options, time, NullLoggerFactory.Instance), nodes);
+            (_client, _connected) = (OperatorClient.Open(nodes.Select(node => $"{node.Gateway}"), certificate, time, NodeTimeout), nodes);
         }
 
         return _client;

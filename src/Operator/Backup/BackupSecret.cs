@@ -9,9 +9,6 @@ namespace Quicksilver.Operator;
 /// </summary>
 internal sealed class BackupSecret(IDictionary<string, byte[]> files)
 {
-    public const int GatewayPort = 30000;
-    public const int HttpPort = 8080;
-
     private const string Mount = "/etc/quicksilver";
     private const string Application = "backup";
     private const string CredentialsFile = "credentials";
@@ -37,7 +34,7 @@ internal sealed class BackupSecret(IDictionary<string, byte[]> files)
     {
         [CredentialsFile] = Encoding.ASCII.GetBytes(credentials.ToString()),
         ["credentials-path"] = Encoding.ASCII.GetBytes($"{Mount}/{CredentialsFile}"),
-        ["port"] = Encoding.ASCII.GetBytes($"{HttpPort}"),
+        ["port"] = Encoding.ASCII.GetBytes($"{NodePorts.Http}"),
     });
 
     /// <summary>With a certificate that is made or renewed if necessary.</summary>
@@ -47,7 +44,7 @@ internal sealed class BackupSecret(IDictionary<string, byte[]> files)
         var next = new CertificateBundle(null, [Application], [], life).Update(files, authority, now) ?? new(files);
         next.Remove("credentials-path");
         next["certificate-path"] = Encoding.ASCII.GetBytes($"{Mount}/{Application}.pem");
-        next["port"] = Encoding.ASCII.GetBytes($"{GatewayPort}");
+        next["port"] = Encoding.ASCII.GetBytes($"{NodePorts.Gateway}");
         if (credentials is not null)
         {
             next[CredentialsFile] = Encoding.ASCII.GetBytes(credentials.ToString());

@@ -10,8 +10,6 @@ namespace Quicksilver.Operator;
 /// <param name="certificate">Path of the operator's own.</param>
 internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvider time) : IAsyncDisposable
 {
-    public const int GatewayPort = 30000;
-
     private List<SetSpec> _own = [];
     private AdminConnection? _connection;
 
@@ -72,7 +70,7 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
     private static IEnumerable<string> ForeignGateways(SetSpec hub, Dictionary<string, Silence> silent) =>
         from member in hub.Spread where hub.OrdinalOf(member.Key) is null && !silent.ContainsKey(member.Key) select GatewayAt(member.Value);
 
-    private static string GatewayAt(string address) => new IPEndPoint(IPAddress.Parse(address), GatewayPort).ToString();
+    private static string GatewayAt(string address) => new IPEndPoint(IPAddress.Parse(address), NodePorts.Gateway).ToString();
 
     private static ClusterView ViewOf(ClusterWalk walk, SetSpec? hub)
     {

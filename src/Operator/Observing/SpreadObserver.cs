@@ -16,7 +16,7 @@ internal static class SpreadObserver
         {
             var (name, address) = member;
             var probe = await GatewayProbe.AskAsync(
-                address, ClusterObserver.GatewayPort, ClusterWalk.ConnectTimeout, time, transport, cancellation);
+                address, NodePorts.Gateway, ClusterWalk.ConnectTimeout, time, transport, cancellation);
             return (Name: name, Silence: SilenceOf(name, address, probe));
         }));
         return answers.Where(answer => answer.Silence is not null).ToDictionary(answer => answer.Name, answer => answer.Silence!);

@@ -6,8 +6,6 @@ namespace Quicksilver.Operator;
 /// </summary>
 internal static class HubPlanner
 {
-    private const int RaftPort = 32000;
-
     /// <param name="succeeded">The keys of commands that have succeeded.</param>
     /// <returns>Null if the members are as wanted.</returns>
     public static Step? Next(NodeSet hub, ClusterView view, IReadOnlySet<string> succeeded)
@@ -42,7 +40,7 @@ internal static class HubPlanner
 
         return SpreadRules.BeforeJoining(joining.Name, spec, view) is { } obstacle
             ? new Step.Wait(obstacle)
-            : new Step.Run(spec.Region, $"hub add {joining.Name} --endpoint {joining.Name}.{spec.Name}:{RaftPort}");
+            : new Step.Run(spec.Region, $"hub add {joining.Name} --endpoint {joining.Name}.{spec.Name}:{NodePorts.Raft}");
     }
 
     private static Step? Shrink(NodeSet hub, IReadOnlyList<string> members, ClusterView view)
