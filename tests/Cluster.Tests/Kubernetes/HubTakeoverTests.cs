@@ -87,7 +87,7 @@ public sealed class HubTakeoverTests
         await us.CopyAuthorityAsync(eu);
         var file = cluster.PathOf("us.yaml");
         await File.WriteAllTextAsync(file, Printed("upstreams:"), TestContext.Current.CancellationToken);
-        await us.ApplyAsync([.. Site.BackupValues, "backup.secret="], file);
+        await us.ApplyAsync([.. BackupValues, "backup.secret="], file);
         await Task.WhenAll(eu.ReadyAsync(120), us.ReadyAsync(120));
     }
 

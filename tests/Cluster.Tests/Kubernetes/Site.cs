@@ -9,9 +9,6 @@ namespace Quicksilver.Cluster.Tests.Kubernetes;
 /// </summary>
 internal sealed class Site(KubeCluster cluster, int machine, string region)
 {
-    public static readonly string[] BackupValues =
-        ["backup.enabled=true", "backup.url=/backup/store", "backup.volumeClaim=backups", "backup.schedule=0 0 29 2 *"];
-
     private const string Authority = "store-authority";
     private const string Operator = "deployment/store-operator";
 
@@ -55,8 +52,11 @@ internal sealed class Site(KubeCluster cluster, int machine, string region)
     public async Task CopyAuthorityAsync(Site first)
     {
         await first.Release.KubectlAsync("wait", "--for=create", $"secret/{Authority}", "--timeout=1m");
-        var directory = await cluster.SaveSecretAsync(first.Region, Authority);
-        await Release.KubectlAsync("create", "secret", "generic", Authority, $"--from-file={directory}");
+        var secret = await first.Release.KubectlAsync("get", "secret", Authority, "-o", "yaml");
+        var file = cluster.PathOf($"authority-{region}.yaml");
+        secret = secret.Replace($"namespace: {first.Region}", $"namespace: {region}", StringComparison.Ordinal);
+        await File.WriteAllTextAsync(file, secret, TestContext.Current.CancellationToken);
+        await Release.KubectlAsync("create", "-f", file);
     }
 
     /// <summary>Waits until the operator with the newest values has found nothing missing, in a round that began after this call.</summary>

@@ -34,7 +34,7 @@ public sealed class SpreadHubTests
         await ApplyAsync(eu, Three);
         await us.Release.CreateBackupVolumeAsync();
         await Task.WhenAll(us.CopyAuthorityAsync(eu), asia.CopyAuthorityAsync(eu));
-        await ApplyAsync(us, [.. Three, .. Site.BackupValues]);
+        await ApplyAsync(us, [.. Three, .. BackupValues]);
         await AssertNoHubAsync([eu, us], asia);
         await ApplyAsync(asia, Three);
         await ReadyAsync(sites, 120);
