@@ -1,4 +1,4 @@
-// For a new deployment. An existing one cannot change its locations: see docs/azure.md.
+// For a new deployment. An existing one cannot change its locations: see docs/kubernetes.md#azure.
 using 'main.bicep'
 
 param administrators = readEnvironmentVariable('ADMINISTRATORS')
