@@ -71,7 +71,8 @@ spec:
   type: {{ $external.type }}
   publishNotReadyAddresses: true
   {{- if eq $external.type "LoadBalancer" }}
-  externalTrafficPolicy: Local
+  # The pods of a spread hub's own cluster use the address too, which some networks route only with Cluster.
+  externalTrafficPolicy: {{ empty $spread | ternary "Local" "Cluster" }}
   {{- end }}
   {{- if and $spread (eq $external.type "ClusterIP") }}
   clusterIP: {{ get $spread $name | quote }}
