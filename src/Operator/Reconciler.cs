@@ -30,10 +30,11 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         var restore = new RestoreDriver(spec, api, state, log, time);
         await _volumes.RefuseRenamedAsync(sets, cancellation);
         await restore.RefuseCopyAsync(sets, cancellation);
+        await new FirstStartGuard(spec, api, state).RefuseEmptyHubAsync(sets, cancellation);
 
         // With a broken authority the nodes still have their certificates, and the rest goes on.
         await findings.TryAsync(() => _certificates.KeepAsync(sets, mayStartHub: restore.IsSettled, cancellation));
-        findings.Warnings.AddRange(_certificates.Warnings);
+        findings.Warnings.AddRange([.. _certificates.Warnings, .. restore.Warnings]);
         await findings.TryAsync(() => new Leftovers(spec, api, time).RemoveAsync(sets, cancellation));
         foreach (var set in sets)
         {
@@ -42,7 +43,7 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
 
         if (sets.Find(set => set.Spec.Role == SetRole.Hub) is { IsCurrent: true } hub)
         {
-            findings.Add(await restore.StepAsync(hub, cancellation));
+            findings.Add(await restore.StepAsync(hub, () => _cluster.ReadAsync(sets, [], cancellation), cancellation));
         }
 
         if (restore.HoldsHub)
@@ -76,8 +77,21 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         }
 
         await ExecuteAsync([.. steps, .. Planner.Review(sets, view)], findings, cancellation);
-        if (!steps.Exists(step => step is Step.TakeTurn or Step.Replace)
-            && sets.TrueForAll(set => set.Spec.Role != SetRole.Hub || set.Wanted.All(pod => pod.ReadyFor >= set.MinReady)))
+        if (sets.Find(set => set.Spec.IsSpread) is { } hub && view.Members is { } members
+            && !steps.Exists(step => step is Step.TakeTurn or Step.Replace))
+        {
+            await PassTurnAsync(hub, members, cancellation);
+        }
+    }
+
+    /// <summary>A member that keeps crashing looks well to other operators in between. They may have the same change ahead.</summary>
+    private async Task PassTurnAsync(NodeSet hub, IReadOnlyList<string> members, CancellationToken cancellation)
+    {
+        if (hub.Wanted.Any(RolloutPlanner.IsUnstable))
+        {
+            await (_turn.IsUsable ? Task.CompletedTask : _turn.TakeAsync(_cluster.HubGateways, cancellation));
+        }
+        else if (hub.Wanted.All(pod => pod.ReadyFor >= hub.MinReady || !members.Contains(pod.Name)))
         {
             await _turn.ReturnAsync(_cluster.HubGateways, cancellation);
         }

@@ -23,6 +23,8 @@ internal sealed record NodeSet(SetSpec Spec, int Replicas, IReadOnlyList<Pod> Po
     /// <summary>How long a pod must be ready before the next one stops. Until then, cached DNS answers have its old address.</summary>
     public TimeSpan MinReady { get; init; }
 
+    public bool HasReadyPod => Pods.Any(pod => pod.IsReady);
+
     /// <summary>The pods that are to run in the end. One that does not exist is <see cref="Pod.Missing"/>.</summary>
     public IEnumerable<Pod> Wanted => Spec.FirstNodes(Spec.Role == SetRole.Replicas ? Replicas : Spec.Size)
         .Select(name => Pods.FirstOrDefault(pod => pod.Name == name) ?? Pod.Missing(name));

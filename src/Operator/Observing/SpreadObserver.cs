@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 
@@ -17,9 +19,26 @@ internal static class SpreadObserver
             var (name, address) = member;
             var probe = await GatewayProbe.AskAsync(
                 address, NodePorts.Gateway, ClusterWalk.ConnectTimeout, time, transport, cancellation);
-            return (Name: name, Silence: SilenceOf(name, address, probe));
+            return (Name: name, Silence: SilenceOf(name, address, probe) ?? await CheckRaftPortAsync(name, address, time, cancellation));
         }));
         return answers.Where(answer => answer.Silence is not null).ToDictionary(answer => answer.Name, answer => answer.Silence!);
+    }
+
+    /// <summary>Two followers do not need each other's port until the leader is lost.</summary>
+    private static async Task<Silence?> CheckRaftPortAsync(string name, string address, TimeProvider time, CancellationToken cancellation)
+    {
+        using var limit = new CancellationTokenSource(ClusterWalk.ConnectTimeout, time);
+        using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            await socket.ConnectAsync(IPAddress.Parse(address), NodePorts.Raft, bound.Token);
+            return null;
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        {
+            return new($"{name} does not answer at port {NodePorts.Raft} of {address}. Open it between all clusters.", IsStarting: false);
+        }
     }
 
     private static Silence? SilenceOf(string name, string address, Probe probe) => probe switch

@@ -17,7 +17,7 @@ internal static class HubPlanner
         }
 
         // Commands go to ready members.
-        if (view.Members is not { } members || !(spec.IsSpread || hub.Pods.Any(pod => pod.IsReady)))
+        if (view.Members is not { } members || !(spec.IsSpread || hub.HasReadyPod))
         {
             return new Step.Wait("a leader of the hub");
         }

@@ -22,9 +22,10 @@ internal static class RolloutPlanner
             .OrderBy(one => !IsUnstable(one.Pod))
             .ThenBy(one => (one.Set.Spec.Role, one.Pod.Name == view?.Leader, -one.Set.Spec.OrdinalOf(one.Pod.Name))).ToList();
 
-        if (outdated.Count > 0 && HarmOfChange(sets, sinceChange) is { } harm)
+        if (sets.FirstOrDefault(IsStarved) is { } starved)
         {
-            return [new Step.Refuse(harm)];
+            return [new Step.Refuse($"The new memory limit of {starved.Spec.Name} is below the {LeastMemoryMi}Mi that even an idle node "
+                + "needs, so the change goes no further. Raise resources.limits.memory; the default is 1Gi.")];
         }
 
         // Otherwise a wrong image or setting could not be taken back.
@@ -33,7 +34,19 @@ internal static class RolloutPlanner
             return [.. useless.Select(one => new Step.Replace(one.Pod))];
         }
 
-        // Invariant: a pod that may vote or serve stops only if all others are ready, and have been for a while.
+        // Such a pod can be ready between its crashes.
+        if (outdated.Count > 0 && pods.Find(one => !one.Pod.IsOutdated && one.Pod.Crash?.Ago < sinceChange).Pod is { } crashed)
+        {
+            return [new Step.Refuse($"{crashed.Name} has crashed ({crashed.Crash!.Cause}), so the change goes no further. "
+                + "Correct the values or roll back. To try the same values again, delete that pod.")];
+        }
+
+        return Continue(pods.FindAll(one => !SpreadRules.WaitsForOthers(one.Pod.Name, one.Set.Spec, view)), outdated, view);
+    }
+
+    /// <summary>Invariant: a pod that may vote or serve stops only if all others are ready, and have been for a while.</summary>
+    private static List<Step> Continue(List<(NodeSet Set, Pod Pod)> pods, List<(NodeSet Set, Pod Pod)> outdated, ClusterView? view)
+    {
         var (set, next) = outdated.OrderBy(one => one.Pod.IsReady).FirstOrDefault();
         var others = pods.FindAll(one => one.Pod != next && (next is null or { IsReady: true } || one.Set.Spec.Region == set.Spec.Region));
         var progress = outdated.Count == 0 ? "" : $"; {outdated.Count} of {pods.Count} pods are outdated";
@@ -55,24 +68,11 @@ internal static class RolloutPlanner
         return [Stop(next, set, view, progress)];
     }
 
-    /// <summary>A pod can be ready between its crashes, and with too little memory until it gets the work of the next one.</summary>
-    private static string? HarmOfChange(IReadOnlyList<NodeSet> sets, TimeSpan sinceChange)
-    {
-        static bool IsStarved(NodeSet set) =>
-            set.MemoryLimit < LeastMemoryMi << 20 && set.Pods.Any(pod => pod.MemoryLimit is null || pod.MemoryLimit > set.MemoryLimit);
-        if (sets.FirstOrDefault(IsStarved) is { } starved)
-        {
-            return $"The new memory limit of {starved.Spec.Name} is below the {LeastMemoryMi}Mi that even an idle node needs, so the "
-                + "change goes no further. Raise resources.limits.memory; the default is 1Gi.";
-        }
+    /// <summary>With too little memory, a pod stays ready until it gets the work of the next one.</summary>
+    private static bool IsStarved(NodeSet set) =>
+        set.MemoryLimit < LeastMemoryMi << 20 && set.Pods.Any(pod => pod.MemoryLimit is null || pod.MemoryLimit > set.MemoryLimit);
 
-        return sets.SelectMany(set => set.Wanted).FirstOrDefault(pod => !pod.IsOutdated && pod.Crash?.Ago < sinceChange) is { } crashed
-            ? $"{crashed.Name} has crashed ({crashed.Crash!.Cause}), so the change goes no further. Correct the values or roll back. "
-                + "To try the same values again, delete that pod."
-            : null;
-    }
-
-    private static bool IsUnstable(Pod pod) => pod.Crash is { MayRepeat: true } crash && crash.Ago < StableAfter;
+    public static bool IsUnstable(Pod pod) => pod.Crash is { MayRepeat: true } crash && crash.Ago < StableAfter;
 
     private static Step.Report ReportCrash(Pod pod) =>
         new($"{pod.Name} has crashed in the last {StableAfter.TotalMinutes:0} minutes ({pod.Crash!.Cause})");
@@ -97,7 +97,7 @@ internal static class RolloutPlanner
     {
         var mayBeNeeded = spec.IsSpread && view?.Members is { } members
             ? members.Contains(pod.Name)
-            : spec.Role != SetRole.Replicas && sets.Any(set => set.Spec.Region == spec.Region && set.Pods.Any(other => other.IsReady));
+            : spec.Role != SetRole.Replicas && sets.Any(set => set.Spec.Region == spec.Region && set.HasReadyPod);
         return !pod.IsReady && !(pod.IsRunning && mayBeNeeded);
     }
 
@@ -107,7 +107,8 @@ internal static class RolloutPlanner
         var spec = set.Spec;
         if (spec.Role == SetRole.Hub)
         {
-            return view.Members?.Where(name => spec.OrdinalOf(name) is not null).ToHashSet().SetEquals(spec.FirstNodes(spec.Size)) == true
+            var wanted = spec.FirstNodes(spec.Size).Where(name => !SpreadRules.WaitsForOthers(name, spec, view));
+            return view.Members?.Where(name => spec.OrdinalOf(name) is not null).ToHashSet().SetEquals(wanted) == true
                 ? SpreadRules.BeforeStopping(pod, set, view)
                 : $"the hub to have a leader and its {spec.AllMembers.Count} members";
         }

@@ -35,6 +35,15 @@ internal static class SpreadRules
             ? $"{name} to run with a hub.spread that has {joining}"
             : null;
 
+    /// <summary>True for a new member that joins only after the pods of others have been replaced. Those must not wait for it.</summary>
+    public static bool WaitsForOthers(string name, SetSpec hub, ClusterView? view) =>
+        view?.Members?.Contains(name) == false && BeforeJoining(name, hub, view) is not null;
+
+    /// <summary>True if so many members are known to have no leader that the rest cannot have one. This release's have never run.</summary>
+    public static bool HasLostMajority(SetSpec hub, ClusterView view) => 2 * hub.AllMembers.Count(name => hub.OrdinalOf(name) is not null
+        || view.Silent.GetValueOrDefault(name) is { IsStarting: true } || view.HubNodes.GetValueOrDefault(name) is { IsWell: false })
+        > hub.AllMembers.Count;
+
     /// <summary>The listed members of other releases that do not vote, or are not well.</summary>
     public static List<string> Missing(SetSpec hub, ClusterView view) =>
         hub.AllMembers.FindAll(name => hub.OrdinalOf(name) is null && !(view.Members?.Contains(name) == true && IsWell(name, view)));

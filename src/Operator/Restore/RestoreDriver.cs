@@ -20,6 +20,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
     private const string Backup = "$(RESTORE_FROM)";
 
     private readonly RestoreJobs _jobs = new(spec, api, time);
+    private readonly FirstStartGuard _start = new(spec, api, state);
 
     private enum Phase
     {
@@ -43,6 +44,10 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
     /// <summary>True if no restore is wanted, or the wanted one has succeeded.</summary>
     public bool IsSettled => Current is null && (spec.Restore is null || state[OutcomeKey(spec.Restore.Name)] == Succeeded);
 
+    public IEnumerable<string> Warnings => IsSettled && spec.Restore is { Name: var name }
+        ? [$"restore {name} is complete. Empty restore.name, or an installation with these values in another cluster repeats it."]
+        : [];
+
     /// <summary>True while the hub must stay stopped.</summary>
     public bool HoldsHub => Current is { Phase: not Phase.Verifying };
 
@@ -61,10 +66,9 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
             return;
         }
 
-        // A hub gets its certificates only after its first restore, and a region is ready only with data.
+        // A region is ready only with data.
         var hub = sets.First(set => set.Spec.Role == SetRole.Hub);
-        if (state[OutcomeKey(name)] is null && (sets.Any(set => set.Pods.Any(pod => pod.IsReady))
-            || await api.FindSecretAsync(hub.Spec.CertificatesSecret, cancellation) is not null))
+        if (state[OutcomeKey(name)] is null && (sets.Any(set => set.HasReadyPod) || await _start.MayHaveRunAsync(hub, cancellation)))
         {
             await state.WriteAsync([(OutcomeKey(name), Refused)], cancellation);
         }
@@ -76,7 +80,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
 
         if (Current is { } attempt)
         {
-            await EndAsync(attempt, attempt.Name == name ? Refused : Cancelled, cancellation);
+            await EndAsync(attempt.Name, attempt.Name == name ? Refused : Cancelled, cancellation);
             await api.ScaleAsync(hub.Spec.Name, Math.Max(hub.Spec.Size, hub.Replicas), cancellation);
         }
 
@@ -85,16 +89,17 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
     }
 
     /// <summary>Does what can be done now. Returns a line for the status, or null if there is nothing to say.</summary>
-    public async Task<string?> StepAsync(NodeSet hub, CancellationToken cancellation)
+    /// <param name="look">Asks the nodes.</param>
+    public async Task<string?> StepAsync(NodeSet hub, Func<Task<ClusterView>> look, CancellationToken cancellation)
     {
         if (Current is not { } attempt)
         {
-            return await BeginAsync(cancellation);
+            return await BeginAsync(hub, look, cancellation);
         }
 
         if (attempt.MayGoBack && spec.Restore?.Name != attempt.Name)
         {
-            return await EndAsync(attempt, Cancelled, cancellation);
+            return await EndAsync(attempt.Name, Cancelled, cancellation);
         }
 
         var doing = attempt.Phase switch
@@ -107,7 +112,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
         return $"restore {attempt.Name}: {doing}";
     }
 
-    private async Task<string?> BeginAsync(CancellationToken cancellation)
+    private async Task<string?> BeginAsync(NodeSet hub, Func<Task<ClusterView>> look, CancellationToken cancellation)
     {
         if (spec.Restore is not { Name: var name })
         {
@@ -120,6 +125,22 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
             return outcome == Succeeded
                 ? null
                 : $"restore {name} {outcome}. The hub's data is unchanged. To try again, give restore.name another value; to give up, empty it.";
+        }
+
+        // A release that replaces a lost one may have the name of an old restore in its values, and does not remember it.
+        if (hub.Spec.IsSpread && !await _start.MayHaveRunAsync(hub, cancellation))
+        {
+            var view = await look();
+            if (view.Leader is { } leader)
+            {
+                await EndAsync(name, $"{Refused}, because this release is new and the hub runs with the leader {leader}", cancellation);
+                return $"restore {name} {Refused}";
+            }
+
+            if (!SpreadRules.HasLostMajority(hub.Spec, view))
+            {
+                return $"restore {name}: waiting for the members of the other releases to answer, since their hub may still run";
+            }
         }
 
         var id = time.GetUtcNow().ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture);
@@ -168,7 +189,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
         }
         else if (job.HasFailed)
         {
-            await EndAsync(attempt, job.Describe($"has failed while {doing}"), cancellation);
+            await EndAsync(attempt.Name, job.Describe($"has failed while {doing}"), cancellation);
         }
         else if (job.HasSucceeded)
         {
@@ -205,7 +226,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
 
         return waits.Count > 0
             ? $"setting the old data aside on {string.Join(", ", waits)}. If one of these volumes is lost, delete its claim"
-            : await EndAsync(attempt, Succeeded, cancellation);
+            : await EndAsync(attempt.Name, Succeeded, cancellation);
     }
 
     private async Task<string> FetchAgainAsync(Attempt attempt, CancellationToken cancellation)
@@ -215,10 +236,10 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
         return "the volume with the backup is lost; copying it again";
     }
 
-    private async Task<string> EndAsync(Attempt attempt, string outcome, CancellationToken cancellation)
+    private async Task<string> EndAsync(string name, string outcome, CancellationToken cancellation)
     {
-        await state.WriteAsync([(CurrentKey, null), (OutcomeKey(attempt.Name), outcome)], cancellation);
-        log($"restore {attempt.Name} {outcome}");
+        await state.WriteAsync([(CurrentKey, null), (OutcomeKey(name), outcome)], cancellation);
+        log($"restore {name} {outcome}");
         foreach (var step in Enumerable.Range(0, MaxHubMembers).Select(ordinal => $"switch-{ordinal}").Append("fetch").Append("verify"))
         {
             await _jobs.DeleteAsync(step, cancellation);

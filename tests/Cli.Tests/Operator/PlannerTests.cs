@@ -135,6 +135,7 @@ public sealed class PlannerTests
         var changing = Region("old ready", "ready").With(1, pod => pod with { Crash = crash });
         Assert.StartsWith("eu-1 has crashed (no memory), so the change goes no further", Next(changing, 3), StringComparison.Ordinal);
         Assert.Equal("replacing eu-0", Next(changing, 1));
+        Assert.Equal("replacing eu-0", Next(Region("old stopped", "ready").With(1, pod => pod with { Crash = crash }), 3));
         Assert.Equal("replacing eu-0", Next(Region("old ready", "old ready").With(0, pod => pod with { Crash = crash }), 3));
         Assert.Contains("no memory", Next(Region("ready").With(0, pod => pod with { Crash = crash }), 3), StringComparison.Ordinal);
     }

@@ -59,6 +59,23 @@ public sealed class SpreadPlannerTests
     }
 
     [Fact]
+    public void A_member_is_replaced_for_a_new_one_of_its_own_release_that_waits_for_that()
+    {
+        var hub = Release("hub", [.. Three, "hub-1", "hub-eu-1"], "old ready", "unready");
+        Assert.Equal("replacing hub-0", Plan(Running(Three, Three) with { HasTurn = true }, hub)[^1].Text);
+    }
+
+    [Fact]
+    public void A_new_release_takes_the_majority_for_lost_only_if_other_members_report_that()
+    {
+        var (hub, view) = (Release("hub", Three).Spec, Silent(Running(Three[1..], Three), "hub-us-0", isStarting: false));
+        Assert.False(SpreadRules.HasLostMajority(hub, view));
+        Assert.False(SpreadRules.HasLostMajority(hub, Silent(view, "hub-eu-0", isStarting: false)));
+        Assert.True(SpreadRules.HasLostMajority(hub, Silent(view, "hub-eu-0", isStarting: true)));
+        Assert.True(SpreadRules.HasLostMajority(hub, Change(view, "hub-eu-0", member => member with { IsWell = false })));
+    }
+
+    [Fact]
     public void Values_that_have_lost_the_spread_replace_no_member() =>
         Assert.StartsWith("waiting for hub-eu-0 to leave", Only(Running(Three, Three), Hub(1, "old ready")), StringComparison.Ordinal);
 

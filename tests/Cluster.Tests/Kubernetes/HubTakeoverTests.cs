@@ -89,6 +89,12 @@ public sealed class HubTakeoverTests
         await File.WriteAllTextAsync(file, Printed("upstreams:"), TestContext.Current.CancellationToken);
         await us.ApplyAsync([.. BackupValues, "backup.secret="], file);
         await Task.WhenAll(eu.ReadyAsync(120), us.ReadyAsync(120));
+
+        // Without a restore, no hub starts beside a region with data.
+        await us.Release.BeginUpgradeAsync("hub.enabled=true", "hub.name=hub-us");
+        await us.Release.StatusAsync("store-hub-us would start empty", 60);
+        await cluster.HelmAsync("-n", us.Region, "rollback", "store");
+        await us.ReadyAsync(60);
     }
 
     /// <summary>Returns the time until all old members are fenced. It reads their logs, since a client might fence them.</summary>

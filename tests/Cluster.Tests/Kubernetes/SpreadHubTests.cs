@@ -63,10 +63,23 @@ public sealed class SpreadHubTests
         await ReadyAsync([eu, asia], 60);
         Note($"FIGURE the restore took {TimeProvider.System.GetElapsedTime(start).TotalSeconds:0} s");
         await Task.WhenAll(loads.Select(load => load.ResumeAsync()));
+        await ReplaceClusterAsync(us);
+        await ReadyAsync(sites, 120);
         await FinishAsync(loads);
         await VerifyAsync(sites);
         Assert.Equal(3, (await eu.TryQsAsync(eu.Replica, "get", KubeLoad.Keyspace, "mistake")).ExitCode);
         Assert.All(times, time => Assert.InRange(time, TimeSpan.Zero, KillSwitchLimit));
+    }
+
+    /// <summary>Installs a release again without anything that it had. Its values still name a restore, which must not repeat.</summary>
+    private static async Task ReplaceClusterAsync(Site site)
+    {
+        await site.Release.UninstallAsync();
+        await site.Release.KubectlAsync("wait", "--for=delete", $"service/{site.Member}", "--timeout=30s");
+        await site.Release.KubectlAsync("delete", "configmap/store-operator", $"pvc/data-{site.Member}", $"pvc/data-{site.Replica}");
+        await ApplyAsync(site, [.. Three, .. BackupValues, "restore.name=good"]);
+        await site.Release.StatusAsync("restore good was refused", 60);
+        await site.Release.BeginUpgradeAsync("restore.name=");
     }
 
     /// <summary>Two of three members are a majority, but a new hub needs all.</summary>
