@@ -35,7 +35,7 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         // With a broken authority the nodes still have their certificates, and the rest goes on.
         await findings.TryAsync(() => _certificates.KeepAsync(sets, mayStartHub: restore.IsSettled, cancellation));
         findings.Warnings.AddRange([.. _certificates.Warnings, .. restore.Warnings]);
-        await findings.TryAsync(() => new Leftovers(spec, api, time).RemoveAsync(sets, cancellation));
+        await findings.TryAsync(() => new Leftovers(spec, api).RemoveAsync(sets, cancellation));
         foreach (var set in sets)
         {
             await findings.TryAsync(async () => findings.Lines.AddRange(await _volumes.EnlargeAsync(set, cancellation)));

@@ -3,13 +3,13 @@ using k8s.Models;
 namespace Quicksilver.Operator;
 
 /// <summary>Removes what Kubernetes and Helm leave behind, and what would cost money or block the next upgrade.</summary>
-internal sealed class Leftovers(Spec spec, KubernetesApi api, TimeProvider time)
+internal sealed class Leftovers(Spec spec, KubernetesApi api)
 {
     public async Task RemoveAsync(IReadOnlyList<NodeSet> sets, CancellationToken cancellation)
     {
         // A Deployment with the strategy Recreate would wait for the pod on a lost machine.
         var operators = await api.ListPodsOfDeploymentAsync(spec.Name, cancellation);
-        foreach (var pod in operators.Where(pod => pod.DeletionTimestamp() < time.GetUtcNow().UtcDateTime))
+        foreach (var pod in operators.Where(pod => pod.DeletionTimestamp() is not null && pod.Name() != Environment.MachineName))
         {
             await api.ForgetPodAsync(pod.Name(), cancellation);
         }
