@@ -186,6 +186,15 @@ public sealed class CommandTests
             "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
         ["helm upgrade store infra/chart --reset-then-reuse-values --set image.tag=TAG --wait --timeout 30m"] =
             "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
+        ["helm upgrade store infra/chart --reuse-values --wait --timeout 30m "
+            + "--set hub.enabled=true,hub.name=hub-us,restore.name=takeover --set \"regions.us.upstreams={$old,$new}\""] =
+            "The_runbook_keeps_every_replicated_write_and_fences_the_old_hub",
+        ["helm upgrade store infra/chart --reuse-values --wait --timeout 30m "
+            + "--set hub.enabled=false,tls.authoritySecret=store-authority --set \"regions.eu.upstreams={$new}\""] =
+            "The_runbook_keeps_every_replicated_write_and_fences_the_old_hub",
+        ["helm upgrade store infra/chart --reuse-values --wait --timeout 30m "
+            + "--set restore.name= --set \"regions.us.upstreams={$new}\""] =
+            "The_runbook_keeps_every_replicated_write_and_fences_the_old_hub",
         ["helm upgrade store infra/chart --reuse-values --set restore.name=first,restore.at=,restore.url="] =
             "A_restore_harms_nothing_unless_the_backup_is_good_and_the_data_outlives_the_release",
         ["infra/local/cluster.sh up"] = "The_documented_commands_start_a_cluster_restart_a_node_and_stop_it",
