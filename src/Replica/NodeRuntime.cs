@@ -33,7 +33,10 @@ internal sealed class NodeRuntime : IAsyncDisposable
         Store.Loops.Logger = loggers.CreateLogger<BackgroundLoop>();
         _retainer = new(Store, () => downstreams?.FindHolds() ?? [], settings.Retention, time, loggers.CreateLogger<LogCompactor>());
         _scrubber = new(Store, settings.Scrub, (e, again) => role.OnCorrupted(e.Message, again), time, loggers.CreateLogger<Scrubber>());
-        Monitor = new(role, downstreams, _scrubber, new(Store, () => _retainer.KeptBecause, time), notice, time);
+        Monitor = new(role, downstreams, _scrubber, new(Store, () => _retainer.KeptBecause, time), notice, time)
+        {
+            Transport = settings.Link.Transport,
+        };
         _instruments = new(Node, Monitor, _scrubber, time);
         role.AddTo(Meter);
         downstreams?.AddTo(Meter);

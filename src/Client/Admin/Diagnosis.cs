@@ -234,6 +234,13 @@ internal static class Diagnosis
             yield return Say(2, $"{node.Node}: {notice}.", "quicksilvermembershipstoredown");
         }
 
+        if (node.CertificateEnd is { } end)
+        {
+            yield return Say(
+                2, $"{node.Node}: its certificate, or an authority in its chain, is valid only until {end:u}. "
+                + "Renew it, or new connections fail from then on.", "quicksilvercertificateexpires");
+        }
+
         foreach (var loop in node.FailingLoops ?? [])
         {
             yield return Say(2, $"{node.Node}: {Describe(loop)}", "quicksilvertaskfailing");

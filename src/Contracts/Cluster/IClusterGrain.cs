@@ -204,6 +204,10 @@ public sealed record NodeStatus(
     [Id(95)]
     internal ReaderTableStatus? Readers { get; init; }
 
+    /// <summary>When the node's certificate or an authority in its chain ends. Null while that is far, and from older nodes.</summary>
+    [Id(96)]
+    internal DateTimeOffset? CertificateEnd { get; init; }
+
     /// <summary>Null if no background loop keeps failing, and from older nodes.</summary>
     [Id(110)]
     internal FailingLoop[]? FailingLoops { get; init; }

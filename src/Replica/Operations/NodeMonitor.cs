@@ -20,6 +20,9 @@ internal sealed class NodeMonitor(
     private readonly RateMeter _reads = new(time);
     private readonly CopyCheck _copies = new(role.Node);
 
+    /// <summary>Null without TLS.</summary>
+    public PeerTransport? Transport { get; init; }
+
     public NodeStatus Status
     {
         get
@@ -40,6 +43,7 @@ internal sealed class NodeMonitor(
                 AccessPosition = _node.Store.Access.EnforcedAt(progress),
                 FailingLoops = FindFailingLoops().ToArray() is [_, ..] failing ? failing : null,
                 CopyProblems = _copies.Find(),
+                CertificateEnd = CertificateWatch.NearEndOf(Transport?.Current, time.GetUtcNow()),
             });
         }
     }

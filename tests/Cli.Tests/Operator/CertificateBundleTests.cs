@@ -92,15 +92,22 @@ public sealed class CertificateBundleTests : IDisposable
     public async Task A_certificate_ends_with_the_first_authority_of_its_chain_that_ends()
     {
         using var rootKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using var root = Sign("CN=Root", rootKey, "CN=Root", rootKey, days: 30);
+        using var root = Sign("CN=Root", rootKey, "CN=Root", rootKey, days: 10);
         using var authority = Below(root, rootKey, Tls);
         var end = new DateTimeOffset(root.NotAfter);
         Assert.Equal((end, end), (authority.Expires, Load(Two.Update(Files(), authority, Now)!, "eu-0", Now).Expires));
         var shown = await QsRun.StartAsync("certificates", "show", "--directory", _directory.Path);
         Assert.Contains($"eu-0  valid until {end.UtcDateTime:yyyy-MM-dd}", shown.Output, StringComparison.Ordinal);
         Assert.Contains("'cmctl renew authority'", authority.WarningAt(Now, Tls), StringComparison.Ordinal);
-        var refusal = Assert.Throws<OperatorException>(() => Below(root, rootKey, Tls, afterDays: 31));
+        var refusal = Assert.Throws<OperatorException>(() => Below(root, rootKey, Tls, afterDays: 11));
         Assert.Matches("it has expired.*cmctl renew", refusal.Message);
+
+        Load((Two with { Region = "hub", Holders = ["hub"] }).Update(Files(), authority, Now)!, "hub", Now);
+        var file = _directory.Sub("hub.pem");
+        await using var live = LiveCluster.Create(hubs: 1, proxied: false, settings => LiveCluster.WithCertificate(settings, file));
+        await live.StartAsync("hub", TestContext.Current.CancellationToken);
+        var status = await live.QsAsync("hub", "status", "--certificate", file);
+        Assert.Contains($"is valid only until {end:u}", status.Output + status.Errors, StringComparison.Ordinal);
 
         // Beside its renewed certificate, the old one of a root does not count.
         using var renewed = Sign("CN=Root", rootKey, "CN=Root", rootKey, days: 500);
