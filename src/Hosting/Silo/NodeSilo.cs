@@ -88,6 +88,7 @@ internal sealed class NodeSilo : IRegisteredNode, IAsyncDisposable
         _engines.AddTo(builder.Services);
         SharedSerializer.OfSilos.AddTo(builder.Services);
         builder.UseOrleans(Configure);
+        new SteadyTime(_time).AddTo(builder.Services);
         return builder.Build();
     }
 
