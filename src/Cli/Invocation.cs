@@ -82,6 +82,9 @@ internal sealed class Invocation : IAsyncDisposable
 
     public IQuicksilverClient Client => _client.Value;
 
+    /// <inheritdoc cref="QuicksilverClient.Corrections"/>
+    public TimeCorrections Corrections => _client.Value.Corrections;
+
     public StagedWrites StagedWrites => field ??= new(this);
 
     public Stream Output => Around.Output;

@@ -97,6 +97,9 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
 
     internal Session SessionState { get; }
 
+    /// <summary>As of the last keyspace that this client has found by its name.</summary>
+    internal TimeCorrections Corrections { get; private set; } = TimeCorrections.None;
+
     /// <summary>Null unless this is the client of an application. To be set before the first read.</summary>
     internal ClientReports? Reports { get; set; }
 
@@ -118,6 +121,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
         {
             case ReadStatus.Ok:
                 SessionState.Learn(answer.Context, answer.Context.Position);
+                Corrections = TimeCorrections.Parse(answer.Corrections);
                 return answer.Keyspace;
             case ReadStatus.KeyspaceNotFound:
                 SessionState.Learn(answer.Context, answer.Context.Position);

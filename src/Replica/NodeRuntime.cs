@@ -31,7 +31,10 @@ internal sealed class NodeRuntime : IAsyncDisposable
         (_directory, _downstreams, Role) = (directory, downstreams, role);
         (Node, Store) = (role.Node, role.Node.Store);
         Store.Loops.Logger = loggers.CreateLogger<BackgroundLoop>();
-        _retainer = new(Store, () => downstreams?.FindHolds() ?? [], settings.Retention, time, loggers.CreateLogger<LogCompactor>());
+        _retainer = new(Store, () => downstreams?.FindHolds() ?? [], settings.Retention, time, loggers.CreateLogger<LogCompactor>())
+        {
+            Clock = new(Store, Node.Clock, time),
+        };
         _scrubber = new(Store, settings.Scrub, (e, again) => role.OnCorrupted(e.Message, again), time, loggers.CreateLogger<Scrubber>());
         Monitor = new(role, downstreams, _scrubber, new(Store, () => _retainer.KeptBecause, time), notice, time)
         {

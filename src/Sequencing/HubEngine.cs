@@ -13,6 +13,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     private readonly MemberStorage _members;
     private readonly MembershipChanger _changer;
     private readonly ClockWatch _clocks;
+    private readonly TimeCorrector _corrector;
     private readonly Func<ulong> _random;
     private readonly ILogger _logger;
     private readonly TaskCompletionSource<Exception> _fault = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -40,6 +41,8 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         Expiry = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<ExpirySweeper>()) { OnStuck = Raft.RequestTransfer };
         LargeValues = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<ValueSweeper>()) { OnStuck = Raft.RequestTransfer };
         Rollouts = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<RolloutDriver>()) { OnStuck = Raft.RequestTransfer };
+        IdleStamp = new(store, Sequencer, Clock, time, _logger);
+        _corrector = new(store, Clock, _clocks, new(Sequencer, Clock, random));
         _changer = new(raft, Raft, members, store, Sequencer, time, _logger);
     }
 
@@ -57,6 +60,8 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     public ValueSweeper LargeValues { get; }
 
     internal RolloutDriver Rollouts { get; }
+
+    internal IdleStamp IdleStamp { get; }
 
     /// <summary>
     /// True once this member has had all that was committed: it led, or followed a leader. Stays true when the hub loses its leader. False again while the member copies
@@ -120,6 +125,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         Expiry.Start();
         LargeValues.Start();
         Rollouts.Start();
+        IdleStamp.Start();
         _ = ReportAsync(Sequencer.Loop);
         _ = Raft.Fault.ContinueWith(fault => _fault.TrySetResult(fault.Result), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
     }
@@ -203,6 +209,9 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
 
     Task<T> IHubMembership.AloneAsync<T>(Func<Task<T>> work, CancellationToken cancellation) => _changer.AloneAsync(work, cancellation);
 
+    Task<TimeVerdict> IHubMembership.CorrectTimeAsync(LogTime caller, CancellationToken cancellation) =>
+        _changer.AloneAsync(() => _corrector.CorrectAsync(caller, cancellation), cancellation);
+
     HubConfiguration IHubMembership.AgreedNow
     {
         get
@@ -223,6 +232,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         await Expiry.StopAsync().ConfigureAwait(false);
         await LargeValues.StopAsync().ConfigureAwait(false);
         await Rollouts.StopAsync().ConfigureAwait(false);
+        await IdleStamp.DisposeAsync().ConfigureAwait(false);
         await Sequencer.StopAsync().WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Raft.RetireAsync(cancellation).ConfigureAwait(false);
     }
@@ -238,6 +248,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         await Expiry.DisposeAsync().ConfigureAwait(false);
         await LargeValues.DisposeAsync().ConfigureAwait(false);
         await Rollouts.DisposeAsync().ConfigureAwait(false);
+        await IdleStamp.DisposeAsync().ConfigureAwait(false);
         await Sequencer.DisposeAsync().ConfigureAwait(false);
         await _clocks.DisposeAsync().ConfigureAwait(false);
         await Raft.DisposeAsync().ConfigureAwait(false);

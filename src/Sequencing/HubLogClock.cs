@@ -10,6 +10,7 @@ namespace Quicksilver.Sequencing;
 /// Where this member leads and its wall clock is ahead, log time follows by a twentieth of the time that passes. Those who do not lead
 /// do not: they would teach clients a time that the leader does not know yet.
 /// In a hub of several members, the wall clock is that of a majority as soon as it is known (<see cref="ClockWatch"/>).
+/// After <see cref="TimeCorrections"/>, log time keeps their offset to the wall clock.
 /// </summary>
 /// <param name="isLeading">Whether this member leads now.</param>
 public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvider time) : ILogClock
@@ -32,6 +33,7 @@ public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvi
     private (Term Term, LogTime Wall, TimeSpan Skew)? _termStart;
     private Trust _trust;
     private long _skewedUntil;
+    private TimeSpan? _offset;
 
     /// <summary>What the time at which this clock started rests on.</summary>
     private enum Trust
@@ -50,7 +52,7 @@ public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvi
             lock (_gate)
             {
                 var now = time.GetTimestamp();
-                var wall = Wall(now);
+                var wall = Wall(now).Add(Offset);
                 var log = store.Progress.LogTime;
                 if (_anchor == LogTime.None)
                 {
@@ -80,6 +82,11 @@ public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvi
         internal set => Volatile.Write(ref _skewedUntil, value.Value);
     }
 
+    bool ILogClock.IsConfirmed => _trust != Trust.OwnClock;
+
+    /// <summary>As of the last <see cref="TakeCorrections"/>. Until the next one, log time only does not follow the wall clock.</summary>
+    private TimeSpan Offset => _offset ??= store.Corrections.Offset;
+
     internal Func<Term> CurrentTerm { get; init; } = static () => default;
 
     /// <summary>Known only to the leader, for its own term, and only while the skew is as it was at the start of that.</summary>
@@ -87,6 +94,7 @@ public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvi
     {
         lock (_gate)
         {
+            TakeCorrections();
             if (_termStart is not var (term, since, skew) || wall < since || !ClockSkew.IsTooLarge(skew))
             {
                 return null;
@@ -106,10 +114,29 @@ public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvi
         }
     }
 
-    private (LogTime Wall, TimeSpan Skew) Measure()
+    /// <summary>The wall clock, and how far the hub's time is ahead of it.</summary>
+    internal (LogTime Wall, TimeSpan Skew) Measure()
     {
-        var wall = Wall(time.GetTimestamp());
-        return (wall, TimeSpan.FromMilliseconds(Now.Value - wall.Value));
+        lock (_gate)
+        {
+            var wall = Wall(time.GetTimestamp());
+            return (wall, TimeSpan.FromMilliseconds(Now.Value - wall.Value) - Offset);
+        }
+    }
+
+    /// <summary>
+    /// Reads the corrections, and returns their offset. Members that restarted while log time was ahead continued from their last entry,
+    /// so their times differ. After a new correction, the next <see cref="Hear"/> sets this clock as after a start.
+    /// </summary>
+    internal TimeSpan TakeCorrections()
+    {
+        lock (_gate)
+        {
+            var before = Offset;
+            _offset = store.Corrections.Offset;
+            _trust = Offset != before && Measure().Skew.Duration() > Close ? Trust.OwnClock : _trust;
+            return Offset;
+        }
     }
 
     private LogTime Wall(long now) => _majority is var (heard, at) ? heard.Add(time.GetElapsedTime(at, now)) : OwnWall;
@@ -136,6 +163,7 @@ public sealed class HubLogClock(NodeStore store, Func<bool> isLeading, TimeProvi
             var running = Now;
             var (now, wall, log) = (time.GetTimestamp(), OwnWall.Add(majority.AtLeast), store.Progress.LogTime);
             _majority = (wall, now);
+            wall = wall.Add(Offset);
             var isTooLate = _trust == Trust.OwnClock && running > wall.Add(Close);
             var isTooEarly = _trust != Trust.Majority && running.Add(Close) < wall;
             if (isTooLate || isTooEarly)

@@ -87,6 +87,9 @@ public interface IHubMembership
         return null;
     }
 
+    /// <summary>On the leader: as <see cref="TimeCorrector.CorrectAsync"/>.</summary>
+    internal Task<TimeVerdict> CorrectTimeAsync(LogTime caller, CancellationToken cancellation) => throw new NotSupportedException();
+
     /// <summary>On the leader: runs work after a read barrier, while the membership does not change.</summary>
     internal Task<T> AloneAsync<T>(Func<Task<T>> work, CancellationToken cancellation) => work();
 }

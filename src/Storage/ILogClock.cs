@@ -14,6 +14,9 @@ public interface ILogClock
     /// </summary>
     TimeSpan? Age { get; }
 
+    /// <summary>False while <see cref="Now"/> rests on the clock of one hub member, which the others may contradict.</summary>
+    internal bool IsConfirmed => true;
+
     /// <summary>The last log time that is known to have differed from the wall clock. Earlier times name no revision. None if never.</summary>
     LogTime SkewedUntil => LogTime.None;
 

@@ -144,6 +144,23 @@ public sealed class NodeStore : IDisposable
     /// <summary>Which keyspaces are staged.</summary>
     internal RolloutPolicies Rollouts { get; } = new();
 
+    /// <summary>For clocks and the status, which must work on a corrupted or closed store: they get the last known ones then.</summary>
+    internal TimeCorrections Corrections
+    {
+        get
+        {
+            try
+            {
+                using var view = AcquireView();
+                return field = Rollouts.Of(view).Corrections;
+            }
+            catch (Exception e) when (e is StorageException or ObjectDisposedException)
+            {
+                return field ?? TimeCorrections.None;
+            }
+        }
+    }
+
     /// <summary>Held by whoever writes the progress row: the applier and the one who cuts the log each add their part to what the other wrote last.</summary>
     internal Lock Writing { get; } = new();
 

@@ -13,5 +13,6 @@ public sealed class OperationIdsTests
         Assert.Equal(8_000, all.Select(id => (id.RandomHigh, id.RandomLow)).Distinct().Count());
         Assert.Equal(2_000, all.Max(id => id.IssuedAt.Value));
         Assert.All(all, id => Assert.False(id.RandomHigh == 0 && id.RandomLow == 0));
+        Assert.All(all, id => Assert.True(id.HasLogTime));
     }
 }

@@ -83,6 +83,46 @@ public sealed class ClockTests
         TestContext.Current.TestOutputHelper?.WriteLine($"{acknowledged.Count} writes");
     }
 
+    [Fact(Explicit = true)]
+    public async Task A_hub_that_started_a_month_ahead_is_corrected_under_load()
+    {
+        Assert.SkipWhen(WallClocks.Missing is not null, $"No clock was set: this needs {WallClocks.Missing}.");
+        using var directory = new TempDirectory();
+        using var clocks = new WallClocks(directory.Path);
+        List<string> hubs = ["hub-0", "hub-1", "hub-2"];
+        hubs.ForEach(hub => clocks.Set(hub, TimeSpan.FromDays(30)));
+        await using var cluster = await ProcessCluster.StartAsync(Stop, regions: [], under: clocks.Under);
+        await using var client = cluster.Connect(TimeSpan.FromSeconds(60));
+        await client.Catalog.CreateAsync("clock", cancellation: Stop);
+        var keyspace = client.Keyspace("clock");
+        await keyspace.PutAsync("long", "v", new() { TimeToLive = TimeSpan.FromHours(1) }, Stop);
+        var (acknowledged, done) = (new ConcurrentQueue<AcknowledgedWrite>(), new ConcurrentQueue<Done>());
+        using var enough = new CancellationTokenSource();
+        List<Task> load = [Task.Run(() => WriteAsync(client, 0, acknowledged, done, enough.Token), Stop)];
+        hubs.ForEach(hub => clocks.Set(hub, TimeSpan.Zero));
+        foreach (var hub in hubs)
+        {
+            await Eventually.TrueAsync(async () => (await clocks.ReadAsync(cluster.Nodes[hub].Http, Stop)).Days == 0, "its clock", Stop);
+        }
+
+        await ProgressAsync(acknowledged, Remembered + 1, load);
+        var before = done.TakeLast(Remembered).ToList();
+        Assert.Contains("back by 30 d", (await cluster.HubAsync(hubs[0], hubs, Stop, "correct-time")).Said, StringComparison.Ordinal);
+        var leader = await cluster.LeaderAsync(Stop);
+        await cluster.Nodes.KillAsync(leader, Stop);
+        await ProgressAsync(acknowledged, 100, load);
+        await AgainAsync(client, before);
+        await enough.CancelAsync();
+        await Task.WhenAll(load);
+        cluster.Start(leader);
+        await cluster.ReadyAsync(Stop);
+        Assert.Contains("is right", (await cluster.HubAsync(leader, hubs, Stop, "correct-time")).Said, StringComparison.Ordinal);
+        var left = (await keyspace.GetAsync("long", cancellation: Stop))!.ExpiresAt!.Value - TimeProvider.System.GetUtcNow();
+        Assert.InRange(left.TotalMinutes, 50, 60);
+        await cluster.EqualAsync(Stop);
+        await cluster.RightLogsAsync(acknowledged, Stop);
+    }
+
     /// <summary>What was acknowledged is asked for again, with its operation id.</summary>
     private static async Task AgainAsync(QuicksilverClient client, List<Done> done)
     {

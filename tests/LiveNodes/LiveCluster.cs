@@ -86,6 +86,9 @@ public sealed class LiveCluster : IAsyncDisposable
 
     public IReadOnlyList<string> Hubs { get; }
 
+    /// <summary>Of the nodes that start from now on.</summary>
+    public TimeProvider Time { get; set; } = TimeProvider.System;
+
     /// <summary>The hub node that leads, or null.</summary>
     public string? Leader => Hubs.FirstOrDefault(name => _running.TryGetValue(name, out var node) && node.Status.RaftRole == RaftRole.Leader);
 
@@ -153,7 +156,7 @@ public sealed class LiveCluster : IAsyncDisposable
 
     public async Task StartAsync(string node, CancellationToken stop)
     {
-        _running[node] = await NodeHost.StartAsync(_settings[node], TimeProvider.System, Log, stop);
+        _running[node] = await NodeHost.StartAsync(_settings[node], Time, Log, stop);
     }
 
     private void Log(ILoggingBuilder logging)

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -128,6 +129,28 @@ public sealed class KeptRowTests
 
         Assert.Equal(before.Next, hub.Hub.Store.Progress.Oldest);
         Assert.Contains("k", (await hub.Flags.History.PlanUndoAsync(default, before, Stop)).Lost);
+    }
+
+    [Theory]
+    [InlineData(8, 8, 0)]
+    [InlineData(8, 1, 1)]
+    [InlineData(1, 8, 1)]
+    public async Task What_was_replaced_is_freed_without_a_write_if_both_clocks_say_so(int hubDays, int ownDays, int keptRows)
+    {
+        await using var hub = new UndoHub();
+        hub.Put("k", "old");
+        hub.Truncate();
+        hub.Put("k", "new");
+        var time = new FakeTimeProvider(DateTimeOffset.FromUnixTimeMilliseconds(hub.Hub.Now.Value));
+        var clock = new ReplicaLogClock(hub.Hub.Store, time);
+        await using var compactor = new LogCompactor(hub.Hub.Store, () => [], new(), time, NullLogger<LogCompactor>.Instance)
+        {
+            Clock = new(hub.Hub.Store, clock, time),
+        };
+        time.Advance(TimeSpan.FromDays(ownDays));
+        clock.Hear(hub.Hub.Now.Add(TimeSpan.FromDays(hubDays)), hub.Revision, time.GetTimestamp());
+        compactor.LookOnce(Stop);
+        Assert.Equal(keptRows, hub.CountRows(KeptRows.Family));
     }
 
     [Fact]

@@ -23,7 +23,6 @@ public sealed class LogMinimumTests : IDisposable
 
     private static void Write(HubStore hub, byte[] document) => hub.ApplyOne(hub.Commands.Transaction(HubStore.Flags, [Mutation.Put("document", document)]));
 
-    /// <summary>Log time advances only with a write.</summary>
     private static void WriteAfter(HubStore hub, TimeSpan pause)
     {
         hub.Commands.IssuedAt = hub.Now = hub.Now.Add(pause);

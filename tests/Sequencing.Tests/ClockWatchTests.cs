@@ -41,7 +41,7 @@ public sealed class ClockWatchTests : IDisposable
         await Task.WhenAll(hub.Members.Select(hub.KillAsync));
 
         // The third member stays down, and the second one does not run for leader.
-        (wrong.Time, wrong.HasCard) = (new Ahead(Month), true);
+        (wrong.Time, wrong.HasCard) = (new ShiftedTime { Ahead = Month }, true);
         (right.ElectionTimeout, right.HasCard) = (TimeSpan.FromMinutes(1), true);
         await Task.WhenAll(hub.RestartAsync(wrong, Stop), hub.RestartAsync(right, Stop));
         var stamp = await WriteAsync(hub, "after");
@@ -58,7 +58,7 @@ public sealed class ClockWatchTests : IDisposable
         async Task RestartAsync(TimeSpan ahead)
         {
             await hub.StopAsync(member, Stop);
-            member.Time = new Ahead(ahead);
+            member.Time = new ShiftedTime { Ahead = ahead };
             await hub.RestartAsync(member, Stop);
         }
 
@@ -71,6 +71,29 @@ public sealed class ClockWatchTests : IDisposable
         // The wall clock has caught up.
         await RestartAsync(2 * Month);
         Assert.InRange(member.Engine!.Clock.SkewedUntil.Value, poisoned.Value, poisoned.Add(TimeSpan.FromHours(1)).Value);
+    }
+
+    [Fact]
+    public async Task An_idle_hub_stamps_its_time_once_and_not_right_after_its_start()
+    {
+        await using var hub = await HubMembers.StartAsync(_directory, 1, Stop);
+        var (member, time) = (hub.Members[0], new ShiftedTime { Ahead = Month });
+        var written = await WriteAsync(hub, "last");
+        await hub.StopAsync(member, Stop);
+        member.Time = time;
+        await hub.RestartAsync(member, Stop);
+        async Task<LogTime> StampAfterAsync(int minutes)
+        {
+            time.Skipped += TimeSpan.FromMinutes(minutes);
+            await (await hub.LeaderAsync(Stop)).Engine!.IdleStamp.StepAsync(Stop);
+            return member.Store!.Progress.LogTime;
+        }
+
+        await member.Engine!.IdleStamp.DisposeAsync();
+        Assert.Equal(written, await StampAfterAsync(0));
+        var stamp = await StampAfterAsync(6);
+        Assert.True(stamp > written);
+        Assert.Equal(stamp, await StampAfterAsync(60));
     }
 
     [Theory]
@@ -86,9 +109,4 @@ public sealed class ClockWatchTests : IDisposable
     }
 
     public void Dispose() => _directory.Dispose();
-
-    private sealed class Ahead(TimeSpan by) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + by;
-    }
 }

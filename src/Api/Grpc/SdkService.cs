@@ -76,6 +76,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             Status = StatusOf(answer.Status),
             Context = answer.Context.ToWire(),
             Keyspace = answer.Keyspace?.ToWire(),
+            Corrections = answer.Corrections ?? "",
             Problem = answer.Problem ?? "",
         };
     }
@@ -191,6 +192,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             Authors = answer.Authors.ToBytes(),
             From = answer.From.Value,
             Next = answer.Next.Value, End = (uint)answer.End, Oldest = answer.Oldest.Value, Problem = answer.Problem ?? "",
+            SkewMs = (long)answer.Skew.TotalMilliseconds,
         };
         if (answer.CompleteFrom is { } completeFrom)
         {

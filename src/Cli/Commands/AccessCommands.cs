@@ -141,6 +141,7 @@ internal static class AccessCommands
                 await TrustCommands.ForgetAsync(run, name);
             }
 
+            rule = await InLogTimeAsync(run, rule);
             using var credentials = Credentials.Create(name, run.Client.Session!.Value.Cluster, AuthoritiesOf(run));
             var result = await PutAsync(run, AccessPolicy.PrincipalPrefix + name, rule with { Keys = [credentials.PublicKey] }, new() { IfAbsent = true });
             return result.Status == CommitStatus.ConditionFailed
@@ -162,6 +163,7 @@ internal static class AccessCommands
             var next = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)), Expires = Expiry(parsed.GetValue(expires)) });
             await ThrowIfNoPrincipalsAsync(run, parsed.GetRequiredValue(principal));
             await WarnOfMissingAsync(run, next);
+            next = await InLogTimeAsync(run, next);
             return await ChangeAsync(run, parsed.GetRequiredValue(principal), rule => next with { Keys = rule.Keys });
         });
     }
@@ -280,7 +282,8 @@ internal static class AccessCommands
             await foreach (var row in run.Client.Keyspace(AccessPolicy.Keyspace.Value).ScanAsync(cancellation: run.Cancellation))
             {
                 var rule = AccessRule.TryParse(row.Entry.Value.Span, out var read, out _) ? read : null;
-                if ((TrustCommands.LinesOf(row.Key, row.Entry.Text) ?? (rule is null ? null : Lines(rule))) is not { } lines)
+                if ((TrustCommands.LinesOf(row.Key, row.Entry.Text) ?? (rule is null ? null : Lines(rule, run.Corrections)))
+                    is not { } lines)
                 {
                     continue;
                 }
@@ -314,9 +317,10 @@ internal static class AccessCommands
         });
 
     /// <summary>Keys say nothing to people.</summary>
-    private static IEnumerable<string> Lines(AccessRule rule) => (rule with { Keys = [], Expires = default }).Describe()
+    private static IEnumerable<string> Lines(AccessRule rule, TimeCorrections times) =>
+        (rule with { Keys = [], Expires = default }).Describe()
         .Concat(rule.Keys.Select(StaticSecret.IdOf).OfType<string>().Select(id => $"secret {id}"))
-        .Concat(rule.Expires == LogTime.None ? [] : [$"until {DateTimeOffset.FromUnixTimeMilliseconds(rule.Expires.Value):u}"]);
+        .Concat(rule.Expires == LogTime.None ? [] : [$"until {times.ToDate(rule.Expires):u}"]);
 
     private static Command Token(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
@@ -407,6 +411,18 @@ internal static class AccessCommands
         {
             throw new QuicksilverException(QuicksilverErrorCode.KeyspaceNotFound, Missing(Check(name)));
         }
+    }
+
+    private static async Task<AccessRule> InLogTimeAsync(Invocation run, AccessRule rule)
+    {
+        if (rule.Expires == LogTime.None)
+        {
+            return rule;
+        }
+
+        // Its answer has the corrections.
+        await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, ReadOptions.Linearizable, run.Cancellation);
+        return rule with { Expires = run.Corrections.ToLog(rule.Expires) };
     }
 
     private static int Print(Invocation run, Credentials credentials)

@@ -104,7 +104,7 @@ internal static class BackupCommands
     {
         try
         {
-            return BackupRetention.Prune(place, keep, TimeProvider.System.GetUtcNow(), cancellation);
+            return BackupRetention.Prune(place, keep, TimeProvider.System.GetUtcNow(), done.Corrections, cancellation);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
         {

@@ -7,7 +7,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
-/// <summary><c>qs hub list|add|remove|repair|transfer|upgrade|dismiss-restore</c></summary>
+/// <summary><c>qs hub list|add|remove|repair|transfer|upgrade|correct-time|dismiss-restore</c></summary>
 internal static class HubCommands
 {
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
@@ -19,6 +19,7 @@ internal static class HubCommands
         hub.Subcommands.Add(Repair(add));
         hub.Subcommands.Add(Transfer(add));
         hub.Subcommands.Add(Upgrade(add));
+        hub.Subcommands.Add(CorrectTime(add));
         hub.Subcommands.Add(DismissRestoreCommand.Build(add));
         return hub;
     }
@@ -171,6 +172,32 @@ internal static class HubCommands
             else
             {
                 run.WriteLine("the hub is upgraded");
+            }
+
+            return ExitCodes.Ok;
+        });
+
+    private static Command CorrectTime(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
+        new Verb(
+            "correct-time", Needs.Change,
+            "Sets the hub's time back to the clocks of its members after a jump ahead. Keys keep the time to live that they have left",
+            "qs hub correct-time"),
+        async (_, run) =>
+        {
+            await using var administrator = run.HubAdministrator;
+            var answer = await administrator.CorrectTimeAsync(Longer(run.Deadline), run.Cancellation);
+            if (answer.Status == HubAnswerStatus.Refused)
+            {
+                return await RefuseAsync(run, answer.Problem!);
+            }
+
+            if (run.Json)
+            {
+                run.WriteJson(json => json.WriteString("step", answer.Problem is null ? "right" : "corrected"));
+            }
+            else
+            {
+                run.WriteLine(answer.Problem ?? "the hub's time is right");
             }
 
             return ExitCodes.Ok;

@@ -156,7 +156,7 @@ internal static class RolloutReports
         var table = new TextTable(("ring", 0), ("regions", 0), ("keyspace", 0), ("state", 0), ("since", 0));
         for (var ring = 1; ring <= plan.Rings.Count; ring++)
         {
-            var since = ring <= state.Ring ? $"{DateTimeOffset.FromUnixTimeMilliseconds(state.Steps[ring - 1].Began):u}" : "";
+            var since = ring <= state.Ring ? $"{run.Corrections.ToDate(new(state.Steps[ring - 1].Began)):u}" : "";
             table.Add($"{ring}", plan.Rings[ring - 1], RolloutNames.Ring(name, ring), RolloutWords.Describe(state, ring), since);
         }
 

@@ -45,7 +45,7 @@ internal static class ClockDiagnosis
     private static string OfHub(TimeSpan skew)
     {
         var cure = skew > TimeSpan.Zero
-            ? $"It never goes back: it is right again after the hub has been stopped for {ClockSkew.Duration(skew)} in all."
+            ? "When the clocks are right, run 'qs hub correct-time'."
             : $"It catches up within {ClockSkew.Duration(20 * skew)}, or when the members restart.";
         return $"The hub's time is {ClockSkew.Describe(skew)} the clocks of its members. Commands that take a time may need a revision instead. "
             + $"Check NTP. {cure}";

@@ -23,13 +23,16 @@ internal sealed class BackupPolicies
 
     public BackupPosition At { get; private set; }
 
+    /// <summary>Of the last file that was read.</summary>
+    public TimeCorrections Corrections { get; private set; } = TimeCorrections.None;
+
     /// <summary>Keys and values as Latin-1.</summary>
     public IReadOnlyDictionary<string, string> RowsOf(KeptChanges kept) => _byName[kept.Keyspace.Value];
 
     /// <summary>Reads a state only as far as necessary: rows are ordered by keyspace, and the catalog is the first.</summary>
     public static BackupPolicies OfState(Stream file, CancellationToken cancellation)
     {
-        var policies = new BackupPolicies(BackupStream.ReadStart(file));
+        var policies = new BackupPolicies(BackupStream.ReadStart(file, out var corrections)) { Corrections = corrections };
         byte[] after = [];
         foreach (var block in BackupStream.ReadParts(file).Skip(1))
         {
@@ -81,12 +84,13 @@ internal sealed class BackupPolicies
     /// <summary>Applies the records of a file of changes that follow <see cref="At"/>, up to a revision.</summary>
     public void Follow(Stream file, Revision upTo, CancellationToken cancellation)
     {
-        var at = BackupStream.ReadStart(file);
+        var at = BackupStream.ReadStart(file, out var corrections);
         if (!at.MayShareLog(At))
         {
             throw new MalformedDataException("It is of another cluster or history.");
         }
 
+        Corrections = corrections;
         foreach (var part in BackupStream.ReadParts(file))
         {
             cancellation.ThrowIfCancellationRequested();

@@ -31,10 +31,10 @@ public static class BackupReader
         foreach (var file in place.List(cancellation))
         {
             using var stream = place.Open(file, cancellation);
-            var (end, problem) = (default(BackupPosition), default(string));
+            var (end, problem, times) = (default(BackupPosition), default(string), TimeCorrections.None);
             try
             {
-                end = Read(file, stream, file.Last, cancellation);
+                end = Read(file, stream, file.Last, until: null, out times, cancellation);
                 problem = before is { } last ? ProblemAfter(last.File, last.End, file, end) : file.IsState ? null : "no state before it can be used";
                 before = problem is null ? (file, end) : before;
             }
@@ -43,7 +43,7 @@ public static class BackupReader
                 problem = e.Message;
             }
 
-            yield return new(file.Name, file.Last, TimeOf(end?.LogTime ?? LogTime.None), stream.Length, problem);
+            yield return new(file.Name, file.Last, times.ToDate(end?.LogTime ?? LogTime.None), stream.Length, problem);
         }
     }
 
@@ -53,13 +53,16 @@ public static class BackupReader
         : !file.IsState && last.Position.Revision.Next < file.First ? $"revisions {last.Position.Revision.Next} to {file.First.Value - 1} are missing before it"
         : null;
 
-    private static DateTimeOffset TimeOf(LogTime time) => DateTimeOffset.FromUnixTimeMilliseconds(time.Value);
-
     /// <summary>Reads a file up to a revision and returns where it stands there. Throws <see cref="MalformedDataException"/> where it is damaged.</summary>
     /// <param name="until">Ends before the first change that is later; null for none.</param>
-    internal static BackupPosition Read(BackupFile file, Stream stream, Revision upTo, CancellationToken cancellation, LogTime? until = null)
+    internal static BackupPosition Read(
+        BackupFile file, Stream stream, Revision upTo, CancellationToken cancellation, LogTime? until = null) =>
+        Read(file, stream, upTo, until, out _, cancellation);
+
+    private static BackupPosition Read(
+        BackupFile file, Stream stream, Revision upTo, LogTime? until, out TimeCorrections times, CancellationToken cancellation)
     {
-        var at = BackupStream.ReadStart(stream);
+        var at = BackupStream.ReadStart(stream, out times);
         var (section, after, isHeader) = (SnapshotSection.Rows, Array.Empty<byte>(), true);
         foreach (var part in BackupStream.ReadParts(stream))
         {
@@ -110,9 +113,10 @@ public static class BackupReader
         var files = backup.List(cancellation);
         var (wanted, chosen) = Choose(backup, files, at, time, cancellation);
         RestoreCopy.Prepare(data, chosen);
+        var times = TimeCorrections.None;
         var end = ReadChosen(
             backup, files, chosen, wanted,
-            file => RestoreCopy.Fetch(backup, file, restore, copy => Read(file, copy, wanted, cancellation), cancellation));
+            file => RestoreCopy.Fetch(backup, file, restore, copy => Read(file, copy, wanted, until: null, out times, cancellation), cancellation));
         (access ?? new()).Prepare(backup, files, chosen, wanted, restore, cancellation);
         var plan = Path.Combine(restore, PlanFile);
         using (var partial = PrivateFiles.Open(plan + ".partial", new() { Mode = FileMode.Create, Access = FileAccess.Write, Options = FileOptions.WriteThrough }))
@@ -124,7 +128,7 @@ public static class BackupReader
         DurableNames.Flush(restore);
         File.Move(plan + ".partial", plan);
         DurableNames.Flush(restore);
-        return (wanted, TimeOf(end.LogTime));
+        return (wanted, times.ToDate(end.LogTime));
     }
 
     /// <summary>Checks the files that a restore would copy, and throws as that would. Each result ends where the restore would.</summary>
@@ -139,8 +143,8 @@ public static class BackupReader
             ReadChosen(backup, files, chosen, wanted, file =>
             {
                 using var stream = backup.Open(file, cancellation);
-                var end = Read(file, stream, wanted, cancellation);
-                whole.Add(new(file.Name, end.Position.Revision, TimeOf(end.LogTime), stream.Length, null));
+                var end = Read(file, stream, wanted, until: null, out var times, cancellation);
+                whole.Add(new(file.Name, end.Position.Revision, times.ToDate(end.LogTime), stream.Length, null));
                 return end;
             });
         }
@@ -234,12 +238,11 @@ public static class BackupReader
     /// </summary>
     private static Revision? FindRevision(IBackupPlace backup, IReadOnlyList<BackupFile> files, DateTimeOffset time, CancellationToken cancellation)
     {
-        BackupClock.RequireWallClock(backup, files[^1], TimeProvider.System.GetUtcNow(), cancellation);
+        var until = BackupClock.ToLog(backup, files, time, TimeProvider.System.GetUtcNow(), cancellation);
 
         // Invariant: found is not later than the time, and later is.
         var (found, later) = (default(Revision?), default(Revision?));
         var damaged = new List<(BackupFile File, Exception Why)>();
-        var until = new LogTime(Math.Max(0, time.ToUnixTimeMilliseconds()));
 
         // States from the newest back, then the changes after the first one that is old enough: files before it are not opened.
         foreach (var file in files.Where(file => file.IsState).Reverse().Concat(files.Where(file => !file.IsState)))

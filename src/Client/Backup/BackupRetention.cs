@@ -6,12 +6,13 @@ namespace Quicksilver.Client;
 internal static class BackupRetention
 {
     /// <summary>True if the newest state cannot be read, or is at least <paramref name="period"/> old and has changes after it.</summary>
-    public static bool IsFullDue(IBackupPlace place, TimeSpan period, DateTimeOffset now, CancellationToken cancellation)
+    public static bool IsFullDue(
+        IBackupPlace place, TimeSpan period, DateTimeOffset now, TimeCorrections times, CancellationToken cancellation)
     {
         var files = place.List(cancellation);
         try
         {
-            return files.LastOrDefault(file => file.IsState) is not { } state || (now - TimeOf(place, state, cancellation) >= period && files[^1].Last > state.Last);
+            return files.LastOrDefault(file => file.IsState) is not { } state || (now - TimeOf(place, state, times, cancellation) >= period && files[^1].Last > state.Last);
         }
         catch (Exception e) when (e is MalformedDataException or ArchivedFileException)
         {
@@ -23,7 +24,7 @@ internal static class BackupRetention
     /// Deletes the files that no restore to a time within <paramref name="keep"/> needs, and returns their number. Throws <see cref="InvalidDataException"/> if
     /// the state that would become the oldest is corrupted or of another cluster, and what the place throws.
     /// </summary>
-    public static int Prune(IBackupPlace root, TimeSpan keep, DateTimeOffset now, CancellationToken cancellation)
+    public static int Prune(IBackupPlace root, TimeSpan keep, DateTimeOffset now, TimeCorrections times, CancellationToken cancellation)
     {
         var histories = BackupHistories.List(root, cancellation);
         var place = histories[^1].Place;
@@ -41,7 +42,7 @@ internal static class BackupRetention
             for (var i = states.Count - 1; i >= 0; i--)
             {
                 oldest = states[i];
-                if (i > 0 && now - TimeOf(place, oldest, cancellation) >= keep)
+                if (i > 0 && now - TimeOf(place, oldest, times, cancellation) >= keep)
                 {
                     break;
                 }
@@ -50,7 +51,7 @@ internal static class BackupRetention
             // A history is needed until the restore that ended it is too old, and its last change too: the old hub of a trial restore continues.
             var ended = histories.Zip(histories.Skip(1)).Where(pair => now - pair.Second.Since >= keep)
                 .Select(pair => (pair.First.Place, Files: pair.First.Place.List(cancellation)))
-                .Where(old => old.Files.Count > 0 && !(Peek(old.Place, old.Files[^1], BackupStream.ReadEnd, cancellation) is { } end && now - TimeOf(end) < keep))
+                .Where(old => old.Files.Count > 0 && !(Peek(old.Place, old.Files[^1], BackupStream.ReadEnd, cancellation) is { } end && now - TimeOf(end, times) < keep))
                 .SelectMany(old => old.Files.Select(file => (old.Place, File: file))).ToList();
             var replaced = files.Where(file => file != oldest && file.Last <= oldest.Last).Select(file => (Place: place, File: file)).ToList();
             if (ended.Count + replaced.Count == 0)
@@ -108,11 +109,12 @@ internal static class BackupRetention
         }
     }
 
-    private static DateTimeOffset TimeOf(IBackupPlace place, BackupFile state, CancellationToken cancellation)
+    private static DateTimeOffset TimeOf(IBackupPlace place, BackupFile state, TimeCorrections times, CancellationToken cancellation)
     {
         using var stream = place.Open(state, cancellation);
-        return TimeOf(BackupStream.ReadStart(stream));
+        return TimeOf(BackupStream.ReadStart(stream), times);
     }
 
-    private static DateTimeOffset TimeOf(BackupPosition position) => DateTimeOffset.FromUnixTimeMilliseconds(position.LogTime.Value);
+    private static DateTimeOffset TimeOf(BackupPosition position, TimeCorrections times) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(times.ToLatestWall(position.LogTime).Value);
 }

@@ -25,6 +25,8 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
     /// <summary>The highest position that this run has written.</summary>
     private BackupPosition? _written;
 
+    public TimeCorrections Corrections { get; init; } = TimeCorrections.None;
+
     /// <param name="ends">As <see cref="BackupEnds.Find"/> found them.</param>
     /// <param name="full">Write the state also where there is a backup.</param>
     public async Task<BackupRun> RunAsync(IReadOnlyList<BackupPosition> ends, bool full, CancellationToken cancellation)
@@ -34,7 +36,7 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
         // For the node's metric. The backup is complete without it, and a report that is lost shows as an alert.
         Task reported = AskAsync(source.Changes.Open(RequestAt(_written ?? ends[^1]) with { IsBackedUp = true }), cancellation);
         await reported.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return run;
+        return run with { Corrections = Corrections };
     }
 
     /// <summary>The cluster and position of the node.</summary>
@@ -227,7 +229,7 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
             name,
             async file =>
             {
-                BackupStream.Begin(file, start);
+                BackupStream.Begin(file, start, Corrections);
                 end = await write(file).ConfigureAwait(false);
                 BackupStream.End(file, end);
                 bytes = file.Position;
@@ -242,5 +244,5 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
             : throw new InvalidDataException($"'{place.NameOf(name)}' is not what was written. Does another backup write there? Run it again.");
     }
 
-    private static DateTimeOffset TimeOf(BackupPosition position) => DateTimeOffset.FromUnixTimeMilliseconds(position.LogTime.Value);
+    private DateTimeOffset TimeOf(BackupPosition position) => Corrections.ToDate(position.LogTime);
 }

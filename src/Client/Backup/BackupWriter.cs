@@ -9,7 +9,10 @@ namespace Quicksilver.Client;
 /// <param name="Revision">Everything up to here can be restored.</param>
 /// <param name="Time">Of the last change.</param>
 /// <param name="Bytes">Size of the file.</param>
-public sealed record BackupRun(string? File, Revision Revision, DateTimeOffset Time, long Bytes);
+public sealed record BackupRun(string? File, Revision Revision, DateTimeOffset Time, long Bytes)
+{
+    internal TimeCorrections Corrections { get; init; } = TimeCorrections.None;
+}
 
 /// <summary>
 /// Writes backups of a cluster: the state first, then only what changed since. Writes go on meanwhile. Any node can be asked, of the hub or
@@ -58,16 +61,18 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
         root.Prepare(time.GetUtcNow());
         var place = BackupHistories.Newest(root, cancellation);
         var ends = BackupEnds.Find(place, cancellation);
-        full = full || (FullEvery is { } period && BackupRetention.IsFullDue(place, period, time.GetUtcNow(), cancellation));
         await using var connection = Connect();
         var session = await connection.Link.ConnectAsync(Timeout, cancellation).ConfigureAwait(false);
         using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.Lost);
         try
         {
             var source = BackupSource.Of(session, time.GetUtcNow());
+            var node = await new BackupTransfer(source, place, time, onBytes).DescribeAsync(bound.Token).ConfigureAwait(false);
+            var corrections = TimeCorrections.Parse(node.Corrections);
+            full = full
+                || (FullEvery is { } period && BackupRetention.IsFullDue(place, period, time.GetUtcNow(), corrections, cancellation));
             if (FollowsRestore && ends.Count > 0)
             {
-                var node = await new BackupTransfer(source, place, time, onBytes).DescribeAsync(bound.Token).ConfigureAwait(false);
                 if (BackupHistories.Successor(root, ends[^1], node.Cluster, node.Position.History) is { } successor)
                 {
                     (place, ends) = (successor, []);
@@ -79,7 +84,8 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
                 place.Prepare(time.GetUtcNow());
             }
 
-            return await new BackupTransfer(source, place, time, onBytes).RunAsync(ends, full, bound.Token).ConfigureAwait(false);
+            return await new BackupTransfer(source, place, time, onBytes) { Corrections = corrections }
+                .RunAsync(ends, full, bound.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (session.Lost.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {

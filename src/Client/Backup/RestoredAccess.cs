@@ -31,6 +31,9 @@ internal sealed class RestoredAccess(bool keepsRevocations = true)
     /// <summary>Revocations after this position are not known.</summary>
     public BackupPosition? KnownUntil { get; private set; }
 
+    /// <summary>Those at the end of the backup.</summary>
+    public TimeCorrections Corrections { get; private set; } = TimeCorrections.None;
+
     /// <summary>Later files that could not be used, each with the reason.</summary>
     public List<string> Problems { get; } = [];
 
@@ -57,7 +60,7 @@ internal sealed class RestoredAccess(bool keepsRevocations = true)
         var tables = new Dictionary<string, string>(policies.RowsOf(KeptChanges.Layouts));
         KnownUntil = policies.At;
         policies = ReadLatest(policies, backup, [.. files], cancellation);
-        End = policies.At;
+        (End, Corrections) = (policies.At, policies.Corrections);
         if (keepsRevocations)
         {
             (Kept, KnownUntil) = (KeptRevocations.Between(Rows, policies.RowsOf(KeptChanges.Revocations)), End);

@@ -55,7 +55,10 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
     public async ValueTask<ResolveAnswer> ResolveAsync(KeyspaceName name, ReadRequirement requirement, CancellationToken cancellation)
     {
         var answer = await CallAsync(node.ResolveAsync(new() { Name = name.Value, Requirement = requirement.ToWire() }, Options(cancellation))).ConfigureAwait(false);
-        return new((ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Keyspace?.ToKeyspace(), answer.Problem.ToProblem());
+        return new((ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Keyspace?.ToKeyspace(), answer.Problem.ToProblem())
+        {
+            Corrections = answer.Corrections,
+        };
     }
 
     public async ValueTask<ListKeyspacesAnswer> ListKeyspacesAsync(Contracts.ListKeyspacesRequest request, CancellationToken cancellation)
@@ -127,6 +130,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
                 (HistoryEnd)(byte)answer.End, new(answer.Oldest), answer.Problem.ToProblem())
             {
                 CompleteFrom = answer.HasCompleteFrom ? new Revision(answer.CompleteFrom) : null,
+                Skew = TimeSpan.FromMilliseconds(answer.SkewMs),
             };
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)

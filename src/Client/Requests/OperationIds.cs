@@ -28,7 +28,7 @@ internal sealed class OperationIds
             }
 
             _used += BytesOfId;
-            return OperationId.Create(issuedAt, _random.AsSpan(_used - BytesOfId, BytesOfId));
+            return OperationId.Create(issuedAt, _random.AsSpan(_used - BytesOfId, BytesOfId)).MarkedAsLogTime();
         }
     }
 }

@@ -143,6 +143,15 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
     Task<HubChangeAnswer> DismissRestore(HistoryId history, bool isDryRun) =>
         throw new NotSupportedException($"{GetType()} does not implement {nameof(DismissRestore)}.");
 
+    /// <summary>
+    /// Sets the hub's time back to the clocks of its members, if it is ahead of them. Refused if they differ from the caller's clock.
+    /// May be repeated. With Ok, the problem says what was done, and is null if the time was right.
+    /// </summary>
+    /// <param name="callerClock">The caller's wall clock.</param>
+    [Alias("CorrectTime"), AlwaysInterleave, ResponseTimeout("00:00:10")]
+    Task<HubChangeAnswer> CorrectTime(LogTime callerClock) =>
+        throw new NotSupportedException($"{GetType()} does not implement {nameof(CorrectTime)}.");
+
     /// <summary>Progress of the node that answers. To copy it, pull its log up to exactly this position.</summary>
     [Alias("Progress"), AlwaysInterleave]
     ValueTask<HubProgress> Progress();

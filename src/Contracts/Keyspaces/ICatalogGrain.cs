@@ -9,7 +9,11 @@ public sealed record ResolveAnswer(
     [property: Id(0)] ReadStatus Status,
     [property: Id(1)] AnswerContext Context,
     [property: Id(2)] KeyspaceInfo? Keyspace,
-    [property: Id(3)] string? Problem) : IReadAnswer;
+    [property: Id(3)] string? Problem) : IReadAnswer
+{
+    /// <summary><see cref="TimeCorrections.Text"/> if the keyspace was found: the rows of rights and rollouts have log times.</summary>
+    [Id(4)] internal string? Corrections { get; init; }
+}
 
 /// <param name="After">Only names after this one; null for the first page.</param>
 /// <param name="Limit">Most names of the page, 1 to <see cref="Limits.MaxScanRows"/>.</param>

@@ -56,6 +56,9 @@ internal sealed record KeyspaceSummary(
 
     /// <summary>Null if it was not asked for, the caller may read no key, or the node does not replicate the keyspace.</summary>
     [Id(9)] public KeyspaceContents? Contents { get; init; }
+
+    /// <summary><see cref="TimeCorrections.Text"/>, for the times in <see cref="State"/>.</summary>
+    [Id(10)] public string? Corrections { get; init; }
 }
 
 /// <param name="Next">For <see cref="SummaryRequest.After"/>; null on the last page.</param>

@@ -8,6 +8,12 @@ namespace Quicksilver.Dashboard;
 /// <param name="users">Names of all who can write here.</param>
 internal sealed class LoggedClient(IQuicksilverClient client, string by, IReadOnlyCollection<string> users, AuditLog log) : IQuicksilverClient
 {
+    /// <summary><see cref="QuicksilverClient.Corrections"/> of a client that is logged or not.</summary>
+    public static TimeCorrections CorrectionsOf(IQuicksilverClient any) =>
+        ((any as LoggedClient)?.Inner ?? any) is QuicksilverClient own ? own.Corrections : TimeCorrections.None;
+
+    private IQuicksilverClient Inner => client;
+
     /// <inheritdoc/>
     public ICatalog Catalog => new LoggedCatalog(client.Catalog, this);
 

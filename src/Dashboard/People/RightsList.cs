@@ -11,7 +11,9 @@ internal sealed class RightsList(ClusterClients clients) : IRoutes
 
     private async Task<object> GetAsync(RouteCall call)
     {
-        var policy = await ReadAsync(call).ConfigureAwait(false);
+        var client = await clients.OpenAsync(call.Context, null, writes: 0).ConfigureAwait(false);
+        var policy = await ReadAsync(client, call).ConfigureAwait(false);
+        var times = LoggedClient.CorrectionsOf(client);
         return new
         {
             Principals =
@@ -24,7 +26,7 @@ internal sealed class RightsList(ClusterClients clients) : IRoutes
                     Name = name, Rights = policy.OfPast(name, LogTime.None).Lines, row.Value.Roles,
                     Keys = row.Value.Keys.Count - secrets, Secrets = secrets,
                     Rules = policy.Trust.RulesOf(name).Select(rule => rule.ToString()),
-                    Expires = row.Value.Expires == LogTime.None ? (long?)null : row.Value.Expires.Value,
+                    Expires = row.Value.Expires == LogTime.None ? (long?)null : times.ToWall(row.Value.Expires).Value,
                 },
             Issuers = policy.Trust.Issuers
                 .Select(named => new { Name = named.Key, named.Value.Url, named.Value.Audiences, named.Value.Regions }),
@@ -32,9 +34,8 @@ internal sealed class RightsList(ClusterClients clients) : IRoutes
     }
 
     /// <summary>The rows are read as the caller, and only shown.</summary>
-    private async Task<AccessPolicy> ReadAsync(RouteCall call)
+    private async Task<AccessPolicy> ReadAsync(IQuicksilverClient client, RouteCall call)
     {
-        var client = await clients.OpenAsync(call.Context, null, writes: 0).ConfigureAwait(false);
         var rows = await AccessRowsReader.ReadAsync(client, ReadOptions.Eventual, call.Cancellation).ConfigureAwait(false);
         var block = new ByteWriter();
         rows.ForEach(row => AccessRowBlock.WriteRow(block, row.Key.Span, row.Entry.Value.Span));

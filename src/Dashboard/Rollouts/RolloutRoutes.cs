@@ -56,11 +56,14 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         return new { Rollouts = all };
     }
 
+    private static long WallTime(KeyspaceSummary keyspace, long time) =>
+        TimeCorrections.Parse(keyspace.Corrections).ToWall(new(time)).Value;
+
     /// <summary>Null as for <see cref="KeyspaceSummaries.StateOf"/>.</summary>
     public static object? Describe(KeyspaceSummary keyspace) => KeyspaceSummaries.StateOf(keyspace) is not { } state ? null : new
     {
         keyspace.Name,
-        state.StagedAt,
+        StagedAt = WallTime(keyspace, state.StagedAt),
         state.ServedRings,
         IsHeld = state.Reason is not null,
         Phase = JsonNamingPolicy.CamelCase.ConvertName($"{state.Phase}"),
@@ -74,7 +77,7 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
             Regions = regions,
             Keyspace = RolloutNames.Ring(keyspace.Name, i + 1),
             State = RolloutWords.Describe(state, i + 1),
-            Since = i < state.Ring ? state.Steps[i].Began : (long?)null,
+            Since = i < state.Ring ? WallTime(keyspace, state.Steps[i].Began) : (long?)null,
         }),
         state.Ring,
         Step = state.Ring > 0 ? RolloutChanges.NameOf(state.Steps[^1]) : null,

@@ -17,6 +17,9 @@ public sealed class ClusterGrain(NodeContext node, INodeMonitor monitor, NodeSur
     public async Task<ClusterStatus> Status()
     {
         var (nodes, silent) = await survey.AskAsync();
-        return new(node.Answer(node.Store.Progress), nodes, silent) { Starting = survey.StartingOf(silent) };
+
+        // Tools of every version compare this time with their clock.
+        var context = node.Answer(node.Store.Progress) with { LogTime = node.HubTime };
+        return new(context, nodes, silent) { Starting = survey.StartingOf(silent) };
     }
 }

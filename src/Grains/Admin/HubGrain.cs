@@ -44,6 +44,9 @@ public sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices 
     public Task<HubChangeAnswer> Upgrade() => ChangeAsync(leader => leader.Upgrade());
 
     /// <inheritdoc/>
+    public Task<HubChangeAnswer> CorrectTime(LogTime callerClock) => ChangeAsync(leader => leader.CorrectTime(callerClock));
+
+    /// <inheritdoc/>
     public Task<HubChangeAnswer> Join(NodeId newcomer) => ChangeAsync(leader => leader.AddMember(newcomer));
 
     /// <inheritdoc/>

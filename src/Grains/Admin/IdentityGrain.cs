@@ -41,9 +41,12 @@ internal sealed class IdentityGrain(NodeContext node) : Grain, IIdentityGrain
             from claim in rule.Claims
             select claim.Value;
         var signOut = FindNewest(view, SignOutRows.KeyOf(claims.Issuer ?? "", claims.ValuesOf("sub").FirstOrDefault("")));
+
+        // A jump of the hub's time deletes the rows of sign-outs early, so its correction signs everybody out.
+        var signedOut = Math.Max(SignOutRows.TimeOf(signOut), view.Corrections.LastAt.Value);
         return new(new PersonVerdict(
             [.. matches.Select(match => match.Principal)], caller, caller is null ? null : RightsOf(view, caller), [.. used.Distinct()],
-            SignOutRows.TimeOf(signOut), IsSignerRevoked: false));
+            signedOut, IsSignerRevoked: false));
     }
 
     public ValueTask<CallerRights> Describe(CallerIdentity caller)

@@ -102,6 +102,12 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
         return new(HubAnswerStatus.Ok, null);
     }
 
+    internal Task<HubChangeAnswer> CorrectTimeAsync(LogTime callerClock) => LeadAsync(async (membership, cancellation) =>
+    {
+        var (by, refusal) = await membership.CorrectTimeAsync(callerClock, cancellation);
+        return by == TimeSpan.Zero ? Answer(refusal) : new(HubAnswerStatus.Ok, $"set the hub's time back by {ClockSkew.Duration(by)}");
+    });
+
     private async Task AskToStandAsideAsync(NodeId other)
     {
         if (await nodes.ConnectAsync(other, services) is not { } peer)

@@ -66,6 +66,11 @@ public interface INodeService : IGrainService
     [Alias("Upgrade"), ResponseTimeout("00:00:09")]
     Task<HubChangeAnswer> Upgrade();
 
+    /// <summary>As <see cref="IHubGrain.CorrectTime"/>, if this node leads.</summary>
+    [Alias("CorrectTime"), ResponseTimeout("00:00:09")]
+    Task<HubChangeAnswer> CorrectTime(LogTime callerClock) =>
+        throw new NotSupportedException($"{GetType()} does not implement {nameof(CorrectTime)}.");
+
     /// <summary>Leaves the next election to others, for 2 s at most. Answers at once.</summary>
     [Alias("StandAside"), ResponseTimeout("00:00:05")]
     Task StandAside();
@@ -146,6 +151,9 @@ public sealed class NodeService(
 
     /// <inheritdoc/>
     public Task<HubChangeAnswer> Upgrade() => changes.UpgradeAsync();
+
+    /// <inheritdoc/>
+    public Task<HubChangeAnswer> CorrectTime(LogTime callerClock) => changes.CorrectTimeAsync(callerClock);
 
     /// <inheritdoc/>
     public Task StandAside()

@@ -73,7 +73,7 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
                 LogCopy(progress.Cluster);
             }
 
-            LogRestored(progress.Position.Revision.Value, DateTimeOffset.FromUnixTimeMilliseconds(progress.LogTime.Value));
+            LogRestored(progress.Position.Revision.Value, store.Corrections.ToDate(progress.LogTime));
             built = aside.DatabasePath;
         }
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 
 namespace Quicksilver.Model;
 
@@ -9,6 +10,9 @@ namespace Quicksilver.Model;
 internal static class BackupStream
 {
     private const byte Version = 1;
+
+    /// <summary>With the <see cref="TimeCorrections"/> as the first part. Only for a hub that has some.</summary>
+    private const byte CorrectedVersion = 2;
 
     /// <summary>A block of rows or a page of records: about 2 MiB, or one row or record that is larger.</summary>
     private const int MaxPartBytes = 16 << 20;
@@ -21,14 +25,21 @@ internal static class BackupStream
 
     /// <summary>Writes the beginning of a file.</summary>
     /// <param name="start">Of a state: what it is of. Of changes: what they continue.</param>
-    public static void Begin(Stream file, BackupPosition start)
+    public static void Begin(Stream file, BackupPosition start, TimeCorrections? corrections = null)
     {
         var head = new ByteWriter(HeadBytes);
         head.WriteRaw(Magic);
-        head.WriteByte(Version);
+        head.WriteByte(corrections is { IsEmpty: false } ? CorrectedVersion : Version);
         start.Write(head);
         ChainHash.DigestOf(head.WrittenSpan).Write(head.Reserve(ChainHash.SizeBytes));
         file.Write(head.WrittenSpan);
+        if (corrections?.Text is { } text)
+        {
+            var part = new ByteWriter();
+            part.WriteRaw(Encoding.ASCII.GetBytes(text));
+            ChainHash.DigestOf(part.WrittenSpan).Write(part.Reserve(ChainHash.SizeBytes));
+            Add(file, part.WrittenSpan);
+        }
     }
 
     /// <summary>Writes a part that has something in it.</summary>
@@ -71,7 +82,10 @@ internal static class BackupStream
     }
 
     /// <summary>Reads the beginning of a file. Throws <see cref="MalformedDataException"/>.</summary>
-    public static BackupPosition ReadStart(Stream file)
+    public static BackupPosition ReadStart(Stream file) => ReadStart(file, out _);
+
+    /// <param name="corrections">Those that the hub had when the file was written.</param>
+    public static BackupPosition ReadStart(Stream file, out TimeCorrections corrections)
     {
         var head = new byte[HeadBytes];
         if (file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false) < head.Length || !head.AsSpan().StartsWith(Magic))
@@ -79,9 +93,9 @@ internal static class BackupStream
             throw new MalformedDataException("It is not a file of a backup.");
         }
 
-        if (head[Magic.Length] != Version)
+        if (head[Magic.Length] is not (Version or CorrectedVersion))
         {
-            throw new MalformedDataException($"It has version {head[Magic.Length]}; this build reads {Version}.");
+            throw new MalformedDataException($"It has version {head[Magic.Length]}; this build reads up to {CorrectedVersion}.");
         }
 
         if (ChainHash.DigestOf(head.AsSpan(..^ChainHash.SizeBytes)) != ChainHash.Read(head.AsSpan(^ChainHash.SizeBytes..)))
@@ -89,8 +103,18 @@ internal static class BackupStream
             throw new MalformedDataException("Its first bytes are damaged.");
         }
 
+        corrections = head[Magic.Length] == CorrectedVersion ? ReadCorrections(file) : TimeCorrections.None;
         var reader = new ByteReader(head.AsSpan(Magic.Length + 1));
         return BackupPosition.Read(ref reader);
+    }
+
+    private static TimeCorrections ReadCorrections(Stream file)
+    {
+        var part = ReadParts(file).FirstOrDefault().Span;
+        var length = part.Length - ChainHash.SizeBytes;
+        return length > 0 && ChainHash.DigestOf(part[..length]) == ChainHash.Read(part[length..])
+            ? TimeCorrections.Parse(Encoding.ASCII.GetString(part[..length]))
+            : throw new MalformedDataException("Its first bytes are damaged.");
     }
 
     /// <summary>The parts between beginning and end, each valid until the next one is read. Throws <see cref="MalformedDataException"/> where the end is missing.</summary>

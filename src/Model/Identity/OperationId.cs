@@ -14,8 +14,17 @@ public readonly record struct OperationId(
     /// <summary>Bytes of the binary form: log time big-endian, then 16 random bytes.</summary>
     public const int SizeBytes = 24;
 
+    /// <summary>In the lower half of <see cref="RandomHigh"/>. Part of the format.</summary>
+    private const uint LogTimeMark = 0x71736C74;
+
     /// <summary>True for the value that means "no operation id".</summary>
     public bool IsNone => this == default;
+
+    /// <summary>True if its time is certainly log time. That of another id may be from the caller's wall clock.</summary>
+    internal bool HasLogTime => unchecked((uint)RandomHigh) == LogTimeMark;
+
+    /// <summary>This id with <see cref="HasLogTime"/>, and 96 random bits.</summary>
+    internal OperationId MarkedAsLogTime() => this with { RandomHigh = (RandomHigh & ~(ulong)uint.MaxValue) | LogTimeMark };
 
     /// <summary>A new id. The 16 bytes of <paramref name="random"/> must come from a good source: two equal ids are one write.</summary>
     public static OperationId Create(LogTime issuedAt, ReadOnlySpan<byte> random) => new(

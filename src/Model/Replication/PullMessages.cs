@@ -131,6 +131,9 @@ public sealed record SourceDescription(
 {
     /// <inheritdoc cref="OpenPullAnswer.Dismissed"/>
     [Id(20)] public HistoryId[]? Dismissed { get; init; }
+
+    /// <summary><see cref="TimeCorrections.Text"/>, for backups.</summary>
+    [Id(21)] internal string? Corrections { get; init; }
 }
 
 /// <summary>Asks for the next page of a session. Requests are numbered from 0 and answered in the order of their numbers.</summary>

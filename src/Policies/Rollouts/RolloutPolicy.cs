@@ -11,14 +11,17 @@ internal sealed class RolloutPolicy : IRowPolicy<RolloutPolicy>
 
     private readonly ImmutableHashSet<string> _ordered;
 
-    private RolloutPolicy(ImmutableDictionary<string, StagedKeyspace> staged, ImmutableHashSet<string> ordered) =>
-        (_staged, _ordered) = (staged, ordered);
+    private RolloutPolicy(ImmutableDictionary<string, StagedKeyspace> staged, ImmutableHashSet<string> ordered, TimeCorrections times) =>
+        (_staged, _ordered, Corrections) = (staged, ordered, times);
 
     /// <inheritdoc/>
     public static KeyspaceName Keyspace => RolloutNames.Keyspace;
 
     /// <inheritdoc/>
-    public static RolloutPolicy Empty { get; } = new(ImmutableDictionary<string, StagedKeyspace>.Empty, []);
+    public static RolloutPolicy Empty { get; } = new(ImmutableDictionary<string, StagedKeyspace>.Empty, [], TimeCorrections.None);
+
+    /// <summary>Their row is in the same keyspace.</summary>
+    public TimeCorrections Corrections { get; }
 
     public IEnumerable<StagedKeyspace> Staged => _staged.Where(named => named.Key == named.Value.Name).Select(named => named.Value);
 
@@ -58,9 +61,14 @@ internal sealed class RolloutPolicy : IRowPolicy<RolloutPolicy>
 
     public RolloutPolicy WithPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
+        if (Ascii.Equals(key, TimeCorrections.RowKey))
+        {
+            return new(_staged, _ordered, TimeCorrections.Parse(Encoding.Latin1.GetString(value)));
+        }
+
         if (NameOf(key, RolloutNames.OrderSuffix) is { } ordered)
         {
-            return new(_staged, _ordered.Add(ordered));
+            return new(_staged, _ordered.Add(ordered), Corrections);
         }
 
         var without = WithDelete(key);
@@ -71,18 +79,18 @@ internal sealed class RolloutPolicy : IRowPolicy<RolloutPolicy>
         }
 
         var staged = new StagedKeyspace(name, state);
-        return new(without._staged.SetItems(staged.AllNames.Select(one => KeyValuePair.Create(one, staged))), _ordered);
+        return new(without._staged.SetItems(staged.AllNames.Select(one => KeyValuePair.Create(one, staged))), _ordered, Corrections);
     }
 
     public RolloutPolicy WithDelete(ReadOnlySpan<byte> key)
     {
         if (NameOf(key, RolloutNames.OrderSuffix) is { } ordered)
         {
-            return new(_staged, _ordered.Remove(ordered));
+            return new(_staged, _ordered.Remove(ordered), Corrections);
         }
 
         return NameOf(key, RolloutNames.StateSuffix) is { } name && Find(name) is { } staged && staged.Name == name
-            ? new(_staged.RemoveRange(staged.AllNames), _ordered)
+            ? new(_staged.RemoveRange(staged.AllNames), _ordered, Corrections)
             : this;
     }
 

@@ -177,7 +177,7 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
             if (row.Found)
             {
                 var found = row.Row;
-                entry = sdk.ToEntry(key, new(found.Revision, found.ExpiresAt, found.Metadata, found.Value), view.Position);
+                entry = sdk.ToEntry(key, new(found.Revision, view.ToWall(found.ExpiresAt), found.Metadata, found.Value), view.Position);
             }
 
             session.Learn(engines.Node.Answer(view.Progress), view.Position);

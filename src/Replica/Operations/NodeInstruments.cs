@@ -46,7 +46,7 @@ internal sealed class NodeInstruments : IDisposable
         _meter.CreateObservableCounter("quicksilver.storage.stalls", () => node.Store.Stalled.TotalSeconds, unit: "s", description: "Time that writes have waited for compactions and flushes.");
         _meter.CreateObservableCounter("quicksilver.storage.errors", () => node.Store.BackgroundErrors, description: "Failed compactions and flushes.");
         _meter.CreateObservableGauge(
-            "quicksilver.clock.skew", () => Measure(ClockSkew.Of(node.Clock.Now, time.GetUtcNow())?.TotalSeconds), unit: "s",
+            "quicksilver.clock.skew", () => Measure(ClockSkew.Of(node.HubTime, time.GetUtcNow())?.TotalSeconds), unit: "s",
             description: "How far the hub's time is ahead of this node's wall clock.");
         _meter.CreateObservableCounter("quicksilver.scrub.bytes", () => scrubber.Bytes, unit: "By", description: "Rows and records checked by the scrub.");
         _meter.CreateObservableCounter("quicksilver.scrub.passes", () => scrubber.Passes, description: "Completed scrubs that found no corruption.");

@@ -37,7 +37,7 @@ internal sealed class NodeMonitor(
             {
                 Notice = notice(), Condition = condition, ReadsPerSecond = _reads.Of(_node.Reads.Total),
                 Scrub = new(scrubber.Passes, scrubber.SincePass, scrubber.Damage?.Message), Disk = disk.Measure(),
-                NotReady = NotReady, ClockSkew = ClockSkew.Of(_node.Clock.Now, time.GetUtcNow()),
+                NotReady = NotReady, ClockSkew = ClockSkew.Of(_node.HubTime, time.GetUtcNow()),
                 Restore = _node.Store.Fence.Unconfirmed,
                 DismissedRestores = _node.Store.Fence.Dismissed is [_, ..] dismissed ? dismissed : null,
                 AccessPosition = _node.Store.Access.EnforcedAt(progress),

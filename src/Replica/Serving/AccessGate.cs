@@ -25,7 +25,9 @@ internal sealed class AccessGate(NodeContext node)
     /// <summary>
     /// When rights end. A region that has heard nothing from the hub since it started does not know log time, and goes by its own clock, as for tokens.
     /// </summary>
-    public LogTime Now => node.Clock.Now is var now && now != LogTime.None ? now : new(node.Time.GetUtcNow().ToUnixTimeMilliseconds());
+    public LogTime Now => node.Clock.Now is var now && now != LogTime.None
+        ? now
+        : node.Store.Corrections.ToLog(new(node.Time.GetUtcNow().ToUnixTimeMilliseconds()));
 
     /// <summary>What a principal may do in a View; null where this node does not hold the policies.</summary>
     public Principal? Find(View view, string principal) => _policies.Of(view)?.Of(principal, Now);

@@ -208,7 +208,9 @@ internal sealed class AuditHandler(NodeContext node, ReadHandler reads)
                 // Parts of a large value are no change that anybody knows of.
                 if (count > 0)
                 {
-                    Found.Add(new(record.Header.Revision, record.Header.LogTime, record.Principal.IsEmpty ? null : Encoding.UTF8.GetString(record.Principal), name, keys!, count)
+                    Found.Add(new(
+                        record.Header.Revision, view.ToWall(record.Header.LogTime),
+                        record.Principal.IsEmpty ? null : Encoding.UTF8.GetString(record.Principal), name, keys!, count)
                     {
                         OverriddenGuards = record.OverriddenGuards.IsEmpty ? null : Encoding.ASCII.GetString(record.OverriddenGuards),
                     });

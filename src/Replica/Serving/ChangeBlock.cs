@@ -10,7 +10,9 @@ internal static class ChangeBlock
     /// <summary>Packs the changes of keys with some prefixes, in their order. False if there are none, and then nothing is written.</summary>
     /// <param name="prefixes">None starts with another.</param>
     /// <param name="elsewhere">Bytes of large values that the changes refer to are added to it.</param>
-    public static bool TryPackBelow(in RecordView record, ReadOnlySpan<ReadOnlyMemory<byte>> prefixes, bool withValues, ByteWriter changes, ref long elsewhere)
+    public static bool TryPackBelow(
+        View view, in RecordView record, ReadOnlySpan<ReadOnlyMemory<byte>> prefixes, bool withValues, ByteWriter changes,
+        ref long elsewhere)
     {
         var wanted = 0;
         var reader = new ByteReader(record.MutationBytes);
@@ -39,7 +41,7 @@ internal static class ChangeBlock
                 if (mutation.ChangesBelow(prefix.Span))
                 {
                     // A prefix delete is of the keys that are asked for, and of no others.
-                    Pack(record.Header, mutation, mutation.Key.Length >= prefix.Length ? mutation.Key : prefix.Span, withValues, changes);
+                    Pack(view, record.Header, mutation, mutation.Key.Length >= prefix.Length ? mutation.Key : prefix.Span, withValues, changes);
                     elsewhere += ElsewhereBytes(mutation, withValues);
                 }
             }
@@ -50,7 +52,8 @@ internal static class ChangeBlock
 
     /// <summary>Packs what a record made of one key. False where it does not change it, and then nothing is written.</summary>
     /// <param name="elsewhere">Bytes of a large value that the change refers to are added to it.</param>
-    public static bool TryPack(in RecordView record, ReadOnlySpan<byte> key, bool withValues, ByteWriter changes, ref long elsewhere)
+    public static bool TryPack(
+        View view, in RecordView record, ReadOnlySpan<byte> key, bool withValues, ByteWriter changes, ref long elsewhere)
     {
         // The last counts: what is put comes behind the deletion of a prefix that it has.
         scoped MutationView last = default;
@@ -71,24 +74,26 @@ internal static class ChangeBlock
 
         changes.WriteVarint(record.Header.Revision.Value);
         changes.WriteVarint(1);
-        Pack(record.Header, last, last.Key, withValues, changes);
+        Pack(view, record.Header, last, last.Key, withValues, changes);
         elsewhere += ElsewhereBytes(last, withValues);
         return true;
     }
 
     /// <summary>Packs the row of a key as the change that made it.</summary>
-    public static void Pack(ReadOnlySpan<byte> key, DataRow row, bool withValues, ByteWriter changes)
+    public static void Pack(View view, ReadOnlySpan<byte> key, DataRow row, bool withValues, ByteWriter changes)
     {
+        var expiresAt = view.ToWall(row.ExpiresAt);
         changes.WriteVarint(row.Revision.Value);
         changes.WriteVarint(1);
         changes.WriteBytes(key);
-        ReadBlocks.WriteFound(changes, withValues ? new(row.Revision, row.ExpiresAt, row.Metadata, row.Value, row.IsReference) : new(row.Revision, row.ExpiresAt, default, default));
+        ReadBlocks.WriteFound(changes, withValues ? new(row.Revision, expiresAt, row.Metadata, row.Value, row.IsReference) : new(row.Revision, expiresAt, default, default));
     }
 
     private static long ElsewhereBytes(in MutationView mutation, bool withValues) =>
         withValues && mutation.Kind == MutationKind.PutReference ? ValueReference.Read(mutation.Value).LengthBytes : 0;
 
-    private static void Pack(in RecordHeader header, in MutationView mutation, ReadOnlySpan<byte> key, bool withValues, ByteWriter changes)
+    private static void Pack(
+        View view, in RecordHeader header, in MutationView mutation, ReadOnlySpan<byte> key, bool withValues, ByteWriter changes)
     {
         changes.WriteBytes(key);
         if (!mutation.IsPut)
@@ -97,7 +102,7 @@ internal static class ChangeBlock
             return;
         }
 
-        var expiresAt = mutation.ExpiresAt(header.LogTime);
+        var expiresAt = view.ToWall(mutation.ExpiresAt(header.LogTime));
         ReadBlocks.WriteFound(changes, withValues ? new(header.Revision, expiresAt, mutation.Metadata, mutation.Value, mutation.Kind == MutationKind.PutReference) : new(header.Revision, expiresAt, default, default));
     }
 }

@@ -63,7 +63,7 @@ internal static class ContentsReader
                 {
                     if (mutation.ChangesBelow(prefix.Span))
                     {
-                        return past.Record.Header.LogTime;
+                        return view.ToWall(past.Record.Header.LogTime);
                     }
                 }
             }

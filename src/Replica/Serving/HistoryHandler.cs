@@ -117,7 +117,9 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
         }
 
         var skew = request.Time is { } wall ? node.Clock.SkewAt(wall) : null;
-        if (skew is null && request.Time < node.Clock.SkewedUntil)
+        var corrections = request.Time is null ? TimeCorrections.None : view.Corrections;
+        var lead = corrections.Offset + (skew ?? TimeSpan.Zero);
+        if (request.Time < corrections.LastAt || (skew is null && request.Time?.Add(lead) < node.Clock.SkewedUntil))
         {
             return Refuse(ReadStatus.Invalid, node.Answer(view.Progress), SkewedTime);
         }
@@ -128,9 +130,11 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
             return TooOld(view);
         }
 
-        if ((request.Time is { } time ? FindLast(view, time.Add(skew ?? TimeSpan.Zero)) : request.UpTo ?? view.Position.Revision) is not { } from)
+        if ((request.Time is { } time ? FindLast(view, time.Add(lead)) : request.UpTo ?? view.Position.Revision) is not { } from)
         {
-            return node.Role == NodeRole.Hub ? Answer(view, new(view, request, default, 0) { Since = default, IsHub = true }, HistoryEnd.Log) : TooOld(view);
+            return node.Role == NodeRole.Hub
+                ? Answer(view, new(view, request, default, 0) { Since = default, IsHub = true }, HistoryEnd.Log) with { Skew = lead }
+                : TooOld(view);
         }
 
         var search = new Search(view, request, from, options.MaxRecords)
@@ -140,7 +144,7 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
         };
         if (request.Limit == 0)
         {
-            return Answer(view, search, HistoryEnd.More) with { Skew = skew ?? TimeSpan.Zero };
+            return Answer(view, search, HistoryEnd.More) with { Skew = lead };
         }
 
         return search.Run(keyspace) is { } end ? Answer(view, search, end) : TooOld(view);
@@ -253,7 +257,7 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
                 return HistoryEnd.More;
             }
 
-            ChangeBlock.Pack(request.Key.Span, row, _withValues, Changes);
+            ChangeBlock.Pack(view, request.Key.Span, row, _withValues, Changes);
             Authors.WriteVarint(0);
             Authors.WriteBytes(default);
             Next = new(row.Revision.Value - 1);
@@ -320,12 +324,14 @@ public sealed class HistoryHandler(NodeContext node, ReadHandler reads, HistoryH
 
         private bool Take(in RecordView record)
         {
-            if (!(_isPrefix ? ChangeBlock.TryPackBelow(record, [request.Key.Memory], _withValues, Changes, ref _elsewhere) : ChangeBlock.TryPack(record, request.Key.Span, _withValues, Changes, ref _elsewhere)))
+            if (!(_isPrefix
+                ? ChangeBlock.TryPackBelow(view, record, [request.Key.Memory], _withValues, Changes, ref _elsewhere)
+                : ChangeBlock.TryPack(view, record, request.Key.Span, _withValues, Changes, ref _elsewhere)))
             {
                 return false;
             }
 
-            Authors.WriteVarint(record.Header.LogTime.Value);
+            Authors.WriteVarint(view.ToWall(record.Header.LogTime).Value);
             Authors.WriteBytes(NamesAuthors ? record.Principal : default);
             return true;
         }

@@ -51,7 +51,7 @@ internal static class KeptRowReader
         var (count, read) = (0, 0L);
         var isWhole = KeptRows.Scan(view, family, keyspace, prefix, request.Start.Span, (key, row) =>
         {
-            ChangeBlock.Pack(key, row, withValues: (request.Flags & HistoryFlags.KeysOnly) == 0, changes);
+            ChangeBlock.Pack(view, key, row, withValues: (request.Flags & HistoryFlags.KeysOnly) == 0, changes);
             read += row.Value.Length;
             return ++count < request.Limit && changes.Length < Limits.MaxBatchBytes && read < Limits.MaxReadBytes;
         });

@@ -36,6 +36,9 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
                     ? new ResolveAnswer(refusal.Status, node.Answer(view.Progress), null, refusal.Problem)
                     : node.Store.Rollouts.Resolve(view, name, requirement.Region ?? node.RingRegion) is { } keyspace
                     ? new(ReadStatus.Ok, node.Rings.Answer(view, keyspace.Id, requirement), keyspace, null)
+                    {
+                        Corrections = view.Corrections.Text,
+                    }
                     : new(ReadStatus.KeyspaceNotFound, node.Answer(view.Progress), null, null),
                 (hub, stop) => ForwardedRead.AskAsync(
                     requirement with { Region = requirement.Region ?? RegionFor(name) },

@@ -16,6 +16,9 @@ public sealed record NodeContext(
     /// <summary>The clock of this machine.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    /// <summary>The log time now, less its corrections: what a wall clock should show. None if this node cannot tell.</summary>
+    internal LogTime HubTime => Clock.Now.Add(-Store.Corrections.Offset);
+
     /// <summary>Longest value that is let in here, bytes. A region lets the hub decide.</summary>
     public long MaxValueBytes { get; init; } = Limits.MaxLargeValueBytes;
 

@@ -81,7 +81,7 @@ internal static class StateReader
             }
             else
             {
-                ReadBlocks.WriteFound(rows, new(row.Revision, row.ExpiresAt, row.Metadata, row.Value, row.IsReference));
+                ReadBlocks.WriteFound(rows, new(row.Revision, view.ToWall(row.ExpiresAt), row.Metadata, row.Value, row.IsReference));
                 found++;
             }
         }
@@ -132,7 +132,7 @@ internal static class StateReader
             }
 
             var whole = walk.Row;
-            var row = Asked(request.Flags, whole);
+            var row = Asked(view, request.Flags, whole);
             var stubBytes = whole.IsStub && (request.Flags & ScanFlags.KeysOnly) == 0 ? whole.ValueLength : 0;
             var isFull = count == request.Limit || read >= Limits.MaxReadBytes
                 || (count > 0 && rows.Length + row.Stored.Length + stubBytes + row.Metadata.Length + elsewhere + row.ElsewhereBytes > Limits.MaxBatchBytes);
@@ -141,7 +141,7 @@ internal static class StateReader
                 var lacked = Required(stubs).HasMissing;
                 if (stubs!.TryResolve(view, key, ref whole))
                 {
-                    row = Asked(request.Flags, whole);
+                    row = Asked(view, request.Flags, whole);
                 }
                 else if (stubs.IsImpatient && !lacked && count > 0)
                 {
@@ -179,11 +179,13 @@ internal static class StateReader
     }
 
     /// <summary>What of a row the scan asks for; of a stub without the value.</summary>
-    private static RowContent Asked(ScanFlags flags, DataRow row)
+    private static RowContent Asked(View view, ScanFlags flags, DataRow row)
     {
         var isKeysOnly = (flags & ScanFlags.KeysOnly) != 0;
         var hasMetadata = !isKeysOnly || (flags & ScanFlags.WithMetadata) != 0;
-        return new(row.Revision, row.ExpiresAt, hasMetadata ? row.Metadata : default, isKeysOnly || row.IsStub ? default : row.Value, !isKeysOnly && row.IsReference);
+        return new(
+            row.Revision, view.ToWall(row.ExpiresAt), hasMetadata ? row.Metadata : default,
+            isKeysOnly || row.IsStub ? default : row.Value, !isKeysOnly && row.IsReference);
     }
 
     /// <summary>What of the range of the scan is left for this page: a cursor bounds it from below, or from above where it goes backwards.</summary>

@@ -97,6 +97,7 @@ internal sealed class SummaryHandler(NodeContext node, ReadHandler reads)
         return summary with
         {
             IsStaged = true,
+            Corrections = view.Corrections.Text,
             State = new(mayReadState ? staged.State.ToBytes() : readable.Count > 0 ? staged.State.Outline().ToBytes() : []),
             SeesRings = readable.Count > 0 && readable.TrueForAll(prefix => served.Include(prefix.Span)),
             MaySteer = mayReadState && ScopeOf(view, who, AccessRight.Write, RolloutNames.Keyspace.Value).Include(order.Span),

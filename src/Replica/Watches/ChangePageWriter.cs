@@ -12,14 +12,13 @@ internal readonly record struct ChangeQuery(KeyspaceId Keyspace, Revision After,
 internal sealed record ChangePage(Payload Changes, Payload Authors, Payload Guards, Revision To);
 
 /// <summary>Makes a page from the records of a keyspace, in their order.</summary>
-/// <param name="last">The revision of the View.</param>
 /// <param name="maxRecords">As <see cref="WatchHandlerOptions.MaxRecords"/>.</param>
-internal sealed class ChangePageWriter(ChangeQuery query, Revision last, int maxRecords)
+internal sealed class ChangePageWriter(ChangeQuery query, View view, int maxRecords)
 {
     private readonly ByteWriter _changes = new(0);
     private readonly ByteWriter _authors = new(0);
     private readonly ByteWriter _guards = new(0);
-    private Revision _to = last;
+    private Revision _to = view.Position.Revision;
     private int _records;
     private long _readBytes;
 
@@ -31,9 +30,10 @@ internal sealed class ChangePageWriter(ChangeQuery query, Revision last, int max
     /// <summary>False if the page ends with this record.</summary>
     public bool Add(in RecordView record)
     {
-        if (ChangeBlock.TryPackBelow(record, query.Prefixes.All, withValues: true, _changes, ref _elsewhereBytes) && query.WithAuthors)
+        if (ChangeBlock.TryPackBelow(view, record, query.Prefixes.All, withValues: true, _changes, ref _elsewhereBytes)
+            && query.WithAuthors)
         {
-            _authors.WriteVarint(record.Header.LogTime.Value);
+            _authors.WriteVarint(view.ToWall(record.Header.LogTime).Value);
             _authors.WriteBytes(record.Principal);
             if (!record.OverriddenGuards.IsEmpty)
             {

@@ -39,7 +39,7 @@ internal sealed class ChangeReads
 
     private ChangePage ReadPage(View view, ChangeQuery query)
     {
-        var writer = new ChangePageWriter(query, view.Position.Revision, _maxRecords);
+        var writer = new ChangePageWriter(query, view, _maxRecords);
         var isRecent = view.Position.Revision.Value - query.After.Value <= MaxSharedRevisions;
         if (isRecent && _records.Get(view, (query.Keyspace, query.After)) is { } shared)
         {

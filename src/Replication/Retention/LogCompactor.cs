@@ -27,6 +27,9 @@ public sealed partial class LogCompactor(
     /// <summary>Why the log is not shorter, for people; null before the first check.</summary>
     internal string? KeptBecause => _keptBecause;
 
+    /// <summary>Null if the log ages only with writes.</summary>
+    internal IdleClock? Clock { get; init; }
+
     public void Start()
     {
         _reclaiming.Start(store.Loops, TimeSpan.MaxValue, ReclaimAsync);
@@ -90,32 +93,34 @@ public sealed partial class LogCompactor(
         Revision first;
         using (var view = store.AcquireView())
         {
-            var now = view.Progress.LogTime;
+            var now = NowOf(view);
             first = KeptRows.Since(view) is not null && now.Value > options.MaxAge.TotalMilliseconds ? ChangeLog.FirstSince(view, now.Add(-options.MaxAge)) : Revision.None.Next;
         }
 
         KeptCut.Release(store, new(first.Value - 1), cancellation);
     }
 
+    private LogTime NowOf(View view) => Clock?.Now is { } now && now > view.Progress.LogTime ? now : view.Progress.LogTime;
+
     private RetentionOptions OptionsFor(ShardMap map) =>
         map.KeepsAll ? options : options.InShardedRegion(map.KeepsSome, store.Disk.TotalBytes);
 
     private RetentionCut? Decide(View view)
     {
-        var log = new Log(view, _window, store.Options.HasRaftLog);
+        var log = new Log(view, _window, store.Options.HasRaftLog, NowOf(view));
         var cut = RetentionPolicy.Decide(OptionsFor(store.Shards.Of(view)), log, holds(), out var limit);
         _keptBecause = limit.Reason switch
         {
             RetentionReason.Window when log.IsUnbounded => $"the last {options.MinRecords} records stay, whatever their size, until 'qs hub upgrade'",
             RetentionReason.Window => $"the last {ConditionWindow.MaxBytes >> 20} MiB or {options.MinRecords} records always stay",
-            RetentionReason.Operations => $"the {options.OperationsAge.TotalMinutes:0} minutes before the last write always stay",
+            RetentionReason.Operations => $"the last {options.OperationsAge.TotalMinutes:0} minutes always stay",
             RetentionReason.Downstream => $"'{limit.Child}' has not read it (Retention:MaxHoldBytes)",
             _ => "it is within Retention:MaxAge and Retention:MaxBytes",
         };
         return cut;
     }
 
-    private sealed class Log(View view, ConditionWindow window, bool isHub) : IRetainedLog
+    private sealed class Log(View view, ConditionWindow window, bool isHub, LogTime now) : IRetainedLog
     {
         /// <summary>Members of earlier builds may be in the hub, whose conditions read further back.</summary>
         public bool IsUnbounded => isHub && view.Progress.FeatureLevel < ConditionWindow.FeatureLevel;
@@ -131,6 +136,8 @@ public sealed partial class LogCompactor(
         public Revision Last => view.Position.Revision;
 
         public LogTime LogTime => view.Progress.LogTime;
+
+        LogTime IRetainedLog.Now => now;
 
         public long BytesFrom(Revision from) => LogTruncator.LogBytes(view, from);
 

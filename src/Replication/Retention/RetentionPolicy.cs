@@ -59,11 +59,11 @@ public interface IRetainedLog
 
     Revision Last { get; }
 
-    /// <summary>
-    /// Log time of the state. Ages are judged by it and by no clock: one that was wrong when the node started would cut everything. A log that
-    /// rests does not age.
-    /// </summary>
+    /// <summary>Log time of the state. What apply may read again is judged by it and by no clock.</summary>
     LogTime LogTime { get; }
+
+    /// <summary>The time by which <see cref="RetentionOptions.MaxAge"/> is judged; not before <see cref="LogTime"/>.</summary>
+    internal LogTime Now => LogTime;
 
     /// <summary>About how many bytes the records from a revision on take.</summary>
     long BytesFrom(Revision from);
@@ -109,7 +109,7 @@ public static class RetentionPolicy
     /// <param name="limit">Why the log is not shorter after that.</param>
     internal static RetentionCut? Decide(RetentionOptions options, IRetainedLog log, IReadOnlyCollection<RetentionHold> holds, out RetentionLimit limit)
     {
-        var byAge = log.LogTime.Value > options.MaxAge.TotalMilliseconds ? log.FirstSince(log.LogTime.Add(-options.MaxAge)) : log.Oldest;
+        var byAge = log.Now.Value > options.MaxAge.TotalMilliseconds ? log.FirstSince(log.Now.Add(-options.MaxAge)) : log.Oldest;
         var due = Later(byAge, FirstWithin(log, options.MaxBytes));
         limit = new(RetentionReason.Settings);
         if (due > log.Oldest && Needed(options, log) is var (needed, reason) && needed < due)

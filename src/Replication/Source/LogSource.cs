@@ -64,7 +64,7 @@ public sealed class LogSource(
     internal bool HasChild(NodeId node) => _server.HasChild(node);
 
     /// <summary>How this source is.</summary>
-    public SourceDescription Describe() => _server.Describe(_store.Progress);
+    public SourceDescription Describe() => _server.Describe(_store.Progress) with { Corrections = _store.Corrections.Text };
 
     /// <inheritdoc/>
     public ValueTask<SourceDescription> DescribeAsync(CancellationToken cancellation) => new(Describe());

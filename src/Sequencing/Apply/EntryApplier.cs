@@ -159,6 +159,7 @@ public sealed class EntryApplier
             // Never back: a new leader may have stamped its first entry before it had applied the last one of the old leader.
             var now = header.LogTime > _store.Progress.LogTime ? header.LogTime : _store.Progress.LogTime;
             _recent.Advance(now);
+            _recent.Corrections = _batch.FeatureLevel < TimeCorrections.FeatureLevel ? TimeCorrections.None : _rollouts.Current.Corrections;
             var outcomes = new CommitOutcome[count];
             for (var i = 0; i < count; i++)
             {

@@ -24,6 +24,9 @@ public sealed class IdempotencyTable(OperationWindow window)
     /// </summary>
     public LogTime CountFloor { get; private set; }
 
+    /// <summary>Those of the state before the entry that is applied.</summary>
+    internal TimeCorrections Corrections { get; set; } = TimeCorrections.None;
+
     /// <summary>Fills the memory from the end of the change log.</summary>
     public void Rebuild(View view)
     {
@@ -71,7 +74,7 @@ public sealed class IdempotencyTable(OperationWindow window)
             return CommitOutcome.FromFuture;
         }
 
-        return id.IssuedAt < Floor(now) ? CommitOutcome.Expired : null;
+        return IssuedAt(id, now) < Floor(now) ? CommitOutcome.Expired : null;
     }
 
     public void Remember(OperationId id, Revision revision, ChainHash requestHash, LogTime logTime)
@@ -79,13 +82,22 @@ public sealed class IdempotencyTable(OperationWindow window)
         using var held = _gate.EnterScope();
         if (_ring.Count >= window.MaxCount)
         {
-            var evicted = _ring.Oldest.Id;
+            var evicted = IssuedAt(_ring.Oldest.Id, _ring.Oldest.LogTime);
             _ring.RemoveOldest();
-            CountFloor = evicted.IssuedAt >= CountFloor ? new(evicted.IssuedAt.Value + 1) : CountFloor;
+            CountFloor = evicted >= CountFloor ? new(evicted.Value + 1) : CountFloor;
         }
 
         _ring.Add(new(id, revision, requestHash, logTime));
     }
+
+    /// <summary>
+    /// In log time. After a correction an id may have the time of its caller's wall clock. One from before the correction never counts as
+    /// such: the jump may have made the hub forget it.
+    /// </summary>
+    private LogTime IssuedAt(OperationId id, LogTime now) =>
+        !id.HasLogTime && id.IssuedAt >= Corrections.LastAt && Corrections.ToLog(id.IssuedAt) is var log && log <= now.Add(window.MaxLead)
+            ? log
+            : id.IssuedAt;
 
     /// <summary>
     /// Ids issued before this may have been forgotten. By age: an id can be in a record that is up to MaxLead older than the id

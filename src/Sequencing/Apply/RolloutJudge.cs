@@ -63,6 +63,8 @@ internal sealed class RolloutJudge(ApplyBatch batch)
         (name == RolloutPolicy.Keyspace ? Current.Staged.MinBy(one => one.Name, StringComparer.Ordinal) : Current.Find(name.Value)) is { } staged
             ? CommitOutcome.Guarded(
                 $"Keyspace '{staged.Name}' is staged, so '{name}' cannot be deleted. Run 'qs rollout off {staged.Name}' first")
+            : name == RolloutPolicy.Keyspace && batch.FeatureLevel >= TimeCorrections.FeatureLevel && !Current.Corrections.IsEmpty
+            ? CommitOutcome.Guarded($"Keyspace '{name}' has the corrections of the hub's time, so it cannot be deleted")
             : null;
 
     /// <summary>The content of an order is not read here: the leader refuses one that it does not understand.</summary>

@@ -29,7 +29,6 @@ internal sealed partial class ClockWatch(
     private readonly ILogger _logger = logger;
     private readonly Lock _gate = new();
     private TimeSpan _pause = FirstPause;
-    private volatile bool _hasHeard;
     private bool _wasOwnClockWrong;
     private bool _wasLogTimeWrong;
 
@@ -44,7 +43,8 @@ internal sealed partial class ClockWatch(
     /// </summary>
     public async Task BeforeLeadingAsync()
     {
-        if (!_hasHeard || members().Count == 1)
+        clock.TakeCorrections();
+        if (!((ILogClock)clock).IsConfirmed || members().Count == 1)
         {
             await CheckAsync().ConfigureAwait(false);
         }
@@ -60,7 +60,7 @@ internal sealed partial class ClockWatch(
     }
 
     /// <returns>True if the clocks of a majority agree.</returns>
-    private async Task<bool> CheckAsync()
+    public async Task<bool> CheckAsync()
     {
         var voters = members();
         var answers = await Task.WhenAll(voters.Select(AskAsync)).ConfigureAwait(false);
@@ -72,6 +72,7 @@ internal sealed partial class ClockWatch(
 
         lock (_gate)
         {
+            var offset = clock.TakeCorrections();
             if (voters is [var only] && only.Node == raft.Self)
             {
                 clock.TrustOwnClock();
@@ -81,9 +82,8 @@ internal sealed partial class ClockWatch(
                 clock.Hear(majority);
             }
 
-            _hasHeard = true;
             Remember(new(readings.Max(reading => reading.SkewedUntil.Value)));
-            Compare(majority);
+            Compare(majority, offset);
         }
 
         return majority.IsConclusive;
@@ -124,7 +124,7 @@ internal sealed partial class ClockWatch(
         }
     }
 
-    private void Compare(MajorityClock majority)
+    private void Compare(MajorityClock majority, TimeSpan offset)
     {
         var own = majority.DistanceOf(TimeSpan.Zero);
         if (ClockSkew.IsTooLarge(own) && !_wasOwnClockWrong)
@@ -136,7 +136,7 @@ internal sealed partial class ClockWatch(
 
         // Only the leader's log time gets into the log.
         var now = clock.Now;
-        var skew = isLeading() ? majority.DistanceOf(ClockSkew.Of(now, time.GetUtcNow()) ?? TimeSpan.Zero) : TimeSpan.Zero;
+        var skew = isLeading() ? majority.DistanceOf(ClockSkew.Of(now, time.GetUtcNow()) - offset ?? TimeSpan.Zero) : TimeSpan.Zero;
         if (ClockSkew.IsTooLarge(skew))
         {
             Remember(now);

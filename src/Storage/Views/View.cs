@@ -36,6 +36,11 @@ public sealed class View : IDisposable
     /// <summary>Null until <see cref="RolloutPolicies"/> has read it. Each lookup of a name needs it.</summary>
     internal Policies.RolloutPolicy? Rollouts { get; set; }
 
+    internal TimeCorrections Corrections => RolloutPolicies.In(this).Corrections;
+
+    /// <summary>A log time as callers get it. None costs no lookup.</summary>
+    internal LogTime ToWall(LogTime time) => time == LogTime.None ? time : Corrections.ToWall(time);
+
     /// <summary>Null until the node has derived it from <see cref="Rollouts"/>. Each read of a client needs it.</summary>
     internal RingMap? Rings { get; set; }
 

@@ -12,9 +12,11 @@ public sealed class BackupRetentionTests : IDisposable
 
     private BackupDirectory Place => new(_hub.Backup);
 
-    private int Prune(int keepSeconds, long now) => BackupRetention.Prune(Place, TimeSpan.FromSeconds(keepSeconds), TimeOf(now), Stop);
+    private int Prune(int keepSeconds, long now) =>
+        BackupRetention.Prune(Place, TimeSpan.FromSeconds(keepSeconds), TimeOf(now), Model.TimeCorrections.None, Stop);
 
-    private bool IsFullDue(long now) => BackupRetention.IsFullDue(Place, TimeSpan.FromSeconds(20), TimeOf(now), Stop);
+    private bool IsFullDue(long now) =>
+        BackupRetention.IsFullDue(Place, TimeSpan.FromSeconds(20), TimeOf(now), Model.TimeCorrections.None, Stop);
 
     [Fact]
     public async Task Scheduled_runs_keep_every_time_of_the_period_and_few_files()

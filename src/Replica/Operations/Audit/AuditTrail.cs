@@ -36,6 +36,7 @@ internal sealed partial class AuditTrail(
     private AuditDecoder? _decoder;
     private AuditPosition _position;
     private Revision _read;
+    private TimeCorrections _corrections = TimeCorrections.None;
 
     private (AuditPosition Position, long At) _toSave;
     private AuditPosition _saved;
@@ -83,7 +84,7 @@ internal sealed partial class AuditTrail(
         {
             Volatile.Write(ref _doneTime, line.At.Value);
             var isLive = line.Keyspace is not null && line.Revision > _startedAt && line.At.Add(s_liveFor) >= Now && isLeader();
-            var text = line.ToJson(_position.History, _position.Previous, isLive);
+            var text = (line with { At = _corrections.ToWall(line.At) }).ToJson(_position.History, _position.Previous, isLive);
             LogChange(_logger, text);
             _lines.Dequeue();
             if (!_lines.TryPeek(out var next) || next.Revision != line.Revision)
@@ -105,6 +106,7 @@ internal sealed partial class AuditTrail(
     private bool ReadPage()
     {
         using var view = store.AcquireView();
+        _corrections = view.Corrections;
         var truncated = new Revision(view.Progress.Oldest.Value - 1);
         if (_decoder is null || _position.History != view.Position.History)
         {
@@ -146,7 +148,8 @@ internal sealed partial class AuditTrail(
         (_read, _saved, _toSave) = (_position.Done, _position, (_position, time.GetTimestamp()));
         if (_read == Revision.None && end.History.IsRestored)
         {
-            _lines.Enqueue(new(truncated, "restored", new(end.History.RestoreTime.ToUnixTimeMilliseconds()), "restored"));
+            var at = _corrections.ToLog(new(end.History.RestoreTime.ToUnixTimeMilliseconds()));
+            _lines.Enqueue(new(truncated, "restored", at, "restored"));
             _read = truncated;
         }
     }
