@@ -63,7 +63,8 @@ public sealed class SerializerTests : IDisposable
         new WatchAnswer(ReadStatus.TooOld, Context, Bytes, Position, new(4), "problem") { Authors = Bytes, Guards = Bytes, HasMorePrefixes = true }, new WatchAnswer(ReadStatus.Ok, Context, default, Position, new(4), null),
         new HistoryRequest(Requirement, Bytes, HistoryFlags.Prefix, new(9), new(8), 7) { Time = new(6), Start = Bytes }, new HistoryRequest(default, default, default, null, default, 0),
         new HistoryAnswer(ReadStatus.TooOld, Context, Bytes, Bytes, new(9), new(8), HistoryEnd.Log, new(7), "problem") { Skew = TimeSpan.FromDays(30), CompleteFrom = new(5) },
-        new ResolveAnswer(ReadStatus.Ok, Context, Keyspace, "problem"), new ResolveAnswer(ReadStatus.KeyspaceNotFound, Context, null, null),
+        new ResolveAnswer(ReadStatus.Ok, Context, Keyspace, "problem") { Corrections = "5 6" },
+        new ResolveAnswer(ReadStatus.KeyspaceNotFound, Context, null, null),
         new ListKeyspacesRequest(Requirement, KeyspaceName.Parse("a"), 5), new ListKeyspacesRequest(Requirement, null, 5),
         new ListKeyspacesAnswer(ReadStatus.Ok, Context, [Keyspace, Keyspace with { Id = new(1) }], true, "problem"),
         new AuditRequest(Requirement, KeyspaceName.Parse("a"), "checkout", new(9), 5) { WithAllKeys = true }, Audited, Audited.Keys[0],
@@ -85,6 +86,7 @@ public sealed class SerializerTests : IDisposable
         new KeyspaceSummary("shop", "shop.next", [Bytes], [Bytes], true)
         {
             IsStaged = true, State = Bytes, SeesRings = true, MaySteer = true, Contents = new(2, 30, true, new(4), [Bytes]),
+            Corrections = "5 6",
         },
         new SummaryAnswer(ReadStatus.Ok, [new("shop", "shop", [Bytes], [], true)], "shop", true, "problem"),
         new CallerRights([AdminOperation.SeeCluster], true, 8, 2), new PersonRequest("idp", "{}", "ada", "ops", "key"),
@@ -97,7 +99,7 @@ public sealed class SerializerTests : IDisposable
         Restore, Status with { Restore = Restore, DismissedRestores = [Position.History], AccessPosition = Position },
         Status with { Holds = ["routes why"] },
         Context with { Dismissed = Position.History },
-        new SourceDescription(Node, Cluster, Position, new(4), null, []) { Dismissed = [Position.History] },
+        new SourceDescription(Node, Cluster, Position, new(4), null, []) { Dismissed = [Position.History], Corrections = "5 6" },
         new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [], Chain)
         {
             Dismissed = [Position.History], IsRestoreUnconfirmed = true,

@@ -130,6 +130,7 @@ public sealed class CommandTests
         ["region shard cancel"] = "Qs_shards_a_region_moves_its_shards_and_restores_full_copies",
         ["region shard off"] = "Qs_shards_a_region_moves_its_shards_and_restores_full_copies",
         ["region shard status"] = "Qs_shards_a_region_moves_its_shards_and_restores_full_copies",
+        ["hub correct-time"] = "A_time_that_jumped_ahead_is_corrected_and_stays_so_under_the_next_leader",
         ["hub dismiss-restore"] = "A_copy_is_harmless_and_a_mistaken_restore_stops_only_writes_until_it_is_dismissed",
         ["hub list"] = "Keyspaces_members_and_lag_are_listed_for_people_and_scripts",
         ["hub add"] = "Members_are_removed_added_again_and_replaced_and_the_leader_hands_over_under_load",
