@@ -135,4 +135,4 @@ groups:
         expr: abs(quicksilver_clock_skew_seconds) > 10
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "The hub's time differs from the clock of {{ $labels.otel_scope_node }}." }
+        annotations: { summary: "The hub's time differs from the clock of {{ $labels.otel_scope_node }}. If it is ahead, run qs hub correct-time." }

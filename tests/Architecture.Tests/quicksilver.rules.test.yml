@@ -265,4 +265,4 @@ tests:
       - alertname: QuicksilverClockSkew
         eval_time: 1h
         exp_alerts:
-          - { exp_labels: { severity: warning, otel_scope_node: us-0 }, exp_annotations: { summary: "The hub's time differs from the clock of us-0." } }
+          - { exp_labels: { severity: warning, otel_scope_node: us-0 }, exp_annotations: { summary: "The hub's time differs from the clock of us-0. If it is ahead, run qs hub correct-time." } }
