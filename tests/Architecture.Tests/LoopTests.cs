@@ -22,6 +22,9 @@ public sealed partial class LoopTests
         // Drivers of the pull and of links. The node's state says if it does not replicate.
         "LinkFollower", "PeerLink", "RegionRelays", "Replicator", "RosterExchange", "UpstreamLink", "UpstreamPolicy",
 
+        // Passes on the timers of Orleans.
+        "SteadyTime",
+
         // Waits that end with a request.
         "AccessSource", "Database", "GrpcHealth", "HandOverWait", "LocalWatch", "LogSource", "PullSteering", "RevisionWaiters",
         "WaitingWatch", "WatchRouter",
