@@ -151,6 +151,6 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
     public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
-        await (_backup?.DisposeAsync() ?? default);
+        await (_backup?.DisposeAsync().AsTask() ?? Task.CompletedTask);
     }
 }

@@ -113,7 +113,7 @@ internal sealed class BackupPrincipal(string name, string certificate, TimeProvi
 
     public async ValueTask DisposeAsync()
     {
-        await (_client?.DisposeAsync() ?? default);
+        await (_client?.DisposeAsync().AsTask() ?? Task.CompletedTask);
         _client = null;
     }
 }

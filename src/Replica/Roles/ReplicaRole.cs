@@ -232,7 +232,7 @@ internal sealed class ReplicaRole : INodeRole
     {
         try
         {
-            await (_oldHub?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+            await (_oldHub?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
             await _access.DisposeAsync().ConfigureAwait(false);
             if (_shards is not null)
             {
