@@ -205,8 +205,7 @@ internal static partial class NodeSecurity
     [LoggerMessage(4, LogLevel.Warning, "A connection to the {Port} port from {Address} does not use TLS. It will be refused without Security:Plain")]
     private static partial void LogPlain(ILogger logger, string port, string address);
 
-    [LoggerMessage(3, LogLevel.Warning, "The certificate {File} expires on {Date:yyyy-MM-dd}. Renew it with qs certificates renew. "
-        + "If that is the end of an authority in its chain, renew the authority first")]
+    [LoggerMessage(3, LogLevel.Warning, "The certificate {File} expires on {Date:yyyy-MM-dd}. Renew it with qs certificates renew")]
     private static partial void LogExpires(ILogger logger, string file, DateTime date);
 
     [LoggerMessage(5, LogLevel.Warning, "The certificate of this node cannot be used yet, trying again for {Seconds} s: {Why}")]

@@ -65,6 +65,7 @@ public sealed class CommandTests
         ["access distrust"] = "Qs_trusts_explains_and_distrusts_tokens_and_the_audit_names_their_user",
         ["access explain"] = "Qs_trusts_explains_and_distrusts_tokens_and_the_audit_names_their_user",
         ["access issuer add"] = "Bad_issuers_rules_and_tokens_are_rejected_and_no_token_is_logged",
+        ["access issuer set-url"] = "The_advised_command_gives_the_rules_to_the_new_URL_and_ends_the_old_tokens",
         ["access issuer remove"] = "Bad_issuers_rules_and_tokens_are_rejected_and_no_token_is_logged",
         ["audit"] = "Rights_and_keys_are_changed_and_count_at_once",
         ["rollout set"] = "A_change_reaches_one_ring_after_another_over_every_protocol",
