@@ -22,6 +22,9 @@ internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain 
             () => session.Prove(name));
     }
 
+    public Task<SourceDescription> DescribeAsync(TimeProvider time, CancellationToken cancellation) =>
+        AskAsync(Changes.Describe(), time, cancellation);
+
     public async Task<T> AskAsync<T>(ValueTask<T> call, TimeProvider time, CancellationToken cancellation)
     {
         try

@@ -39,9 +39,6 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
         return run with { Corrections = Corrections };
     }
 
-    /// <summary>The cluster and position of the node.</summary>
-    public Task<SourceDescription> DescribeAsync(CancellationToken cancellation) => AskAsync(source.Changes.Describe(), cancellation);
-
     private async Task<BackupRun> WriteMissingAsync(IReadOnlyList<BackupPosition> ends, bool full, CancellationToken cancellation)
     {
         var end = ends.Count > 0 ? ends[^1] : null;

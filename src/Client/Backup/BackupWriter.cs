@@ -50,7 +50,7 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
     {
         await using var connection = Connect();
         var source = BackupSource.Of(await connection.Link.ConnectAsync(Timeout, cancellation).ConfigureAwait(false), time.GetUtcNow());
-        return await source.AskAsync(source.Changes.Describe(), time, cancellation).ConfigureAwait(false);
+        return await source.DescribeAsync(time, cancellation).ConfigureAwait(false);
     }
 
     private AdminConnection Connect() => new(gateways, Certificate, time, loggers) { Relay = Relay, Target = AdminTarget.AllData };
@@ -67,7 +67,7 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
         try
         {
             var source = BackupSource.Of(session, time.GetUtcNow());
-            var node = await new BackupTransfer(source, place, time, onBytes).DescribeAsync(bound.Token).ConfigureAwait(false);
+            var node = await source.DescribeAsync(time, bound.Token).ConfigureAwait(false);
             var corrections = TimeCorrections.Parse(node.Corrections);
             full = full
                 || (FullEvery is { } period && BackupRetention.IsFullDue(place, period, time.GetUtcNow(), corrections, cancellation));
