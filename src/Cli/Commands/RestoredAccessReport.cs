@@ -68,7 +68,8 @@ internal static class RestoredAccessReport
 
         var until = access.KnownUntil!;
         run.WriteLine(
-            $"Revocations after revision {until.Position.Revision} ({access.Corrections.ToDate(until.LogTime):u}) are not restored: repeat them, also those of certificates.");
+            $"Revocations after revision {until.Position.Revision} ({access.Corrections.ToDate(until.LogTime):u}) are not restored: "
+            + "repeat them, also those of certificates.");
     }
 
     private static IEnumerable<(string Name, List<string> Keys, List<string> Secrets)> Principals(RestoredAccess access) =>

@@ -114,9 +114,8 @@ public static class BackupReader
         var (wanted, chosen) = Choose(backup, files, at, time, cancellation);
         RestoreCopy.Prepare(data, chosen);
         var times = TimeCorrections.None;
-        var end = ReadChosen(
-            backup, files, chosen, wanted,
-            file => RestoreCopy.Fetch(backup, file, restore, copy => Read(file, copy, wanted, until: null, out times, cancellation), cancellation));
+        var end = ReadChosen(backup, files, chosen, wanted, file => RestoreCopy.Fetch(
+            backup, file, restore, copy => Read(file, copy, wanted, until: null, out times, cancellation), cancellation));
         (access ?? new()).Prepare(backup, files, chosen, wanted, restore, cancellation);
         var plan = Path.Combine(restore, PlanFile);
         using (var partial = PrivateFiles.Open(plan + ".partial", new() { Mode = FileMode.Create, Access = FileAccess.Write, Options = FileOptions.WriteThrough }))

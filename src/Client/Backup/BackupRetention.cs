@@ -12,7 +12,8 @@ internal static class BackupRetention
         var files = place.List(cancellation);
         try
         {
-            return files.LastOrDefault(file => file.IsState) is not { } state || (now - TimeOf(place, state, times, cancellation) >= period && files[^1].Last > state.Last);
+            return files.LastOrDefault(file => file.IsState) is not { } state
+                || (now - TimeOf(place, state, times, cancellation) >= period && files[^1].Last > state.Last);
         }
         catch (Exception e) when (e is MalformedDataException or ArchivedFileException)
         {
@@ -51,7 +52,8 @@ internal static class BackupRetention
             // A history is needed until the restore that ended it is too old, and its last change too: the old hub of a trial restore continues.
             var ended = histories.Zip(histories.Skip(1)).Where(pair => now - pair.Second.Since >= keep)
                 .Select(pair => (pair.First.Place, Files: pair.First.Place.List(cancellation)))
-                .Where(old => old.Files.Count > 0 && !(Peek(old.Place, old.Files[^1], BackupStream.ReadEnd, cancellation) is { } end && now - TimeOf(end, times) < keep))
+                .Where(old => old.Files.Count > 0
+                    && !(Peek(old.Place, old.Files[^1], BackupStream.ReadEnd, cancellation) is { } end && now - TimeOf(end, times) < keep))
                 .SelectMany(old => old.Files.Select(file => (old.Place, File: file))).ToList();
             var replaced = files.Where(file => file != oldest && file.Last <= oldest.Last).Select(file => (Place: place, File: file)).ToList();
             if (ended.Count + replaced.Count == 0)

@@ -41,7 +41,8 @@ internal static class ChangeBlock
                 if (mutation.ChangesBelow(prefix.Span))
                 {
                     // A prefix delete is of the keys that are asked for, and of no others.
-                    Pack(view, record.Header, mutation, mutation.Key.Length >= prefix.Length ? mutation.Key : prefix.Span, withValues, changes);
+                    var key = mutation.Key.Length >= prefix.Length ? mutation.Key : prefix.Span;
+                    Pack(view, record.Header, mutation, key, withValues, changes);
                     elsewhere += ElsewhereBytes(mutation, withValues);
                 }
             }
@@ -86,7 +87,9 @@ internal static class ChangeBlock
         changes.WriteVarint(row.Revision.Value);
         changes.WriteVarint(1);
         changes.WriteBytes(key);
-        ReadBlocks.WriteFound(changes, withValues ? new(row.Revision, expiresAt, row.Metadata, row.Value, row.IsReference) : new(row.Revision, expiresAt, default, default));
+        ReadBlocks.WriteFound(changes, withValues
+            ? new(row.Revision, expiresAt, row.Metadata, row.Value, row.IsReference)
+            : new(row.Revision, expiresAt, default, default));
     }
 
     private static long ElsewhereBytes(in MutationView mutation, bool withValues) =>
