@@ -34,9 +34,15 @@ internal static class VerifyCommand
                 run.Warn($"Embedded replicas were not compared: {string.Join(", ", result.Embedded)}.");
             }
 
+            foreach (var region in result.Unrouted.Select(node => node.Region).Distinct())
+            {
+                run.Warn($"Region {region} runs, but cannot be reached from here. To compare it with the hub, run 'qs verify' in its network.");
+            }
+
             if (!run.Json)
             {
-                var leftOut = result.Unreachable.Count == 0 ? "" : $"; left out: {string.Join(", ", result.Unreachable.Select(silent => silent.Address))}";
+                string[] absent = [.. result.Unreachable.Select(silent => silent.Address), .. result.Unrouted.Select(node => node.Node.Value)];
+                var leftOut = absent.Length == 0 ? "" : $"; left out: {string.Join(", ", absent)}";
                 var verdict = result.Different.Count > 0 ? "NOT EQUAL" : "NOT VERIFIED";
                 run.WriteLine(result.IsEqual
                     ? $"equal: {result.Nodes.Count} nodes at revision {result.At}{leftOut}"

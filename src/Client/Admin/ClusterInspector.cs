@@ -55,6 +55,9 @@ public sealed record Verification(
 
     /// <summary>Embedded replicas, which cannot be asked.</summary>
     internal IReadOnlyList<NodeId> Embedded { get; init; } = [];
+
+    /// <summary>Nodes that report to the hub, and to which the caller has no route.</summary>
+    internal IReadOnlyList<NodeStatus> Unrouted { get; init; } = [];
 }
 
 /// <summary>
@@ -148,14 +151,15 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
     public async Task<Verification> VerifyAsync(CancellationToken cancellation)
     {
         await using var connection = Connect();
-        var visit = await connection.WalkAsync(Timeout, null, cancellation).ConfigureAwait(false);
+        var visit = await connection.WalkAsync(Timeout, new(fewRegions: int.MaxValue, time), cancellation).ConfigureAwait(false);
+        var nodes = visit.Nodes.Where(visit.CanAsk).ToList();
 
         // An upstream that is set by mistake leads the walk into another cluster, such as a copy with the same names.
         var own = visit.Sessions.Select(asked => asked.Cluster).FirstOrDefault(cluster => !cluster.IsNone);
         Task<PinAnswer> PinAsync(NodeStatus node) => own.IsNone || node.Cluster.IsNone || node.Cluster == own
             ? visit.GrainOf(node).Pin().AsTask()
             : Task.FromResult(new PinAnswer(0, default, default, $"{node.Gateway} belongs to another cluster; see 'qs status'"));
-        var pins = await Task.WhenAll(visit.Nodes.Select(async node => (
+        var pins = await Task.WhenAll(nodes.Select(async node => (
             Node: node,
             Answer: await AskAsync(() => PinAsync(node), problem => new PinAnswer(0, default, default, problem)).ConfigureAwait(false))))
             .ConfigureAwait(false);
@@ -202,6 +206,7 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         return new(at, [.. compared.Select(node => node.Comparison)], different, visit.Unreachable)
         {
             Copies = CopyCount.Of(visit.Nodes), Embedded = [.. visit.Embedded.Select(replica => replica.Node)],
+            Unrouted = [.. visit.Nodes.Where(node => !visit.CanAsk(node))],
         };
     }
 

@@ -21,6 +21,9 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     /// <summary>Gateways that are tried beside each other.</summary>
     public const int MaxAtOnce = 32;
 
+    /// <summary>If a gateway takes longer, there may be no route to its region, so the regions are asked for their reports.</summary>
+    private static readonly TimeSpan SlowAnswer = TimeSpan.FromSeconds(1);
+
     /// <summary>By name and gateway: after a restore, and in two clusters, two nodes can have one name.</summary>
     private readonly Dictionary<(NodeId Node, string Gateway), IGrainFactory> _grains = [];
     private readonly Dictionary<string, (LinkCache.Lease Link, long Begun)> _links = new(StringComparer.OrdinalIgnoreCase);
@@ -34,6 +37,10 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     private readonly List<Unreachable> _unreachable = [];
     private QuicksilverException? _firstFailure;
     private Overview? _overview;
+
+    /// <summary>The node that gave the overview, and when it had.</summary>
+    private (LinkSession Session, long At)? _hub;
+    private long? _reportsRequestedAt;
     private TimeSpan? _clockSkew;
 
     /// <summary>How long a gateway may take once another one has answered.</summary>
@@ -71,6 +78,9 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     /// <summary>The gateways that were asked, each with the cluster of its node.</summary>
     public IReadOnlyList<(LinkSession Session, ClusterUuid Cluster)> Sessions => _sessions;
 
+    /// <summary>False for a node that is only known from the report of its region.</summary>
+    public bool CanAsk(NodeStatus node) => _grains.ContainsKey((node.Node, node.Gateway));
+
     public INodeGrain GrainOf(NodeStatus node) => GrainOf<INodeGrain>(node);
 
     public TGrain GrainOf<TGrain>(NodeStatus node)
@@ -103,6 +113,9 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
                 }
                 else
                 {
+                    // The address of a node can be that of another one here, if two networks use the same range.
+                    await AddUnroutedAsync(hasSearched ? [] : UnfoundRegions(), _ => true, gateways, cancellation).ConfigureAwait(false);
+
                     // Last of all, and once: a node that no other one names may run, and only be partitioned from them.
                     next.AddRange(from missing in hasSearched ? [] : _absent.GatewaysToTry(_nodes, Only).Where(seen.Add).Take(MaxAtOnce)
                                   select new Place(missing, "", IsReported: true));
@@ -114,7 +127,7 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
                 }
             }
 
-            var answers = await Task.WhenAll(next.Select(place => AskAsync(place, cancellation))).ConfigureAwait(false);
+            var answers = await AskAllAsync(next, cancellation).ConfigureAwait(false);
             foreach (var answer in answers)
             {
                 named.AddRange(Add(answer, gateways).Where(place => seen.Add(place.Gateway)));
@@ -125,6 +138,13 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
             {
                 Add(await reports.ReadAsync(session, overview, cancellation).ConfigureAwait(false));
             }
+
+            // If the node behind a silent gateway is down, the next gateway of its region is tried.
+            var silent = answers.Where(answer => answer.Status is null).Select(answer => answer.Place).ToList();
+            await AddUnroutedAsync(
+                [.. UnfoundRegions().Where(region => silent.Exists(place => place.Group == region.Value))],
+                region => region.Details!.Any(node => silent.Exists(place => place.Gateway == node.Gateway)), gateways, cancellation)
+                .ConfigureAwait(false);
         }
 
         if (_nodes.Count == 0)
@@ -133,6 +153,44 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
         }
 
         _nodes.Sort((a, b) => (a.Role, a.Region.Value, a.Node.Value).CompareTo((b.Role, b.Region.Value, b.Node.Value)));
+    }
+
+    private async Task<Answer[]> AskAllAsync(List<Place> places, CancellationToken cancellation)
+    {
+        var answers = Task.WhenAll(places.Select(place => AskAsync(place, cancellation)));
+        if (reports is not null && _hub is { } hub && _reportsRequestedAt is null && UnfoundRegions().Count > 0)
+        {
+            await ((Task)answers).WaitAsync(SlowAnswer, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!answers.IsCompleted)
+            {
+                _reportsRequestedAt = time.GetTimestamp();
+                await reports.RequestAsync(hub.Session, cancellation).ConfigureAwait(false);
+            }
+        }
+
+        return await answers.ConfigureAwait(false);
+    }
+
+    /// <summary>The regions that report to the hub, and of which no node was found.</summary>
+    private HashSet<RegionName> UnfoundRegions() =>
+        [.. (_overview?.Regions ?? []).Where(NodeReports.IsThere).Select(region => region.Region).Except(_nodes.Select(node => node.Region))];
+
+    /// <summary>Takes the nodes of regions from their reports: a region may reach the hub, and yet have no address that works here.</summary>
+    /// <param name="given">These gateways still count as unreachable, because the caller named them.</param>
+    private async Task AddUnroutedAsync(
+        HashSet<RegionName> regions, Func<RegionOverview, bool> isUnrouted, IReadOnlyList<string> given, CancellationToken cancellation)
+    {
+        if (reports is null || _hub is not { } hub || regions.Count == 0)
+        {
+            return;
+        }
+
+        _reportsRequestedAt ??= time.GetTimestamp();
+        var reported = await reports.ReadAsync(hub.Session, regions, hub.At, _reportsRequestedAt.Value, cancellation).ConfigureAwait(false);
+        var unrouted = reported.Where(isUnrouted).ToList();
+        Add(unrouted);
+        var running = unrouted.SelectMany(region => region.Details!).Select(node => node.Gateway).Except(given).ToHashSet();
+        _unreachable.RemoveAll(silent => running.Contains(silent.Address));
     }
 
     /// <summary>
@@ -283,6 +341,7 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
         }
 
         _overview ??= answer.Overview;
+        _hub ??= answer.Overview is null ? null : (answer.Session!, time.GetTimestamp());
         _clockSkew ??= answer.Skew;
         var patient = LimitOfOthers(answer.Connecting, timeout);
         _limit = patient > _limit ? patient : _limit;

@@ -19,8 +19,10 @@ internal static class Duplicates
         let text = $"{twins.Count} running nodes are named {same.Key}, at {places}. Stop all but one, or give each its own NodeId."
         select new Problem(HealthLevel.Failed, text, null, twins[0].Region, same.Key, Help);
 
+    /// <summary>Regions can be in different networks that use the same addresses.</summary>
     private static IEnumerable<Problem> OfGateways(IReadOnlyList<NodeStatus> nodes) =>
-        from same in nodes.Where(node => node.Gateway.Length > 0).GroupBy(node => node.Gateway, StringComparer.OrdinalIgnoreCase)
+        from region in nodes.Where(node => node.Gateway.Length > 0).GroupBy(node => node.Region)
+        from same in region.GroupBy(node => node.Gateway, StringComparer.OrdinalIgnoreCase)
         let names = same.Select(node => node.Node.Value).Distinct().Order(StringComparer.Ordinal).ToList()
         where names.Count > 1
         let text = $"{string.Join(" and ", names)} announce the same gateway {same.Key}. Give each its own Address or AdvertisedGateway."

@@ -4,8 +4,8 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// Asks the hub for each node of many regions, in place of the regions: they report it while it is asked for. A connection to each would take more
-/// time and memory than that, but only where there are many.
+/// Asks the hub for the nodes of regions, which report them while they are asked for. That replaces a connection to each of many regions,
+/// and shows those to which the caller has no route.
 /// </summary>
 /// <param name="fewRegions">Up to so many are asked themselves, at the same time, and answer at once.</param>
 internal sealed class NodeReports(int fewRegions, TimeProvider time)
@@ -23,30 +23,51 @@ internal sealed class NodeReports(int fewRegions, TimeProvider time)
     private readonly HashSet<RegionName> _mute = [];
 
     /// <summary>
-    /// Regions with their nodes. Those that did not report them in time are left out, and all where there are few, and where the hub does not know the question.
+    /// All regions with their nodes. Those that did not report them in time are left out, and all where there are few, and where the hub
+    /// does not know the question.
     /// </summary>
     /// <param name="overview">What the hub has said of regions.</param>
-    public async Task<IReadOnlyCollection<RegionOverview>> ReadAsync(LinkSession session, Overview overview, CancellationToken cancellation)
+    public async Task<IReadOnlyCollection<RegionOverview>> ReadAsync(LinkSession session, Overview overview, CancellationToken cancellation) =>
+        overview.Regions.Count(IsThere) <= fewRegions
+            ? []
+            : await PollAsync(session, _ => true, region => region.Age <= MaxAge, time.GetTimestamp(), cancellation).ConfigureAwait(false);
+
+    /// <summary>
+    /// Those of these regions that have reported their nodes after <paramref name="since"/>. An older report may be of a region that has
+    /// just failed.
+    /// </summary>
+    /// <param name="askedAt">When <see cref="RequestAsync"/> was called, or now.</param>
+    public Task<IReadOnlyCollection<RegionOverview>> ReadAsync(
+        LinkSession session, IReadOnlySet<RegionName> regions, long since, long askedAt, CancellationToken cancellation) =>
+        PollAsync(session, regions.Contains, region => region.Age < time.GetElapsedTime(since), askedAt, cancellation);
+
+    /// <summary>Makes the regions report their nodes, so that a later read waits less.</summary>
+    public Task RequestAsync(LinkSession session, CancellationToken cancellation) =>
+        PollAsync(session, _ => false, _ => false, time.GetTimestamp(), cancellation);
+
+    /// <param name="last">The patience counts from this time, and again from each report.</param>
+    private async Task<IReadOnlyCollection<RegionOverview>> PollAsync(
+        LinkSession session, Func<RegionName, bool> isWanted, Func<RegionOverview, bool> isRecent, long last, CancellationToken cancellation)
     {
         var told = new Dictionary<RegionName, RegionOverview>();
-        if (overview.Regions.Count(IsThere) <= fewRegions || session.FindOverview() is not { } hub)
+        if (session.FindOverview() is not { } hub)
         {
             return told.Values;
         }
 
-        var last = time.GetTimestamp();
         try
         {
             while (true)
             {
-                overview = await hub.LookAtNodes([.. told.Keys]).AsTask().WaitOrAbandonAsync(session, ClusterWalk.ConnectTimeout, time, cancellation).ConfigureAwait(false);
-                foreach (var region in overview.Regions.Where(region => IsThere(region) && region.Silent is not null && region.Details?.Length == region.Nodes && region.Age <= MaxAge))
+                var overview = await hub.LookAtNodes([.. told.Keys]).AsTask().WaitOrAbandonAsync(session, ClusterWalk.ConnectTimeout, time, cancellation).ConfigureAwait(false);
+                var wanted = overview.Regions.Where(region => IsThere(region) && isWanted(region.Region)).ToList();
+                foreach (var region in wanted.Where(region => region.Silent is not null && region.Details?.Length == region.Nodes && isRecent(region)))
                 {
                     told[region.Region] = region;
                     last = time.GetTimestamp();
                 }
 
-                var missing = overview.Regions.Where(region => IsThere(region) && !told.ContainsKey(region.Region)).Select(region => region.Region).ToList();
+                var missing = wanted.Where(region => !told.ContainsKey(region.Region)).Select(region => region.Region).ToList();
                 if (missing.TrueForAll(_mute.Contains))
                 {
                     return told.Values;
@@ -68,5 +89,5 @@ internal sealed class NodeReports(int fewRegions, TimeProvider time)
         }
     }
 
-    private static bool IsThere(RegionOverview region) => region.Level != HealthLevel.Silent;
+    public static bool IsThere(RegionOverview region) => region.Level != HealthLevel.Silent;
 }
