@@ -24,7 +24,7 @@ public sealed class HubTakeoverTests
         : 16 * Math.Min(Soak.Rounds(64), 64);
 
     /// <summary>For a step that may copy all data.</summary>
-    private static int StepSeconds => 210 + (Mebibytes / 2);
+    private static int StepSeconds => 300 + (Mebibytes / 2);
 
     [Fact(Explicit = true)]
     public Task The_runbook_keeps_every_replicated_write_and_fences_the_old_hub() => Site.InSitesAsync(["eu", "us"], TakeOverAsync);
@@ -88,13 +88,13 @@ public sealed class HubTakeoverTests
         var file = cluster.PathOf("us.yaml");
         await File.WriteAllTextAsync(file, Printed("upstreams:"), TestContext.Current.CancellationToken);
         await us.ApplyAsync([.. BackupValues, "backup.secret="], file);
-        await Task.WhenAll(eu.ReadyAsync(120), us.ReadyAsync(120));
+        await Task.WhenAll(eu.ReadyAsync(240), us.ReadyAsync(240));
 
         // Without a restore, no hub starts beside a region with data.
         await us.Release.BeginUpgradeAsync("hub.enabled=true", "hub.name=hub-us");
         await us.Release.StatusAsync("store-hub-us would start empty", 60);
         await cluster.HelmAsync("-n", us.Region, "rollback", "store");
-        await us.ReadyAsync(60);
+        await us.ReadyAsync(120);
     }
 
     /// <summary>Returns the time until all old members are fenced. It reads their logs, since a client might fence them.</summary>

@@ -1,3 +1,4 @@
+using Quicksilver.Testing;
 using Quicksilver.Testing.Kubernetes;
 using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
 
@@ -76,13 +77,18 @@ internal sealed class Site(KubeCluster cluster, int machine, string region)
     public Task<KubeResult> TryQsAsync(string pod, params string[] args) =>
         cluster.TryKubectlAsync(["-n", region, "exec", pod, "--", "qs", .. args]);
 
+    /// <summary>Prints a line of progress, and then the next change that this site's replica applies to the keyspace.</summary>
+    public ChildProcess Watch(string keyspace) => cluster.Start(
+        "kubectl", "-n", region, "exec", Replica, "--", "qs", "watch", keyspace, "--progress", "--limit", "1", "--timeout", "30");
+
     /// <summary>Fails unless these members and this site's replica have one history and the same data.</summary>
     public async Task VerifyAsync(IEnumerable<string> members)
     {
-        // The replicas of other sites have no address here, so qs leaves them out and exits with 6.
+        // The replicas of other sites have no address here: the status has their reports, and they are not compared.
+        Note($"{region}: {(await TryQsAsync(Replica, "status", "--timeout", "30")).OrThrow()}");
         var result = await TryQsAsync(Replica, "verify", "--timeout", "30");
         Note($"{region}: {result}");
-        Assert.True(result.ExitCode is 0 or 6, result.ToString());
+        Assert.True(result.ExitCode == 0, result.ToString());
         Assert.All(members.Append(Replica), node => Assert.Matches($"(?m)^{node} +equal ", result.Output));
     }
 }

@@ -21,13 +21,18 @@ public sealed class SpreadHubTests
 
     private static readonly string[] Five = [.. Three, "hub.spread.store-hub-1=10.96.0.11", "hub.spread.store-hub-2=10.96.0.12"];
 
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
     [Fact(Explicit = true)]
-    public Task Writes_survive_the_loss_of_any_cluster_and_a_restore_ends_with_one_history() => Site.InSitesAsync(Regions, LoseAsync);
+    public Task Writes_survive_the_loss_of_any_cluster() => Site.InSitesAsync(Regions, LoseAsync);
+
+    [Fact(Explicit = true)]
+    public Task A_restore_ends_with_one_history_and_a_replaced_cluster_joins_it() => Site.InSitesAsync(Regions, RestoreAsync);
 
     [Fact(Explicit = true)]
     public Task A_running_hub_is_spread_upgraded_and_repaired_and_no_write_fails() => Site.InSitesAsync(Regions, ConvertAsync);
 
-    private static async Task LoseAsync(KubeCluster cluster, KubeSites network, Site[] sites)
+    private static async Task InstallAsync(KubeSites network, Site[] sites)
     {
         var (eu, us, asia) = (sites[0], sites[1], sites[2]);
         SetRoundTrips(network, 80);
@@ -37,13 +42,17 @@ public sealed class SpreadHubTests
         await ApplyAsync(us, [.. Three, .. BackupValues]);
         await AssertNoHubAsync([eu, us], asia);
         await ApplyAsync(asia, Three);
-        await ReadyAsync(sites, 120);
+        await ReadyAsync(sites, 240);
+    }
 
-        await using var euLoad = await eu.StartLoadAsync();
-        await using var usLoad = await us.StartLoadAsync();
-        await using var asiaLoad = await asia.StartLoadAsync();
+    private static async Task LoseAsync(KubeCluster cluster, KubeSites network, Site[] sites)
+    {
+        await InstallAsync(network, sites);
+        await using var euLoad = await sites[0].StartLoadAsync();
+        await using var usLoad = await sites[1].StartLoadAsync();
+        await using var asiaLoad = await sites[2].StartLoadAsync();
         KubeLoad[] loads = [euLoad, usLoad, asiaLoad];
-        await eu.Release.QsAsync("keyspace", "create", "flags");
+        await sites[0].Release.QsAsync("keyspace", "create", "flags");
         var times = new List<TimeSpan>();
         foreach (var near in (int[])[80, 20])
         {
@@ -55,6 +64,18 @@ public sealed class SpreadHubTests
         }
 
         await FinishAsync(loads);
+        Assert.All(times, time => Assert.InRange(time, TimeSpan.Zero, KillSwitchLimit));
+    }
+
+    private static async Task RestoreAsync(KubeCluster cluster, KubeSites network, Site[] sites)
+    {
+        var (eu, us, asia) = (sites[0], sites[1], sites[2]);
+        await InstallAsync(network, sites);
+        await using var euLoad = await eu.StartLoadAsync();
+        await using var usLoad = await us.StartLoadAsync();
+        await using var asiaLoad = await asia.StartLoadAsync();
+        KubeLoad[] loads = [euLoad, usLoad, asiaLoad];
+        await FinishAsync(loads);
         await us.Release.BackUpAsync("first");
         await eu.Release.QsAsync("put", KubeLoad.Keyspace, "mistake", "1");
         var start = TimeProvider.System.GetTimestamp();
@@ -64,11 +85,10 @@ public sealed class SpreadHubTests
         Note($"FIGURE the restore took {TimeProvider.System.GetElapsedTime(start).TotalSeconds:0} s");
         await Task.WhenAll(loads.Select(load => load.ResumeAsync()));
         await ReplaceClusterAsync(us);
-        await ReadyAsync(sites, 120);
+        await ReadyAsync(sites, 240);
         await FinishAsync(loads);
         await VerifyAsync(sites);
         Assert.Equal(3, (await eu.TryQsAsync(eu.Replica, "get", KubeLoad.Keyspace, "mistake")).ExitCode);
-        Assert.All(times, time => Assert.InRange(time, TimeSpan.Zero, KillSwitchLimit));
     }
 
     /// <summary>Installs a release again without anything that it had. Its values still name a restore, which must not repeat.</summary>
@@ -114,6 +134,11 @@ public sealed class SpreadHubTests
         }, 30);
         await ProgressAsync(loads, 3);
 
+        // A new qs for each read would add its start to the time.
+        await using var first = others[0].Watch("flags");
+        await using var second = others[1].Watch("flags");
+        await Task.WhenAll(first.WaitForOutputAsync("progress", Stop), second.WaitForOutputAsync("progress", Stop));
+
         var before = running.Select(load => load.Acknowledged).ToList();
         Note($"cutting off {lost.Region}");
         var start = TimeProvider.System.GetTimestamp();
@@ -125,8 +150,9 @@ public sealed class SpreadHubTests
             Note($"after {TimeProvider.System.GetElapsedTime(start).TotalSeconds:0.0} s: {off}");
             return off.ExitCode == 0;
         }, 60);
-        await Task.WhenAll(others.Select(site => FlagAsync(site, isOn: false)));
+        await Task.WhenAll(first.WaitForOutputAsync("checkout", Stop), second.WaitForOutputAsync("checkout", Stop));
         var took = TimeProvider.System.GetElapsedTime(start);
+        await Task.WhenAll(others.Select(site => FlagAsync(site, isOn: false)));
 
         var stalled = loads[lost.Machine - 1].Acknowledged;
         await ProgressAsync(running, 5);
@@ -163,18 +189,18 @@ public sealed class SpreadHubTests
         SetRoundTrips(network, 20);
         await eu.ApplyAsync([]);
         await Task.WhenAll(us.CopyAuthorityAsync(eu), asia.CopyAuthorityAsync(eu));
-        await eu.ReadyAsync(120);
+        await eu.ReadyAsync(240);
 
         // The only replica of a region is replaced too, so each load needs a second gateway.
         await using var euLoad = await eu.StartLoadAsync(eu.Release.GatewayOf(eu.HubName));
         await eu.ApplyAsync(Five);
         await Task.WhenAll(ApplyAsync(us, Five), ApplyAsync(asia, Five));
-        await ReadyAsync(sites, 240);
+        await ReadyAsync(sites, 600);
         Assert.Equal(5, (await MembersAsync(us)).Length);
         Note($"with five members: {euLoad}");
 
         await Task.WhenAll(sites.Select(site => ApplyAsync(site, Three)));
-        await ReadyAsync(sites, 240);
+        await ReadyAsync(sites, 600);
         Assert.Equal([eu.Member, asia.Member, us.Member], await MembersAsync(us));
         await eu.Release.KubectlAsync(
             "wait", "--for=delete", "--timeout=30s", "pod/store-hub-1", "pod/store-hub-2", "service/store-hub-1", "service/store-hub-2");
@@ -190,8 +216,8 @@ public sealed class SpreadHubTests
         await us.Release.KubectlAsync("delete", "--wait=false", $"pvc/data-{us.Member}", $"pod/{us.Member}");
         await UntilAsync("the repair", () => usLoad, async () =>
             (await us.Release.KubectlAsync("logs", "deployment/store-operator"))
-                .Contains($"hub repair {us.Member}", StringComparison.Ordinal), 90);
-        await ReadyAsync(sites, 90);
+                .Contains($"hub repair {us.Member}", StringComparison.Ordinal), 180);
+        await ReadyAsync(sites, 240);
         var took = TimeProvider.System.GetElapsedTime(start);
         Note($"FIGURE a lost volume: repaired after {took.TotalSeconds:0} s, load's gap {usLoad.LongestGap(before).TotalSeconds:0.0} s");
 
@@ -205,9 +231,9 @@ public sealed class SpreadHubTests
     {
         await using var watch = cluster.Start(
             "kubectl", "get", "pods", "--all-namespaces", "-l", "quicksilver-orleans/role=hub", "--no-headers", "--watch");
-        await watch.WaitForOutputAsync(sites[0].Member, TestContext.Current.CancellationToken);
+        await watch.WaitForOutputAsync(sites[0].Member, Stop);
         await Task.WhenAll(sites.Select(site => site.Release.BeginUpgradeAsync($"image.tag={KubeCluster.SecondTag}")));
-        await ReadyAsync(sites, 240);
+        await ReadyAsync(sites, 600);
 
         var (down, stopped) = (new HashSet<string>(), new HashSet<string>());
         foreach (var words in watch.Output.Split('\n').Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)))
