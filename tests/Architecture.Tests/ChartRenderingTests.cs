@@ -130,6 +130,8 @@ public sealed class ChartRenderingTests
     [InlineData($"{Spread},hub.spread.a-hub-0=10.2.0.1", "an address of its own")]
     [InlineData($"{Spread},hub.spread.a-hub-0=hub.example.com", "fixed IP address")]
     [InlineData($"{Spread},hub.spread.a-hub-0=10.1.0.1:32000", "without a port")]
+    [InlineData($"{Spread},hub.spread.a-hub-0=127.0.0.1", "no other pod can reach")]
+    [InlineData($"{Spread},hub.spread.a-hub-0=null,hub.spread.a-hub-1=10.1.0.1", "numbered from 0")]
     [InlineData($"{Spread},hub.members=3", "lacks a-hub-eu-1, a member of this release")]
     [InlineData($"{Spread},hub.spread.a-hub-0=null,hub.spread.a-hub-eu-1=10.2.0.2", "raise hub.members")]
     [InlineData($"{Spread},tls.authoritySecret=", "All members need one authority")]

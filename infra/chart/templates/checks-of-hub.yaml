@@ -28,6 +28,13 @@
   {{- if not (regexMatch (printf "^(%s[.]){3}%s$|^([0-9a-fA-F]{0,4}:){2,7}[0-9a-fA-F]{0,4}$" $byte $byte) $address) }}
     {{- fail (printf "hub.spread has '%s' for %s. Give the fixed IP address of its Service, without a port." $address $member) }}
   {{- end }}
+  {{- if regexMatch "^(127|0)[.]|^[0:]*:0*1?$" $address }}
+    {{- fail (printf "hub.spread has %s for %s, which no other pod can reach. Give the fixed IP address of its Service." $address $member) }}
+  {{- end }}
+  {{- $before := printf "%s-%d" (include "quicksilver.setOf" $member) (sub (regexFind "[0-4]$" $member | atoi) 1) }}
+  {{- if and (not (hasSuffix "-0" $member)) (not (hasKey $spread $before)) }}
+    {{- fail (printf "hub.spread has %s, but not %s. The members of each release are numbered from 0." $member $before) }}
+  {{- end }}
   {{- with get $holders (lower $address) }}
     {{- fail (printf "hub.spread has %s for both %s and %s. Give each member an address of its own." $address . $member) }}
   {{- end }}
