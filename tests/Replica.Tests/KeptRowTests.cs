@@ -38,6 +38,24 @@ public sealed class KeptRowTests
     }
 
     [Fact]
+    public async Task A_truncation_keeps_nothing_for_a_change_that_is_beyond_the_retention_and_still_in_the_log()
+    {
+        await using var hub = new UndoHub();
+        hub.Put("released", "old");
+        hub.Put("kept", "old");
+        hub.Put("released", "new");
+        var released = hub.Revision;
+        hub.Put("kept", "new");
+
+        KeptCut.Release(hub.Hub.Store, released, Stop);
+        hub.Hub.Store.CutLog(released, Stop);
+
+        Assert.Equal(1, hub.CountRows(KeptRows.Family));
+        await UndoAsync(hub, released);
+        Assert.Equal(("new", "old"), (hub.Hub.Get("released"), hub.Hub.Get("kept")));
+    }
+
+    [Fact]
     public async Task A_large_value_comes_back_after_its_records_and_parts_are_gone()
     {
         await using var hub = new UndoHub();

@@ -23,6 +23,9 @@ internal sealed class KeptCut
     private sealed record Version(Revision Revision, byte[]? Row)
     {
         public bool IsReplaced { get; set; }
+
+        /// <summary>What replaced it can no longer be undone.</summary>
+        public bool IsReleased { get; set; }
     }
 
     public bool IsFull => _mutations >= MaxMutations || _prefixes.Count >= MaxPrefixes || _bytes >= MaxBytes;
@@ -83,6 +86,27 @@ internal sealed class KeptCut
         }
     }
 
+    /// <summary>
+    /// Keeps nothing for the changes that <see cref="Release"/> has passed already, since it does not come back. It reads only as much as
+    /// can stay in the log for ever: earlier changes free their rows when they are truncated.
+    /// </summary>
+    /// <param name="cut">The last revision that is truncated.</param>
+    public void SkipReleased(View view, Revision cut)
+    {
+        if (KeptRows.Since(view) is not { } since || since <= cut || !_last.Values.Any(version => version.IsReplaced))
+        {
+            return;
+        }
+
+        var (first, bytes) = (Math.Max(cut.Value, since.Value - Limits.MaxConditionWindow), 0L);
+        using var log = view.OpenLog();
+        for (var more = log.SeekForPrevious(since); more && log.Revision.Value > first && bytes <= ConditionWindow.MaxBytes; more = log.Previous())
+        {
+            bytes += log.Record.Length;
+            ForEachChanged(RecordView.Parse(log.Record), version => version.IsReleased = true);
+        }
+    }
+
     /// <summary>Is called with <see cref="NodeStore.Writing"/> held. Later changes see the new cut, and keep what they replace themselves.</summary>
     /// <param name="compared">The revision of the View of <see cref="Compare"/>.</param>
     /// <param name="cut">The last revision that is truncated.</param>
@@ -100,7 +124,7 @@ internal sealed class KeptCut
             }
 
             var length = StorageKeys.KeyspaceBytes + key.Span.Length;
-            if (version is { IsReplaced: true, Row: { } row })
+            if (version is { IsReplaced: true, IsReleased: false, Row: { } row })
             {
                 StorageKeys.WriteData(batch.BeginPut(family, length), keyspace, key.Span);
                 batch.Value(row.Length).WriteRaw(row);
@@ -119,19 +143,23 @@ internal sealed class KeptCut
         using var log = now.OpenLog();
         for (var more = log.Seek(compared.Next); more; more = log.Next())
         {
-            var record = RecordView.Parse(log.Record);
-            var reader = new ByteReader(record.MutationBytes);
-            for (var left = record.Header.Keyspace == KeyspaceId.Catalog ? 0 : reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
+            ForEachChanged(RecordView.Parse(log.Record), version => version.IsReplaced = true);
+        }
+    }
+
+    private void ForEachChanged(in RecordView record, Action<Version> mark)
+    {
+        var reader = new ByteReader(record.MutationBytes);
+        for (var left = record.Header.Keyspace == KeyspaceId.Catalog ? 0 : reader.ReadCount(Limits.MaxMutations, "the number of mutations"); left > 0; left--)
+        {
+            var mutation = MutationFormat.Read(ref reader);
+            if (mutation.Kind == MutationKind.DeletePrefix)
             {
-                var mutation = MutationFormat.Read(ref reader);
-                if (mutation.Kind == MutationKind.DeletePrefix)
-                {
-                    Covered(record.Header.Keyspace, mutation).ForEach(key => _last[key].IsReplaced = true);
-                }
-                else if (_last.TryGetValue((record.Header.Keyspace, Key.From(mutation.Key)), out var version))
-                {
-                    version.IsReplaced = true;
-                }
+                Covered(record.Header.Keyspace, mutation).ForEach(key => mark(_last[key]));
+            }
+            else if (_last.TryGetValue((record.Header.Keyspace, Key.From(mutation.Key)), out var version))
+            {
+                mark(version);
             }
         }
     }

@@ -86,6 +86,7 @@ public static class LogTruncator
             }
 
             kept?.Compare(view);
+            kept?.SkipReleased(view, cut: new(next.Value - 1));
         }
 
         if (next == first)
