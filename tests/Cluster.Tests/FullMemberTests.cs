@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Quicksilver.Client;
+using Quicksilver.Model;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Checkers;
 
@@ -24,7 +25,30 @@ public sealed class FullMemberTests
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact(Explicit = true)]
-    public async Task Hub_takes_writes_while_the_disk_of_its_leader_is_nearly_full()
+    public Task Hub_takes_writes_while_the_disk_of_its_leader_is_nearly_full() => OnDisksAsync(DiskMebibytes, FillAsync);
+
+    [Fact(Explicit = true)]
+    public Task Hub_that_has_filled_its_small_disks_takes_a_delete_and_then_writes() => OnDisksAsync(640, async cluster =>
+    {
+        await using var client = cluster.Connect(TimeSpan.FromSeconds(15));
+        await client.Catalog.CreateAsync("full", cancellation: Stop);
+        var (keyspace, value) = (client.Keyspace("full"), new byte[256 << 10]);
+        var refusal = await Assert.ThrowsAsync<QuicksilverException>(async () =>
+        {
+            for (var i = 0; i < 10_000; i++)
+            {
+                new Random(i).NextBytes(value);
+                await keyspace.PutAsync($"junk/{i}", value, cancellation: Stop);
+            }
+        });
+        Assert.Contains("disk", refusal.Message, StringComparison.Ordinal);
+
+        await using var patient = cluster.Connect(TimeSpan.FromMinutes(3));
+        await patient.Keyspace("full").CommitAsync([], [Mutation.DeletePrefix("junk/")], cancellation: Stop);
+        await patient.Keyspace("full").PutAsync("after", value, cancellation: Stop);
+    });
+
+    private static async Task OnDisksAsync(int mebibytes, Func<ProcessCluster, Task> story)
     {
         Assert.SkipWhen(LoopDisk.Missing is not null, $"No disk was filled: this needs {LoopDisk.Missing}.");
         using var directory = new TempDirectory();
@@ -33,12 +57,12 @@ public sealed class FullMemberTests
         {
             foreach (var hub in nodes.Hubs.ToList())
             {
-                disks.Add(hub, await LoopDisk.CreateAsync(directory.Sub($"{hub}.ext4"), nodes.DataOf(hub), DiskMebibytes, Stop));
+                disks.Add(hub, await LoopDisk.CreateAsync(directory.Sub($"{hub}.ext4"), nodes.DataOf(hub), mebibytes, Stop));
             }
         });
         try
         {
-            await FillAsync(cluster);
+            await story(cluster);
         }
         finally
         {
