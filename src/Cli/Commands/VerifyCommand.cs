@@ -8,49 +8,57 @@ namespace Quicksilver.Cli.Commands;
 /// <summary><c>qs verify</c></summary>
 internal static class VerifyCommand
 {
-    public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add) => add(
-        new Verb(
-            "verify", Needs.See, "Compares the data of all nodes that can be reached, at one revision, while writes continue", "qs verify"),
-        async (_, run) =>
+    public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
+    {
+        var reachable = new Option<bool>("--reachable") { Description = "Do not fail for regions that run, and cannot be reached from here" };
+        return add(
+            new Verb(
+                "verify", Needs.See, "Compares the data of all nodes that can be reached, at one revision, while writes continue", "qs verify")
+            { reachable },
+            (parsed, run) => RunAsync(run, parsed.GetValue(reachable)));
+    }
+
+    private static async Task<int> RunAsync(Invocation run, bool skipsUnrouted)
+    {
+        var result = await run.Inspector.VerifyAsync(run.Cancellation);
+        foreach (var node in result.Nodes)
         {
-            var result = await run.Inspector.VerifyAsync(run.Cancellation);
-            foreach (var node in result.Nodes)
-            {
-                Write(run, node, result);
-            }
+            Write(run, node, result);
+        }
 
-            foreach (var region in result.Copies)
-            {
-                Write(run, region);
-            }
+        foreach (var region in result.Copies)
+        {
+            Write(run, region);
+        }
 
-            foreach (var silent in result.Unreachable)
-            {
-                await run.Errors.WriteLineAsync($"qs: {silent.Address}: {silent.Why}");
-            }
+        foreach (var silent in result.Unreachable)
+        {
+            await run.Errors.WriteLineAsync($"qs: {silent.Address}: {silent.Why}");
+        }
 
-            if (result.Embedded.Count > 0)
-            {
-                run.Warn($"Embedded replicas were not compared: {string.Join(", ", result.Embedded)}.");
-            }
+        if (result.Embedded.Count > 0)
+        {
+            run.Warn($"Embedded replicas were not compared: {string.Join(", ", result.Embedded)}.");
+        }
 
-            foreach (var region in result.Unrouted.Select(node => node.Region).Distinct())
-            {
-                run.Warn($"Region {region} runs, but cannot be reached from here. To compare it with the hub, run 'qs verify' in its network.");
-            }
+        foreach (var region in result.Unrouted.Select(node => node.Region).Distinct())
+        {
+            run.Warn($"Region {region} runs, but cannot be reached from here. To compare it, run 'qs verify --reachable' in its network.");
+        }
 
-            if (!run.Json)
-            {
-                string[] absent = [.. result.Unreachable.Select(silent => silent.Address), .. result.Unrouted.Select(node => node.Node.Value)];
-                var leftOut = absent.Length == 0 ? "" : $"; left out: {string.Join(", ", absent)}";
-                var verdict = result.Different.Count > 0 ? "NOT EQUAL" : "NOT VERIFIED";
-                run.WriteLine(result.IsEqual
-                    ? $"equal: {result.Nodes.Count} nodes at revision {result.At}{leftOut}"
-                    : $"{verdict} at revision {result.At}: {string.Join(", ", result.Different)}".TrimEnd() + Problems(result));
-            }
+        if (!run.Json)
+        {
+            string[] absent = [.. result.Unreachable.Select(silent => silent.Address), .. result.Unrouted.Select(node => node.Node.Value)];
+            var leftOut = absent.Length == 0 ? "" : $"; left out: {string.Join(", ", absent)}";
+            var verdict = result.Different.Count > 0 ? "NOT EQUAL" : "NOT VERIFIED";
+            run.WriteLine(result.IsEqual
+                ? $"equal: {result.Nodes.Count} nodes at revision {result.At}{leftOut}"
+                : $"{verdict} at revision {result.At}: {string.Join(", ", result.Different)}".TrimEnd() + Problems(result));
+        }
 
-            return !result.IsEqual ? ExitCodes.Error : result.Unreachable.Count > 0 ? ExitCodes.Unavailable : ExitCodes.Ok;
-        });
+        var isComplete = result.Unreachable.Count == 0 && (skipsUnrouted || result.Unrouted.Count == 0);
+        return !result.IsEqual ? ExitCodes.Error : isComplete ? ExitCodes.Ok : ExitCodes.Unavailable;
+    }
 
     private static string Problems(Verification result)
     {

@@ -86,7 +86,7 @@ internal sealed class Site(KubeCluster cluster, int machine, string region)
     {
         // The replicas of other sites have no address here: the status has their reports, and they are not compared.
         Note($"{region}: {(await TryQsAsync(Replica, "status", "--timeout", "30")).OrThrow()}");
-        var result = await TryQsAsync(Replica, "verify", "--timeout", "30");
+        var result = await TryQsAsync(Replica, "verify", "--reachable", "--timeout", "30");
         Note($"{region}: {result}");
         Assert.True(result.ExitCode == 0, result.ToString());
         Assert.All(members.Append(Replica), node => Assert.Matches($"(?m)^{node} +equal ", result.Output));

@@ -20,13 +20,15 @@ public sealed class UnroutedRegionTests
         await Task.WhenAll(cluster.LevelAsync("eu", Stop), cluster.LevelAsync("us", Stop));
 
         var runs = await Eventually.AnswerAsync(
-            () => Task.WhenAll(QsAsync("status"), QsAsync("verify"), QsAsync("node", "retire", "eu")), "a status with both regions", Stop,
-            runs => runs[0].Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length == 4 && runs[1].Output.Contains("left out: eu, us"));
+            () => Task.WhenAll(QsAsync("status"), QsAsync("verify"), QsAsync("node", "retire", "eu"), QsAsync("verify", "--reachable")),
+            "both regions in all answers", Stop,
+            runs => runs[0].Output.AsSpan().Count('\n') == 4 && runs[2].Errors.Contains("'eu' is running")
+                && runs[1].Output.Contains("left out: eu, us") && runs[3].Output.Contains("left out: eu, us"));
 
         Assert.Equal((0, ""), (runs[0].ExitCode, runs[0].Errors));
-        Assert.Equal(0, runs[1].ExitCode);
+        Assert.Equal((6, 0), (runs[1].ExitCode, runs[3].ExitCode));
         Assert.Contains("Region eu runs, but cannot be reached from here.", runs[1].Errors, StringComparison.Ordinal);
-        Assert.Contains("'eu' is running", runs[2].Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("retire", runs[1].Errors, StringComparison.Ordinal);
 
         // The hub still has its last report, which is only seconds old.
         await cluster.StopAsync("eu");
