@@ -94,6 +94,11 @@ internal static class BackupCommands
                     return ExitCodes.Error;
                 }
 
+                if (done.Source is { } read && NewestSource.IsStale(read))
+                {
+                    run.Warn($"{read.Node} is not in sync with a leader of the hub, so the hub may have later writes than the backup.");
+                }
+
                 return ExitCodes.Ok;
             }));
         backup.Subcommands.Add(Verify(add));

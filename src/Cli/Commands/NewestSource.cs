@@ -14,8 +14,13 @@ internal sealed record NewestSource(string Gateway, SourceDescription Node, IRea
 {
     public const string OptionName = "--newest";
 
+    /// <summary>How long the other nodes may take once one has answered. The timeout of a backup is often minutes.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+
     /// <summary>True if a silent node may have writes that this one will never get.</summary>
-    public bool MayLackWrites => Silent.Count > 0 && !(Node.Age <= Diagnosis.MaxLag);
+    public bool MayLackWrites => Silent.Count > 0 && IsStale(Node);
+
+    public static bool IsStale(SourceDescription node) => !(node.Age <= Diagnosis.MaxLag);
 
     public static bool IsAskedFor(ParseResult parsed) =>
         parsed.CommandResult.Command.Options.OfType<Option<bool>>().Any(option => option.Name == OptionName && parsed.GetValue(option));
@@ -73,8 +78,15 @@ internal sealed record NewestSource(string Gateway, SourceDescription Node, IRea
 
     private static async Task<List<(string Gateway, SourceDescription Node)>> AskAllAsync(Invocation run, IReadOnlyList<string> gateways)
     {
-        var asked = gateways.Select(gateway => AskAsync(run, gateway)).ToList();
+        using var late = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
+        var asked = gateways.Select(async gateway =>
+        {
+            var node = await AskAsync(run, gateway, late.Token);
+            late.CancelAfter(Patience);
+            return node;
+        }).ToList();
         await ((Task)Task.WhenAll(asked)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        run.Cancellation.ThrowIfCancellationRequested();
         List<(string, SourceDescription)> answers = [];
         foreach (var (gateway, answer) in gateways.Zip(asked))
         {
@@ -82,18 +94,18 @@ internal sealed record NewestSource(string Gateway, SourceDescription Node, IRea
             {
                 answers.Add((gateway, await answer));
             }
-            catch (QuicksilverException e) when (asked.Exists(other => other.IsCompletedSuccessfully))
+            catch (Exception e) when (e is QuicksilverException or OperationCanceledException && asked.Exists(other => other.IsCompletedSuccessfully))
             {
-                run.Warn($"{gateway} is left out. {e.Message}");
+                run.Warn($"{gateway} is left out. {(e is QuicksilverException ? e.Message : "It has not answered in time.")}");
             }
         }
 
         return answers;
     }
 
-    private static Task<SourceDescription> AskAsync(Invocation run, string gateway) =>
+    private static Task<SourceDescription> AskAsync(Invocation run, string gateway, CancellationToken cancellation) =>
         new BackupWriter([gateway], run.Time, NullLoggerFactory.Instance)
         {
             Timeout = run.Deadline, Certificate = run.Certificate, Relay = run.Relay,
-        }.DescribeAsync(run.Cancellation);
+        }.DescribeAsync(cancellation);
 }

@@ -143,6 +143,10 @@ internal static class UndoCommand
         else if (result.Status == CommitStatus.Unchanged)
         {
             run.WriteLine($"nothing to change at revision {result.Revision}");
+            if (plan.Steps.FirstOrDefault(step => step is { IsThere: false, Version: not null }) is { } expired)
+            {
+                run.Warn($"'{expired.Key}' has expired, so it does not come back. To read it, use 'qs get --at {plan.To}'.");
+            }
         }
 
         if (result.Changed is { } changed)

@@ -5,26 +5,23 @@ namespace Quicksilver.Client;
 /// <summary>A backup has only the hub's times. If they lie in the future, they were not the wall clock, and a time names no revision.</summary>
 internal static class BackupClock
 {
-    private const string Advice = "so it is not known which revision is meant. Name a revision instead of the time.";
-
     /// <summary>
-    /// The log time at a time of the wall clock. Throws <see cref="InvalidDataException"/> if the backup ends later than now, or if the
-    /// hub's time was corrected after that time.
+    /// The log time at a time of the wall clock. It is a range if the hub's time was corrected after that time, because nobody knows when it
+    /// had jumped. Throws <see cref="InvalidDataException"/> if the backup ends later than now.
     /// </summary>
-    public static LogTime ToLog(
+    public static (LogTime Earliest, LogTime Latest) ToLog(
         IBackupPlace backup, IReadOnlyList<BackupFile> files, DateTimeOffset time, DateTimeOffset now, CancellationToken cancellation)
     {
         var (end, corrections) = ReadNewest(backup, files, cancellation);
         if (ClockSkew.Of(corrections.ToWall(end), now) is { } skew && skew > ClockSkew.Tolerance)
         {
             throw new InvalidDataException(
-                $"The hub's time at the end of the backup is {ClockSkew.Describe(skew)} the clock of this machine, {Advice}");
+                $"The hub's time at the end of the backup is {ClockSkew.Describe(skew)} the clock of this machine, so it is not "
+                + "known which revision is meant. Name a revision instead of the time.");
         }
 
         var wall = new LogTime(Math.Max(0, time.ToUnixTimeMilliseconds()));
-        return wall >= corrections.LastAt
-            ? corrections.ToLog(wall)
-            : throw new InvalidDataException($"The hub's time has been corrected since then, {Advice}");
+        return (corrections.ToEarliestLog(wall), corrections.ToLog(wall));
     }
 
     private static (LogTime End, TimeCorrections Corrections) ReadNewest(

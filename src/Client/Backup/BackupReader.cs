@@ -237,8 +237,17 @@ public static class BackupReader
     /// </summary>
     private static Revision? FindRevision(IBackupPlace backup, IReadOnlyList<BackupFile> files, DateTimeOffset time, CancellationToken cancellation)
     {
-        var until = BackupClock.ToLog(backup, files, time, TimeProvider.System.GetUtcNow(), cancellation);
+        var (earliest, latest) = BackupClock.ToLog(backup, files, time, TimeProvider.System.GetUtcNow(), cancellation);
+        var first = FindRevision(backup, files, time, earliest, cancellation);
+        var last = latest == earliest ? first : FindRevision(backup, files, time, latest, cancellation);
+        return first == last ? first : throw new InvalidDataException(
+            $"The hub's time has been corrected since {Text(time)}. If it had not jumped yet, that time "
+            + $"{(first is null ? "is before the backup" : $"has revision {first}")}; if it had, revision {last}. Name a revision instead of the time.");
+    }
 
+    private static Revision? FindRevision(
+        IBackupPlace backup, IReadOnlyList<BackupFile> files, DateTimeOffset time, LogTime until, CancellationToken cancellation)
+    {
         // Invariant: found is not later than the time, and later is.
         var (found, later) = (default(Revision?), default(Revision?));
         var damaged = new List<(BackupFile File, Exception Why)>();

@@ -74,6 +74,8 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
                 SnapshotStatus.NotHeld => source.Refused("has some keyspaces only. Use a gateway of a node that has all."),
                 // With the certificate of the node that is asked, the backup has its name.
                 SnapshotStatus.Refused or SnapshotStatus.Self => source.NoCertificate(),
+                SnapshotStatus.Unavailable when opened.IsFenced =>
+                    source.Refused("is fenced: its data is from before a restore of the hub. Use a gateway of the restored cluster."),
                 SnapshotStatus.SourceDamaged => source.Refused("has damaged data and sends none. Use another gateway."),
                 _ => source.Refused("has no data yet, or sends as many snapshots as it may. Try again later, or use another gateway."),
             };

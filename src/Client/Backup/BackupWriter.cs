@@ -12,6 +12,9 @@ namespace Quicksilver.Client;
 public sealed record BackupRun(string? File, Revision Revision, DateTimeOffset Time, long Bytes)
 {
     internal TimeCorrections Corrections { get; init; } = TimeCorrections.None;
+
+    /// <summary>The node that was read, as it was at the start of the run.</summary>
+    internal SourceDescription? Source { get; init; }
 }
 
 /// <summary>
@@ -84,8 +87,9 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
                 place.Prepare(time.GetUtcNow());
             }
 
-            return await new BackupTransfer(source, place, time, onBytes) { Corrections = corrections }
+            var run = await new BackupTransfer(source, place, time, onBytes) { Corrections = corrections }
                 .RunAsync(ends, full, bound.Token).ConfigureAwait(false);
+            return run with { Source = node };
         }
         catch (OperationCanceledException) when (session.Lost.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {

@@ -46,8 +46,11 @@ internal sealed class TimeCorrections
 
     public TimeCorrections With(LogTime to, TimeSpan by) => new([.. _steps, (to.Value, (long)by.TotalMilliseconds)]);
 
-    /// <summary>For a time of the wall clock from <see cref="LastAt"/> on.</summary>
+    /// <summary>Exact for a time of the wall clock from <see cref="LastAt"/> on, and otherwise the latest that it can have been.</summary>
     public LogTime ToLog(LogTime wall) => wall.Add(Offset);
+
+    /// <summary>As <see cref="ToLog"/>, if the jumps that were corrected after that time had not happened yet.</summary>
+    public LogTime ToEarliestLog(LogTime wall) => new(wall.Value + _steps.Where(step => step.To <= wall.Value).Sum(step => step.By));
 
     /// <summary>
     /// A correction moves the times that were in the future when it was made. Invariant: a log time that had passed by then is not

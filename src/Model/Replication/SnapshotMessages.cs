@@ -112,6 +112,9 @@ public sealed record OpenSnapshotAnswer(
 {
     /// <summary>With <see cref="SnapshotStatus.NotHeld"/>, which older builds know: the source has the keyspaces, but is in a sharded region and lacks values.</summary>
     [Id(3)] public bool LacksValues { get; init; }
+
+    /// <summary>With <see cref="SnapshotStatus.Unavailable"/>: the source is fenced, because the hub was restored.</summary>
+    [Id(4)] internal bool IsFenced { get; init; }
 }
 
 /// <summary>Asks for the rows after a key. The same question has the same answer, however often it is asked.</summary>

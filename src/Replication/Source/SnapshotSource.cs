@@ -132,7 +132,7 @@ public sealed class SnapshotSource(
         // The caller may be an application, whose word does not fence a source. A node says the same when it opens its pull session.
         if (store.Fence.IsReplaced || (request.Cluster == store.Progress.Cluster && request.Newest.Replaces(store.Progress.Position.History)))
         {
-            return Refuse(SnapshotStatus.Unavailable);
+            return new(new OpenSnapshotAnswer(SnapshotStatus.Unavailable, 0, default) { IsFenced = true });
         }
 
         lock (_gate)

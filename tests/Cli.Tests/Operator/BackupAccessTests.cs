@@ -114,6 +114,8 @@ public sealed class BackupAccessTests : IAsyncDisposable
         Assert.Equal(ExitCodes.Error, partly.ExitCode);
 
         await _live.StartAsync("eu-1", Stop);
+        var stale = await RunInPodAsync(secret, "backup", _directory.Sub("other"), "--newest", "--timeout", "60");
+        Assert.True(stale.ExitCode == ExitCodes.Ok && stale.Errors.Contains("eu-1 is not in sync", StringComparison.Ordinal), stale.Errors);
         Assert.True((await SettleAsync(secret)).Secret.IsSameAs(secret));
         Assert.Equal(last, await BackUpAsync(secret));
         Assert.True(_live["eu"].Status.Position.Revision.Value < last);

@@ -47,7 +47,8 @@ public sealed class TimeJumpTests : IAsyncDisposable
         await QsAsync("put flags long v --ttl 31d");
         await AddAsync("over", "1h");
         await AddAsync("long", "31d");
-        var beforeJump = Now;
+        await QsAsync($"backup {_directory.Sub("across")}");
+        var (beforeJump, revision) = (Now, _cluster[await _cluster.LeaderAsync(Stop)].Status.Position.Revision);
 
         await Task.WhenAll(_cluster.Hubs.Select(_cluster.StopAsync));
         _time.Ahead = Jump;
@@ -72,6 +73,9 @@ public sealed class TimeJumpTests : IAsyncDisposable
         await CheckAsync();
         await Assert.ThrowsAsync<QuicksilverException>(async () => await flags.History.FindRevisionAsync(beforeJump, Stop));
         Assert.Contains("corrections", (await QsAsync("keyspace delete quicksilver.rollouts", null)).Errors, StringComparison.Ordinal);
+        await QsAsync($"backup {_directory.Sub("across")}");
+        Assert.Equal(revision, BackupReader.CheckRestore(new BackupDirectory(_directory.Sub("across")), null, beforeJump, Stop)[^1].Revision);
+        Assert.Contains("'over' has expired", (await QsAsync($"undo flags over --to {revision} --yes")).Errors, StringComparison.Ordinal);
         await CheckSignOutAsync(beforeJump);
         await CheckBackupAsync(flags, beforeJump);
 
