@@ -136,7 +136,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
-            var why = e.StatusCode == StatusCode.DeadlineExceeded ? "no answer in time" : e.Status.Detail;
+            var why = e.StatusCode == StatusCode.DeadlineExceeded || e.Status.Detail is "" ? "no answer in time" : e.Status.Detail;
             var node = IsAnonymous ? "a node without TLS" : "a node";
             var advice = IsAnonymous ? "; a node with TLS needs Credentials" : "";
             return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of {node} ({why}){advice}{AdviceOnProxy(e)}");
