@@ -114,7 +114,17 @@ public sealed class ChartTests
         Assert.Contains("does not have revision", await release.StatusAsync("restore future has failed"), StringComparison.Ordinal);
         Assert.Equal(pods, await release.PodsAsync(".metadata.uid"));
         Assert.Empty(load.Errors);
-        await load.ProgressAsync(SomeWrites);
+
+        // The backup vanishes after the hub has stopped. The job that copies it waits for the machine of its volume until then.
+        var (machine, backup) = ((await release.PodsAsync(".spec.nodeName"))["store-hub-0"], cluster.PathOf("backups/store"));
+        await cluster.KubectlAsync("cordon", machine);
+        await release.BeginUpgradeAsync("restore.name=vanished", "restore.at=");
+        await release.StatusAsync("copying the backup");
+        Directory.Move(backup, $"{backup}-away");
+        await cluster.KubectlAsync("uncordon", machine);
+        await release.StatusAsync("restore vanished has failed while copying");
+        Directory.Move($"{backup}-away", backup);
+        await load.ProgressAsync(SomeWrites, TimeSpan.FromMinutes(3));
         await load.PauseAsync();
         await load.VerifyAsync();
 

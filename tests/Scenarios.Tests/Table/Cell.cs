@@ -98,6 +98,12 @@ internal enum State
     /// <summary>Cut off, and the owner of the edge's values is down.</summary>
     OwnerDown,
 
+    /// <summary>The hub member follows a leader, but does not reach the leader's gateway port.</summary>
+    CannotForward,
+
+    /// <summary>The hub's time had jumped ahead, and was corrected.</summary>
+    TimeCorrected,
+
     /// <summary>The hub has heard of a restore that was only a test.</summary>
     Fenced,
     Restored,
@@ -149,6 +155,7 @@ internal readonly record struct Cell(Caller Caller, Operation Operation, Credent
     {
         State.Paused or State.LowOnDisk => Node != Node.Hub,
         State.OwnerDown => Node == Node.Edge,
+        State.CannotForward => Node == Node.Hub,
 
         // A sharded region has no snapshot for it: see the limits in docs/shards.md.
         State.Restored => !(Caller == Caller.Embedded && IsSharded),

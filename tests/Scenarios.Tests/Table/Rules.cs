@@ -25,7 +25,7 @@ internal static class Rules
             QuicksilverErrorCode.CredentialsNeeded, cell => cell.IsRevoked),
         new(
             "a write or a `Linearizable` read, and no leader is reachable", QuicksilverErrorCode.Unavailable,
-            cell => cell.NeedsLeader && IsCutOff(cell.State)),
+            cell => cell.NeedsLeader && (IsCutOff(cell.State) || cell.State == State.CannotForward)),
         new(
             "a write or a `Linearizable` read, and the hub is fenced", QuicksilverErrorCode.Unavailable,
             cell => cell is { NeedsLeader: true, State: State.Fenced }),
@@ -50,7 +50,7 @@ internal static class Rules
     public static bool IsCutOff(State state) => state is State.CutOff or State.OwnerDown;
 
     /// <summary>Whether the hub takes a write, and the nodes apply it.</summary>
-    public static bool Flows(State state) => state is State.Healthy or State.Moving or State.Restored;
+    public static bool Flows(State state) => state is State.Healthy or State.Moving or State.TimeCorrected or State.Restored;
 
     public static bool IsReady(Node node, State state) => state != State.Empty && !(state == State.LowOnDisk && node != Node.Hub);
 

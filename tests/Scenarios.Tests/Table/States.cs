@@ -49,6 +49,12 @@ internal sealed class States(TableCluster cluster)
                 cluster.SetNetwork(isOpen: false);
                 await Live.StopAsync(TableCluster.NameOf(Node.Owner));
                 break;
+            case State.CannotForward:
+                await HideLeaderAsync();
+                break;
+            case State.TimeCorrected:
+                await CorrectTimeAsync();
+                break;
             case State.Fenced:
                 var hub = cluster[Node.Hub].Status;
                 _stray = hub.Position.History.Restored(TimeProvider.System.GetUtcNow(), random: 1);
@@ -99,6 +105,9 @@ internal sealed class States(TableCluster cluster)
             case State.CutOff:
                 await Task.WhenAll(s_otherMembers.Select(member => Task.Run(() => Live.StartAsync(member, Stop))));
                 break;
+            case State.CannotForward:
+                await AnnounceOthersAtAsync(IPAddress.Loopback);
+                break;
             case State.Fenced:
                 var dismissed = await cluster.QsAsync(Node.Hub, "hub", "dismiss-restore", _stray.ToString(), "--timeout", "60");
                 Assert.True(dismissed.ExitCode == 0, dismissed.Errors);
@@ -107,6 +116,49 @@ internal sealed class States(TableCluster cluster)
                 await Live.StartAsync(TableCluster.NameOf(Node.Owner), Stop);
                 break;
         }
+    }
+
+    private async Task HideLeaderAsync()
+    {
+        await AnnounceOthersAtAsync(IPAddress.Parse("127.0.0.2"));
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                if (await Live.LeaderAsync(Stop) == TableCluster.NameOf(Node.Hub))
+                {
+                    await cluster.QsAsync(Node.Hub, "hub", "transfer", "--timeout", "5");
+                }
+
+                return cluster[Node.Hub].Status.CannotForward is not null;
+            },
+            "a member that cannot forward writes", Stop);
+    }
+
+    /// <summary>They listen on the usual address in any case, and on a new port, because a peer first tries the last one.</summary>
+    private async Task AnnounceOthersAtAsync(IPAddress address)
+    {
+        await Task.WhenAll(s_otherMembers.Select(Live.StopAsync));
+        foreach (var member in s_otherMembers)
+        {
+            var ports = Live.SettingsOf(member).Ports with { Gateway = Ports.Free() };
+            Live.Change(member, settings => settings with { Address = address, BindAddress = IPAddress.Loopback, Ports = ports });
+            Live.Network(member).Target = ports.Gateway;
+        }
+
+        await Task.WhenAll(s_otherMembers.Select(member => Task.Run(() => Live.StartAsync(member, Stop))));
+    }
+
+    /// <summary>The hub's time jumps if its members start with clocks that are ahead. No token ends within this jump.</summary>
+    private async Task CorrectTimeAsync()
+    {
+        await Task.WhenAll(Live.Hubs.Select(Live.StopAsync));
+        cluster.Time.Ahead = TimeSpan.FromMinutes(10);
+        await Task.WhenAll(Live.Hubs.Select(hub => Task.Run(() => Live.StartAsync(hub, Stop))));
+        await cluster.Admin.Keyspace(Rows.Data).PutAsync("tick", "ahead", cancellation: Stop);
+        cluster.Time.Ahead = TimeSpan.Zero;
+        var corrected = await cluster.QsAsync(Node.Hub, "hub", "correct-time", "--timeout", "60");
+        Assert.True(corrected.Output.StartsWith("set the hub's time back", StringComparison.Ordinal), corrected.Output + corrected.Errors);
+        await cluster.SettleAsync();
     }
 
     /// <summary>A member without data whose two peers never start. Its start does not end, but its ports answer.</summary>

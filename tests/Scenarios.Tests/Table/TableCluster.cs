@@ -36,6 +36,7 @@ internal sealed class TableCluster : IAsyncDisposable
         Authority = CertificateAuthority.Create(PathOf("ca"), "prod", TimeProvider.System);
         Authority.IssueApplication("admin", CertificateAuthority.DefaultLife).Dispose();
         Live = LiveCluster.Create(hubs: 3, proxied: true, settings => settings.Role == NodeRole.Hub ? Prepare(settings, "hub") : settings);
+        Live.Time = Time;
         foreach (var node in Replicas)
         {
             Live.Add(NameOf(node), like: "eu");
@@ -55,6 +56,9 @@ internal sealed class TableCluster : IAsyncDisposable
     public LiveCluster Live { get; }
 
     public CertificateAuthority Authority { get; }
+
+    /// <summary>Of all nodes.</summary>
+    public ShiftedTime Time { get; } = new();
 
     public TestIssuer Issuer { get; } = new();
 
