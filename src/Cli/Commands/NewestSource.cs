@@ -94,7 +94,8 @@ internal sealed record NewestSource(string Gateway, SourceDescription Node, IRea
             {
                 answers.Add((gateway, await answer));
             }
-            catch (Exception e) when (e is QuicksilverException or OperationCanceledException && asked.Exists(other => other.IsCompletedSuccessfully))
+            catch (Exception e) when (e is QuicksilverException or OperationCanceledException
+                && asked.Exists(other => other.IsCompletedSuccessfully))
             {
                 run.Warn($"{gateway} is left out. {(e is QuicksilverException ? e.Message : "It has not answered in time.")}");
             }

@@ -27,7 +27,8 @@ internal sealed class NodeReports(int fewRegions, TimeProvider time)
     /// does not know the question.
     /// </summary>
     /// <param name="overview">What the hub has said of regions.</param>
-    public async Task<IReadOnlyCollection<RegionOverview>> ReadAsync(LinkSession session, Overview overview, CancellationToken cancellation) =>
+    public async Task<IReadOnlyCollection<RegionOverview>> ReadAsync(
+        LinkSession session, Overview overview, CancellationToken cancellation) =>
         overview.Regions.Count(IsThere) <= fewRegions
             ? []
             : await PollAsync(session, _ => true, region => region.Age <= MaxAge, time.GetTimestamp(), cancellation).ConfigureAwait(false);
@@ -59,9 +60,11 @@ internal sealed class NodeReports(int fewRegions, TimeProvider time)
         {
             while (true)
             {
-                var overview = await hub.LookAtNodes([.. told.Keys]).AsTask().WaitOrAbandonAsync(session, ClusterWalk.ConnectTimeout, time, cancellation).ConfigureAwait(false);
+                var overview = await hub.LookAtNodes([.. told.Keys]).AsTask()
+                    .WaitOrAbandonAsync(session, ClusterWalk.ConnectTimeout, time, cancellation).ConfigureAwait(false);
                 var wanted = overview.Regions.Where(region => IsThere(region) && isWanted(region.Region)).ToList();
-                foreach (var region in wanted.Where(region => region.Silent is not null && region.Details?.Length == region.Nodes && isRecent(region)))
+                var whole = wanted.Where(region => region.Silent is not null && region.Details?.Length == region.Nodes);
+                foreach (var region in whole.Where(isRecent))
                 {
                     told[region.Region] = region;
                     last = time.GetTimestamp();

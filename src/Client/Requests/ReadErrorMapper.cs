@@ -11,7 +11,10 @@ internal static class ReadErrorMapper
         ReadStatus.NotYet when problem is not null => new(QuicksilverErrorCode.NotYet, Say(problem, null, "Retry later, or use another node.")) { Position = context.Position },
         ReadStatus.NotYet => new(QuicksilverErrorCode.NotYet, $"The node is at revision {context.Position.Revision} and did not reach the revision this read requires in time. Retry later, or use an eventual read, which returns what the node has.") { Position = context.Position },
         ReadStatus.KeyspaceNotFound => new(QuicksilverErrorCode.KeyspaceNotFound, $"Keyspace '{keyspace}' does not exist. Create it first."),
-        ReadStatus.ForeignPosition => new(QuicksilverErrorCode.ForeignPosition, Say(problem, "The session token or position belongs to another cluster or history", "If the hub was restored, read the keys again and start a new watch or session (Session = null). Otherwise check which cluster the gateways belong to.")),
+        ReadStatus.ForeignPosition => new(QuicksilverErrorCode.ForeignPosition, Say(
+            problem, "The session token or position belongs to another cluster or history",
+            "If the hub was restored, read the keys again and start a new watch or session (Session = null). "
+            + "Otherwise check which cluster the gateways belong to.")),
         ReadStatus.Overloaded => new(QuicksilverErrorCode.Overloaded, "Too many reads are waiting at this node. Retry after a moment, or use an eventual read, which does not wait.") { RetryAfter = TimeSpan.FromMilliseconds(50) },
         ReadStatus.Invalid => new(QuicksilverErrorCode.InvalidRequest, Say(problem, "The request is invalid", "Correct the request before retrying.")),
         ReadStatus.KeyspaceNotHeld => new(QuicksilverErrorCode.KeyspaceNotHeld, $"This node does not replicate keyspace '{keyspace}'. {Say(problem, null, "Configure this client with the gateway of a node that does.")}"),
