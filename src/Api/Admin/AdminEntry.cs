@@ -54,8 +54,7 @@ internal sealed class AdminEntry(LinkSession session, TimeProvider time)
                 {
                     return await GrpcCalls.CallAsync(send(options)).ConfigureAwait(false);
                 }
-                catch (RpcException e) when (e.Trailers.GetValue("quicksilver-error") == nameof(QuicksilverErrorCode.Overloaded)
-                    && time.GetElapsedTime(began) < ClusterWalk.AnswerTimeout)
+                catch (RpcException e) when (WasNotRun(e) && time.GetElapsedTime(began) < ClusterWalk.AnswerTimeout)
                 {
                     await Task.Delay(Backoff.Jittered(Pause), time, cancellation).ConfigureAwait(false);
                 }
@@ -71,8 +70,16 @@ internal sealed class AdminEntry(LinkSession session, TimeProvider time)
                 : (QuicksilverErrorCode.Unavailable,
                     bound.IsCancellationRequested
                         ? $"The connection to {session.Gateway} was lost."
-                        : $"{e.Status.Detail.TrimEnd('.')}{ApiDialer.AdviceOnProxy(e)}.");
+                        : $"{ReasonOf(e).TrimEnd('.')}{ApiDialer.AdviceOnProxy(e)}.");
             throw new QuicksilverException(code, message, inner: e);
         }
     }
+
+    /// <summary>True if the node was too busy for the call, or for the connection that it needed.</summary>
+    private static bool WasNotRun(RpcException e) => e.Trailers.GetValue("quicksilver-error") == nameof(QuicksilverErrorCode.Overloaded)
+        || e.Status is { StatusCode: StatusCode.Cancelled, DebugException: OperationCanceledException { InnerException: TimeoutException } };
+
+    private string ReasonOf(RpcException e) => e.Status.Detail is { Length: > 0 } detail
+        ? detail
+        : $"{session.Gateway} did not answer ({e.Status.DebugException?.GetBaseException().Message.TrimEnd('.') ?? $"{e.StatusCode}"})";
 }
