@@ -13,8 +13,8 @@ internal static class ReadErrorMapper
         ReadStatus.KeyspaceNotFound => new(QuicksilverErrorCode.KeyspaceNotFound, $"Keyspace '{keyspace}' does not exist. Create it first."),
         ReadStatus.ForeignPosition => new(QuicksilverErrorCode.ForeignPosition, Say(
             problem, "The session token or position belongs to another cluster or history",
-            "If the hub was restored, read the keys again and start a new watch or session (Session = null). "
-            + "Otherwise check which cluster the gateways belong to.")),
+            "Check which cluster the gateways belong to. "
+            + "If the hub was restored, read the keys again and start a new watch or session (Session = null).")),
         ReadStatus.Overloaded => new(QuicksilverErrorCode.Overloaded, "Too many reads are waiting at this node. Retry after a moment, or use an eventual read, which does not wait.") { RetryAfter = TimeSpan.FromMilliseconds(50) },
         ReadStatus.Invalid => new(QuicksilverErrorCode.InvalidRequest, Say(problem, "The request is invalid", "Correct the request before retrying.")),
         ReadStatus.KeyspaceNotHeld => new(QuicksilverErrorCode.KeyspaceNotHeld, $"This node does not replicate keyspace '{keyspace}'. {Say(problem, null, "Configure this client with the gateway of a node that does.")}"),
