@@ -51,9 +51,10 @@ public sealed class SerializerTests : IDisposable
         new LogPage(PageStatus.SourceDamaged, Cluster, Position, new(4), new(99), TimeSpan.MaxValue, new(10), new(20), Bytes),
         new LogPage(PageStatus.Ok, default, default, default, default, default, new(1), new(1), default),
         new LogPage(PageStatus.Ok, Cluster, Position, new(4), new(99), TimeSpan.Zero, new(10), new(20), Bytes, [Node, Node], PageEncoding.Zstd, 99, Chain, 7) { IsSourcePaused = true },
-        new OpenSnapshotRequest(Node, Region, Cluster, ["flags"], ["routes"], true, new(7), Proof) { Newest = Position.History, WithKeptRows = true, AcceptsStubs = true },
-        Proof, new OpenSnapshotAnswer(SnapshotStatus.Ok, 5, Bytes) { LacksValues = true, IsFenced = true },
-        new NextBlockRequest(5, SnapshotSection.Records, Bytes, 8), new NextBlockAnswer(SnapshotStatus.SourceDamaged, Bytes),
+        new OpenSnapshotRequest(Node, Region, Cluster, ["flags"], ["routes"], true, new(7), Proof) { Newest = Position.History, WithKeptRows = true, AcceptsStubs = true, Resumes = 5 },
+        Proof, new OpenSnapshotAnswer(SnapshotStatus.Ok, 5, Bytes) { LacksValues = true, IsFenced = true, IsDurable = true },
+        new NextBlockRequest(5, SnapshotSection.Records, Bytes, 8) { Skip = 3, AcceptsCompressed = true, Last = SnapshotSection.Records },
+        new NextBlockAnswer(SnapshotStatus.SourceDamaged, Bytes) { ReadsAhead = true, Share = 0.5 },
         Context, Context with { WriteGateway = null }, new NodeHealth(Context, "lags"), new NodeHealth(Context, null), new CallId(7, 9), new CommitManyRequest(Bytes) { Call = new(7, 9), Cluster = Cluster, OnBehalf = "checkout", History = Position.History, Authors = ["cert:admin", null] },
         new CommitManyAnswer([CommitOutcome.Committed(new(5)), CommitOutcome.Invalid("x")], Context), new CommitManyAnswer([], Context),
         Requirement, new GetManyRequest(Requirement, Bytes), new GetManyAnswer(ReadStatus.Overloaded, Context, Bytes, "problem"),
@@ -70,7 +71,8 @@ public sealed class SerializerTests : IDisposable
         new AuditRequest(Requirement, KeyspaceName.Parse("a"), "checkout", new(9), 5) { WithAllKeys = true }, Audited, Audited.Keys[0],
         new AuditAnswer(ReadStatus.Ok, Context, [Audited, Audited with { Principal = null, Keyspace = null, Keys = [] }], new(8), true, new(7), "problem"),
         Sample, new NodeTrend(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(4), [Sample, Sample with { Lag = null }]),
-        new PinAnswer(5, Cluster, Position, "problem"), new StateHashAnswer(Position, Chain, Chain with { Low = 1 }, 100, "problem"),
+        new PinAnswer(5, Cluster, Position, "problem") { CanPoll = true },
+        new StateHashAnswer(Position, Chain, Chain with { Low = 1 }, 100, "problem") { Share = 0.5 },
         Child, Status, Status with { LagRevisions = null, Lag = null, Upstreams = [], Children = [] },
         new HubMembersAnswer(HubAnswerStatus.Ok, [new(NodeId.Parse("hub-1"), "127.0.0.1:2")], NodeId.Parse("hub-0"), new(77), "problem", [new(NodeId.Parse("hub-3"), "127.0.0.1:3")], Cluster) { CommitIndex = new(78), CommitTerm = new(6) },
         new HubMemberInfo(NodeId.Parse("hub-1"), "127.0.0.1:1"),
@@ -152,17 +154,17 @@ public sealed class SerializerTests : IDisposable
 
     private static AuditedRevision Audited => new(new(9), new(6), "checkout", KeyspaceName.Parse("a"), [new(ChangeKind.PrefixDeleted, Bytes)], 3) { OverriddenGuards = "not-empty" };
 
-    private static CopyStatus Copy => new(NodeId.Parse("hub-0"), 1, 2);
+    private static CopyStatus Copy => new(NodeId.Parse("hub-0"), 1, 2) { Share = 0.5, Left = TimeSpan.FromSeconds(3), IsPaused = true };
 
     private static DiskUsage Disk => new(1, 2, 3, 4, 5, 6, 7, "because") { CacheBytes = 8 };
 
     private static ShardStatus Shards => new(new(9), 32, 2, [1, 2], [2], IsSettled: true)
     {
         IsMoving = true, IsCacheOnly = true, Progress = 0.5, MovedBytes = 3, Problem = "problem", CacheBytes = 4, CacheMaxBytes = 5, Values = new(1, 2, 3, 4, 5),
-        Owners = [Node], NextOwners = [Node],
+        Owners = [Node], NextOwners = [Node], Left = TimeSpan.FromSeconds(3),
     };
 
-    private static ScrubStatus Scrub => new(3, TimeSpan.FromSeconds(4), "damage");
+    private static ScrubStatus Scrub => new(3, TimeSpan.FromSeconds(4), "damage") { Share = 0.5, Left = TimeSpan.FromSeconds(3) };
 
     private static Problem Problem => new(HealthLevel.Failed, "text", "qs status", RegionName.Parse("eu"), NodeId.Parse("eu-0"), "troubleshooting.md");
 

@@ -11,7 +11,7 @@ internal static class AdminMethods
     [
         .. Of<IClusterGrain>(SeeCluster, "Ping", "Health", "Status"),
         .. Of<IOverviewGrain>(SeeCluster, "Look", "LookAtNodes"),
-        .. Of<INodeGrain>(SeeCluster, "Status", "Trend", "Pin", "StateHash", "StubHash"),
+        .. Of<INodeGrain>(SeeCluster, "Status", "Trend", "Pin", "StateHash", "StubHash", "PollHash"),
         .. Of<IReadersGrain>(SeeCluster, "Of"),
         .. Of<IRosterGrain>(SeeCluster, "List"),
         .. Of<IRosterGrain>(ChangeCluster, "Exchange"),

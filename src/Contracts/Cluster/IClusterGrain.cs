@@ -74,14 +74,29 @@ public enum NodeCondition : byte
 /// <param name="ReceivedBytes">Since the process began with it.</param>
 /// <param name="ExpectedBytes">About as many as it has in all.</param>
 [GenerateSerializer, Immutable, Alias("qs.CopyStatus")]
-public sealed record CopyStatus([property: Id(0)] NodeId Source, [property: Id(1)] long ReceivedBytes, [property: Id(2)] long ExpectedBytes);
+public sealed record CopyStatus([property: Id(0)] NodeId Source, [property: Id(1)] long ReceivedBytes, [property: Id(2)] long ExpectedBytes)
+{
+    /// <summary>About the part that is received, 0 to 1; null if it is not known.</summary>
+    [Id(3)] internal double? Share { get; init; }
+
+    [Id(4)] internal TimeSpan? Left { get; init; }
+
+    /// <summary>No bytes are due: the node installs the snapshot, or waits for its source to return.</summary>
+    [Id(5)] internal bool IsPaused { get; init; }
+}
 
 /// <summary>How a node looks for damage on its disk.</summary>
 /// <param name="Passes">That found nothing, since the node started.</param>
 /// <param name="Since">The end of the last of them; null for none.</param>
 /// <param name="Damage">What was found and is not repaired yet; null for nothing.</param>
 [GenerateSerializer, Immutable, Alias("qs.ScrubStatus")]
-public sealed record ScrubStatus([property: Id(0)] long Passes, [property: Id(1)] TimeSpan? Since, [property: Id(2)] string? Damage);
+public sealed record ScrubStatus([property: Id(0)] long Passes, [property: Id(1)] TimeSpan? Since, [property: Id(2)] string? Damage)
+{
+    /// <summary>About the part of the running pass that is done, 0 to 1; null if none has run for long.</summary>
+    [Id(3)] internal double? Share { get; init; }
+
+    [Id(4)] internal TimeSpan? Left { get; init; }
+}
 
 /// <summary>A node that pulls from another one, as its source sees it.</summary>
 /// <param name="Gateway">Where the child's cluster can be reached, as the child says: <c>host:port</c>. Empty for a replica in an application's process.</param>

@@ -9,7 +9,11 @@ public sealed record PinAnswer(
     [property: Id(0)] long Pin,
     [property: Id(1)] ClusterUuid Cluster,
     [property: Id(2)] LogPosition Position,
-    [property: Id(3)] string? Problem);
+    [property: Id(3)] string? Problem)
+{
+    /// <summary>The node knows <see cref="INodeGrain.PollHash"/>.</summary>
+    [Id(4)] internal bool CanPoll { get; init; }
+}
 
 /// <param name="Problem">Why there are no hashes; null when there are.</param>
 [GenerateSerializer, Immutable, Alias("qs.StateHashAnswer")]
@@ -18,7 +22,11 @@ public sealed record StateHashAnswer(
     [property: Id(1)] ChainHash Chain,
     [property: Id(2)] ChainHash State,
     [property: Id(3)] long Rows,
-    [property: Id(4)] string? Problem);
+    [property: Id(4)] string? Problem)
+{
+    /// <summary>While <see cref="INodeGrain.PollHash"/> has no result yet: about the part that is hashed, 0 to 1. Otherwise null.</summary>
+    [Id(5)] public double? Share { get; init; }
+}
 
 /// <summary>How a node was at one moment.</summary>
 /// <param name="Lag">As <see cref="NodeStatus.Lag"/>.</param>
@@ -39,7 +47,7 @@ public sealed record NodeTrend([property: Id(0)] TimeSpan Period, [property: Id(
 [Alias("qs.INode")]
 public interface INodeGrain : IGrainWithStringKey, IExternalContract
 {
-    /// <summary>How long a pinned View is kept.</summary>
+    /// <summary>How long a pinned View is kept after it was pinned or last polled.</summary>
     static readonly TimeSpan PinLifetime = TimeSpan.FromMinutes(2);
 
     [Alias("Status"), AlwaysInterleave]
@@ -71,4 +79,12 @@ public interface INodeGrain : IGrainWithStringKey, IExternalContract
     [Alias("StubHash"), AlwaysInterleave, ResponseTimeout("00:02:00")]
     Task<StateHashAnswer> StubHash(long pin, Revision at, string[]? keyspaces, bool keepPin, CancellationToken cancellation = default) =>
         throw new NotSupportedException($"{GetType()} does not implement {nameof(StubHash)}.");
+
+    /// <summary>
+    /// As <see cref="StateHash"/> or <see cref="StubHash"/>, without their time limit: the first call starts the hash, and each waits
+    /// some seconds for it. Repeat the call until the answer has no <see cref="StateHashAnswer.Share"/>. Earlier builds do not know it.
+    /// </summary>
+    [Alias("PollHash"), AlwaysInterleave, ResponseTimeout("00:00:30")]
+    Task<StateHashAnswer> PollHash(long pin, Revision at, string[]? keyspaces, bool byStubs, bool keepPin, CancellationToken cancellation = default) =>
+        throw new NotSupportedException($"{GetType()} does not implement {nameof(PollHash)}.");
 }

@@ -46,6 +46,9 @@ public sealed record ShardStatus(
 
     /// <summary>All owners of the next layout; null unless <see cref="IsMoving"/>, and from older nodes.</summary>
     [Id(21)] public NodeId[]? NextOwners { get; init; }
+
+    /// <summary>About how long it will take to check its other rows; null if that is not known.</summary>
+    [Id(22)] internal TimeSpan? Left { get; init; }
 }
 
 /// <summary>Counts of values since the node started.</summary>

@@ -27,7 +27,10 @@ internal sealed class RelayedBackups(NodeSettings settings, TimeProvider time)
                 IsBackedUp = pull.IsBackedUp, Proof = Admit(isSnapshot: false, pull.Child),
             },
         OpenSnapshotRequest snapshot when PeerProof.IsOfBackup(snapshot.Child) =>
-            new OpenSnapshotRequest(snapshot.Child, snapshot.Region, default) { Proof = Admit(isSnapshot: true, snapshot.Child) },
+            new OpenSnapshotRequest(snapshot.Child, snapshot.Region, default)
+            {
+                Resumes = snapshot.Resumes, Proof = Admit(isSnapshot: true, snapshot.Child),
+            },
         NextPageRequest page => page with { Session = Use(isSnapshot: false, page.Session) },
         NextBlockRequest block => block with { Session = Use(isSnapshot: true, block.Session) },
         long closed => Use(isSnapshot: true, closed, isLast: true),

@@ -19,15 +19,10 @@ internal static class SnapshotBlockReader
     public static (byte[]? LastKey, bool IsLast) Read(
         ReadOnlySpan<byte> block, SnapshotSection section, ReadOnlySpan<byte> after, RowHandler? check = null, RowHandler? onRow = null)
     {
-        if (block.Length < ChainHash.SizeBytes || ChainHash.DigestOf(block[..^ChainHash.SizeBytes]) != ChainHash.Read(block[^ChainHash.SizeBytes..]))
-        {
-            throw new MalformedDataException("A snapshot block has a checksum mismatch: it was corrupted in transit.");
-        }
-
-        var reader = new ByteReader(block[..^ChainHash.SizeBytes]);
+        var reader = new ByteReader(Checked(BlockCompression.IsCompressed(block) ? BlockCompression.Decompress(block) : block));
         if (reader.ReadByte() is var version and not Version)
         {
-            throw reader.Malformed($"a block of a snapshot has version {version}; this build reads {Version}");
+            throw reader.Malformed($"a block of a snapshot has version {version}; this build reads 1 and 2");
         }
 
         if (reader.ReadByte() != (byte)section || !reader.ReadBytes(MaxKeyBytes, "the key before the block").SequenceEqual(after))
@@ -53,6 +48,12 @@ internal static class SnapshotBlockReader
 
         return (last, isLast);
     }
+
+    /// <summary>A block of any version without its digest. Throws <see cref="MalformedDataException"/> if that does not match.</summary>
+    public static ReadOnlySpan<byte> Checked(ReadOnlySpan<byte> block) =>
+        block.Length >= ChainHash.SizeBytes && ChainHash.DigestOf(block[..^ChainHash.SizeBytes]) == ChainHash.Read(block[^ChainHash.SizeBytes..])
+            ? block[..^ChainHash.SizeBytes]
+            : throw new MalformedDataException("A snapshot block has a checksum mismatch: it was corrupted in transit.");
 
     private static byte[]? Walk(ref ByteReader reader, ReadOnlySpan<byte> after, int count, RowHandler? onRow)
     {

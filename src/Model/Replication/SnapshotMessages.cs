@@ -72,6 +72,9 @@ public sealed record OpenSnapshotRequest(
     /// values.
     /// </summary>
     [Id(10)] public bool AcceptsStubs { get; init; }
+
+    /// <summary>A session of this child. If the source still has it, that is the answer; otherwise the answer is SessionLost. 0 for a new one.</summary>
+    [Id(11)] internal long Resumes { get; init; }
 }
 
 /// <summary>Answer to whoever asks for a snapshot or a block of it. On the wire: explicit numbers, append-only.</summary>
@@ -115,6 +118,9 @@ public sealed record OpenSnapshotAnswer(
 
     /// <summary>With <see cref="SnapshotStatus.Unavailable"/>: the source is fenced, because the hub was restored.</summary>
     [Id(4)] internal bool IsFenced { get; init; }
+
+    /// <summary>The session outlives a restart of the source, which knows <see cref="OpenSnapshotRequest.Resumes"/>.</summary>
+    [Id(5)] internal bool IsDurable { get; init; }
 }
 
 /// <summary>Asks for the rows after a key. The same question has the same answer, however often it is asked.</summary>
@@ -125,8 +131,25 @@ public sealed record NextBlockRequest(
     [property: Id(0)] long Session,
     [property: Id(1)] SnapshotSection Section,
     [property: Id(2)] Payload After,
-    [property: Id(3)] int MaxBytes);
+    [property: Id(3)] int MaxBytes)
+{
+    /// <summary>Blocks to skip, less than <see cref="BlockFetcher.MaxWindow"/>. Only after an answer with <see cref="NextBlockAnswer.ReadsAhead"/>.</summary>
+    [Id(4)] internal int Skip { get; init; }
+
+    /// <summary>The block may have version 2.</summary>
+    [Id(5)] internal bool AcceptsCompressed { get; init; }
+
+    /// <summary>The last section that the child wants; unspecified for all. A request that skips past it gets an empty block.</summary>
+    [Id(6)] internal SnapshotSection Last { get; init; }
+}
 
 /// <param name="Block">Rows, with a hash (docs/internals/snapshot-format.md); empty unless the status is Ok.</param>
 [GenerateSerializer, Immutable, Alias("qs.NextBlockAnswer")]
-public sealed record NextBlockAnswer([property: Id(0)] SnapshotStatus Status, [property: Id(1)] Payload Block);
+public sealed record NextBlockAnswer([property: Id(0)] SnapshotStatus Status, [property: Id(1)] Payload Block)
+{
+    /// <summary>The source knows <see cref="NextBlockRequest.Skip"/>. Older builds ignore it.</summary>
+    [Id(2)] internal bool ReadsAhead { get; init; }
+
+    /// <summary>With <see cref="ReadsAhead"/>: about the part of the wanted sections that ends with this block, 0 to 1.</summary>
+    [Id(3)] internal double Share { get; init; }
+}
