@@ -379,7 +379,7 @@ public sealed class NodeStore : IDisposable
         }
     }
 
-    private static StoreProgress ReadProgress(Database database)
+    internal static StoreProgress ReadProgress(Database database)
     {
         using var pinned = ReadLatest(database, ColumnFamily.Meta, StorageKeys.Progress);
         return pinned.Found ? StoreProgress.Read(pinned.Bytes) : StoreProgress.Empty;

@@ -22,6 +22,8 @@ public static class StateHash
     /// <summary>What a row of the overlay costs beside its bytes.</summary>
     private const int RowOverhead = 200;
 
+    private const long ReportBytes = 16L << 20;
+
     /// <summary>
     /// Hashes the state at exactly <paramref name="at"/>: the rows of <paramref name="pinned"/> (not later than that) with the
     /// records up to it, read from <paramref name="log"/> (not earlier than that), laid over. So nodes can be compared at one
@@ -32,7 +34,9 @@ public static class StateHash
         Compute(pinned, log, at, only, byStubs: false, cancellation);
 
     /// <param name="byStubs">True for version 2.</param>
-    internal static StateHashes Compute(View pinned, View log, Revision at, Subscription? only, bool byStubs, CancellationToken cancellation)
+    /// <param name="onShare">Hears now and then about which part of the rows is hashed, 0 to 1.</param>
+    internal static StateHashes Compute(
+        View pinned, View log, Revision at, Subscription? only, bool byStubs, CancellationToken cancellation, Action<double>? onShare = null)
     {
         if (pinned.Progress.HasStubs && !byStubs)
         {
@@ -48,15 +52,17 @@ public static class StateHash
         CollectLater(pinned, log, at, later, dropped, prefixes, cancellation);
 
         var hash = new Hasher(only, hasOtherRows: !only.IsAll || pinned.Database.KeepsRows, byStubs);
-        using var rows = new DbIterator(pinned, ColumnFamily.Data, from: default, StorageKeys.KeyspacesEnd);
+        using var rows = new DbIterator(pinned, ColumnFamily.Data, from: default, StorageKeys.KeyspacesEnd, fillsCache: false);
         using var overlay = later.GetEnumerator();
         var hasRow = rows.Seek(default);
         var hasLater = overlay.MoveNext();
-        while (hasRow || hasLater)
+        for (var walked = 0L; hasRow || hasLater; walked += hasRow ? rows.Value.Length + RowOverhead : RowOverhead)
         {
-            if ((hash.Rows & 0xfff) == 0)
+            cancellation.ThrowIfCancellationRequested();
+            if (walked >= ReportBytes && hasRow)
             {
-                cancellation.ThrowIfCancellationRequested();
+                walked = 0;
+                onShare?.Invoke(StoredShare.OfRows(pinned, rows.Key));
             }
 
             var order = !hasRow ? 1 : !hasLater ? -1 : rows.Key.SequenceCompareTo(overlay.Current.Key);

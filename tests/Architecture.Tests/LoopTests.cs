@@ -20,7 +20,7 @@ public sealed partial class LoopTests
         "Failover", "MemberDriver", "RaftNetwork", "RaftSession", "RequestWatch", "Sequencer",
 
         // Drivers of the pull and of links. The node's state says if it does not replicate.
-        "LinkFollower", "PeerLink", "RegionRelays", "Replicator", "RosterExchange", "UpstreamLink", "UpstreamPolicy",
+        "LinkFollower", "PeerLink", "RegionRelays", "Replicator", "RosterExchange", "SnapshotDownload", "UpstreamLink", "UpstreamPolicy",
 
         // Passes on the timers of Orleans.
         "SteadyTime",

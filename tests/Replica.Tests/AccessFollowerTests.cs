@@ -107,6 +107,16 @@ public sealed class AccessFollowerTests : IDisposable
     }
 
     [Fact]
+    public void A_replica_that_enforces_rows_which_it_has_not_applied_does_not_adopt_a_restored_history()
+    {
+        var store = _replica.Store;
+        Assert.True(store.MayAdopt());
+        var later = store.Progress.Position with { Revision = store.Progress.Position.Revision.Next };
+        store.Access.Upstream.Set(AccessCopy.Of(new(store.Progress.Cluster, later, default), default));
+        Assert.False(store.MayAdopt());
+    }
+
+    [Fact]
     public async Task Removals_are_in_force_over_relays_and_restarts_until_the_store_has_them()
     {
         using var edge = new ReplicaStore(_directory.Sub("edge"));

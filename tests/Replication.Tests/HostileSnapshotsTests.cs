@@ -41,7 +41,7 @@ public sealed class HostileSnapshotsTests : IClassFixture<HostileHub>
     [InlineData("cut off", SnapshotSection.Rows, "has a checksum mismatch")]
     [InlineData("cut off, with a hash that fits", SnapshotSection.Rows, "more bytes expected")]
     [InlineData("byte behind the rows", SnapshotSection.KeyspaceStates, "bytes after the end")]
-    [InlineData("future version", SnapshotSection.Rows, "a block of a snapshot has version 2")]
+    [InlineData("future version", SnapshotSection.Rows, "a block of a snapshot has version 3")]
     [InlineData("other part", SnapshotSection.Rows, "is not the one that was asked for")]
     [InlineData("other beginning", SnapshotSection.Records, "is not the one that was asked for")]
     [InlineData("end mark that is none", SnapshotSection.KeyspaceLog, "the end mark of a block is none")]
@@ -78,7 +78,7 @@ public sealed class HostileSnapshotsTests : IClassFixture<HostileHub>
             case "byte behind the rows":
                 return ForgedBlock.Seal([.. block.Body(), 0]);
             case "future version":
-                return (block with { Version = 2 }).Write();
+                return (block with { Version = 3 }).Write();
             case "other part":
                 return (block with { Section = (byte)SnapshotSection.KeyspaceLog }).Write();
             case "other beginning":

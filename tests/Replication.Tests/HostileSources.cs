@@ -106,7 +106,8 @@ internal sealed class HostileSnapshots(
 
     public async ValueTask<NextBlockAnswer> NextAsync(NextBlockRequest request, CancellationToken cancellation)
     {
-        var answer = await source.NextAsync(request, cancellation);
+        // One plain block at a time, so that each request names the block that is changed.
+        var answer = await source.NextAsync(request with { AcceptsCompressed = false }, cancellation);
         return answer.Status == SnapshotStatus.Ok && changeBlock is not null
             ? answer with { Block = new(changeBlock(request, answer.Block.Memory.ToArray())) }
             : answer;

@@ -105,6 +105,36 @@ public sealed class ReplicatorTests : IDisposable
         Assert.NotEqual(PullState.Stopped, replicator.Status.State);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task After_a_restore_a_replica_installs_a_snapshot_only_if_it_has_other_records_than_the_hub(bool isEqual)
+    {
+        using var replica = new ReplicaStore(_directory.Sub("replica"));
+        using var restored = new HubStore(_directory.Sub("restored"));
+        _hub.ApplyOne(_hub.Commands.Put(HubStore.Flags, "k", "v"));
+        restored.ApplyOne(restored.Commands.Put(HubStore.Flags, "k", isEqual ? "v" : "other"));
+        using (var before = new Upstream(_source))
+        {
+            await using var first = Start(replica, before);
+            await Level(replica);
+        }
+
+        // As a restore leaves a hub.
+        restored.Store.CutLog(restored.Store.Progress.Position.Revision.Next, Stop);
+        restored.Store.Adopt(restored.Store.Progress.Position.History.Restored(DateTimeOffset.UnixEpoch.AddYears(60), 1));
+        restored.Reopen();
+        restored.ApplyOne(restored.Commands.Put(HubStore.Flags, "later", "v"));
+        var (hub, time) = (NodeId.Parse("hub-0"), TimeProvider.System);
+        using var log = new LogSource(hub, restored.Store, new HubLogClock(restored.Store, () => true, time), new(), time);
+        using var snapshots = new SnapshotSource(hub, restored.Store, null, new(), time);
+        using var upstream = new Upstream(log, snapshots);
+        await using var replicator = Start(replica, upstream);
+        await Eventually.TrueAsync(() => replica.Store.Progress.Position == restored.Store.Progress.Position, "the restored history", Stop);
+        Assert.Equal((restored.Hashes(), isEqual ? 0 : 1), (replica.Hashes(), replica.Store.Progress.FullCopies));
+        Assert.False(replica.Store.Fence.IsReplaced);
+    }
+
     [Fact]
     public async Task A_replica_that_was_restarted_in_between_goes_on_where_it_was()
     {

@@ -46,6 +46,32 @@ public sealed class ScrubberTests : IDisposable
     }
 
     [Fact]
+    public async Task A_node_that_restarts_more_often_than_a_pass_takes_still_checks_its_last_key()
+    {
+        // Each is one step, and 64 s at this rate.
+        for (var i = 0; i < 6; i++)
+        {
+            _hub.ApplyOne(_hub.Commands.Put(HubStore.Flags, $"a{i}", new('v', 256 << 10)));
+        }
+
+        DamageARow("wrong");
+        for (var (starts, isFound) = (1, false); !isFound; starts++)
+        {
+            Assert.InRange(starts, 1, 4);
+            await using var scrubber = new Scrubber(_hub.Store, new() { BytesPerSecond = 4 << 10 }, (_, _) => { }, _time, NullLogger<Scrubber>.Instance);
+            scrubber.Start();
+            await Eventually.TrueAsync(
+                () =>
+                {
+                    _time.Advance(TimeSpan.FromSeconds(31));
+                    return (isFound = scrubber.Damage is not null) || scrubber.Bytes > 3 * (256 << 10);
+                },
+                "three steps", Stop);
+            Assert.True(isFound || scrubber.Progress is not null);
+        }
+    }
+
+    [Fact]
     public async Task Copies_that_are_all_damaged_come_ever_more_rarely_and_one_that_is_not_ends_it()
     {
         DamageARow("wrong");

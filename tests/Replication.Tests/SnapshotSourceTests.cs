@@ -182,6 +182,7 @@ public sealed class SnapshotSourceTests : IDisposable
             {
                 // The source starts again, with a newer state: the session is gone, and what was received of it of no use.
                 _source.Dispose();
+                _time.Advance(TimeSpan.FromSeconds(1));
                 _hub.ApplyOne(_hub.Commands.Put(HubStore.Flags, "later", "v"));
                 _source = Source();
             }

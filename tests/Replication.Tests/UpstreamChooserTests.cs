@@ -28,6 +28,29 @@ public sealed class UpstreamChooserTests
     }
 
     [Fact]
+    public void The_source_of_a_running_snapshot_is_not_left_for_a_better_one()
+    {
+        // Without pages it counts as stale.
+        var later = 60 * Second;
+        _chooser.Snapshot = (NodeId.Parse("eu-0"), IsLinked: true);
+        Assert.Empty(_chooser.TakeProbes(Candidates, _ => false, later));
+        Assert.False(IsHubBetter(Cluster, later));
+
+        _chooser.Snapshot = null;
+        Assert.True(IsHubBetter(Cluster, later));
+    }
+
+    [Theory]
+    [InlineData("hub", true)]
+    [InlineData("eu-1", false)]
+    public void The_link_returns_to_the_source_of_an_incomplete_snapshot_although_it_is_the_last_choice(string source, bool moves)
+    {
+        _chooser.Snapshot = (NodeId.Parse(source), IsLinked: false);
+        Assert.Equal(["eu-1", "hub"], _chooser.TakeProbes(Candidates, _ => false, Second));
+        Assert.Equal(moves, IsHubBetter(Cluster, Second));
+    }
+
+    [Fact]
     public void A_pinned_neighbour_is_tried_also_when_it_is_not_among_the_first_nodes_any_more()
     {
         _chooser.Pin = "eu-3";

@@ -93,7 +93,7 @@ internal static class ShardStatusCommand
                 node.Node.Value, ShardCensus.PartOf(shards) ?? "full", shards.Owned.Length > 0 ? $"{shards.Complete.Length} of {shards.Owned.Length}" : "",
                 $"{StatusCommand.Size(shards.CacheBytes)} of {StatusCommand.Size(shards.CacheMaxBytes)}", Share(values.Cache), Share(values.Owner), Share(values.Log),
                 Share(values.Upstream), $"{values.Unavailable}", StatusCommand.Size(node.FreeBytes),
-                shards.Problem ?? (shards.IsSettled ? "settled" : $"checking rows, {(int)(100 * shards.Progress)} %"));
+                shards.Problem ?? (shards.IsSettled ? "settled" : $"checking rows, {Forecast.Describe(shards.Progress, shards.Left)}"));
         }
 
         foreach (var owner in silent)

@@ -194,5 +194,6 @@ internal sealed class ShardMove(RegionName region, IShardCluster cluster, TimePr
     private static string StateOf(NodeStatus node, ShardRow row) =>
         !Has(node, row) ? $"does not have the table yet ({node.State})"
         : node.Shards!.Problem is { } problem ? $"is blocked: {problem}"
-        : $"has checked {(int)(100 * node.Shards.Progress)} % of its rows, and fetched {node.Shards.MovedBytes >> 20} MiB since its start";
+        : $"has checked {(int)(100 * node.Shards.Progress)} % of its rows, and fetched {node.Shards.MovedBytes >> 20} MiB since its start"
+            + (node.Shards.Left is { } left ? $"; about {Forecast.Rounded(left)} left" : "");
 }

@@ -117,6 +117,7 @@ internal static class NodeStatusJson
             json.WriteString("source", copy.Source.Value);
             json.WriteNumber("receivedBytes", copy.ReceivedBytes);
             json.WriteNumber("expectedBytes", copy.ExpectedBytes);
+            ProgressJson.Write(json, copy.Share, copy.Left);
             json.WriteEndObject();
         }
 
@@ -139,6 +140,7 @@ internal static class NodeStatusJson
         {
             json.WriteStartObject("scrub");
             json.WriteNumber("passes", scrub.Passes);
+            ProgressJson.Write(json, scrub.Share, scrub.Left);
             if (scrub.Since is { } since)
             {
                 json.WriteNumber("secondsAgo", Math.Round(since.TotalSeconds));

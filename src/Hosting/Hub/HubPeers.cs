@@ -23,6 +23,7 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
     /// <summary>What is asked again and again is not complained of each time.</summary>
     private static readonly TimeSpan ComplainPeriod = TimeSpan.FromSeconds(10);
 
+    private readonly SourcePatience _patience = new(time);
     private readonly ILogger _logger = loggers.CreateLogger<HubPeers>();
     private (string? Why, long At) _complained;
 
@@ -128,11 +129,11 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         await using var compactor = IsServing ? null : new LogCompactor(store, static () => [], settings.ToRuntime().Retention, time, loggers.CreateLogger<LogCompactor>());
         compactor?.Start();
 
-        // A snapshot can be continued only at its source. Every other attempt goes to the next member instead.
+        // A snapshot can be continued only at its source. Once that was awaited, every other attempt goes to the next member.
         NodeId? begunAt;
         using (var begun = store.OpenIncoming())
         {
-            begunAt = _turn % 2 == 1 ? begun.Header?.Source : null;
+            begunAt = _turn % 2 == 1 || _patience.Left(begun) > TimeSpan.Zero ? begun.Header?.Source : null;
         }
 
         try

@@ -179,7 +179,8 @@ internal sealed class RegionRelays(
 
                 var useful = linked.Where(other => IsWorthWaitingFor(other.Status, settings.Keyspaces));
                 List<(NodeId, long?)> empty = [.. useful.Select(other => (other.Node, other.Status?.Copy?.ReceivedBytes))];
-                _awaited = turn.Awaited(empty, time.GetElapsedTime(0))?.Value;
+                List<NodeId> paused = [.. useful.Where(other => other.Status?.Copy?.IsPaused == true).Select(other => other.Node)];
+                _awaited = turn.Awaited(empty, time.GetElapsedTime(0), paused)?.Value;
                 if (_awaited is null)
                 {
                     break;

@@ -27,6 +27,9 @@ internal static class Kernel32
     [DllImport("kernel32", SetLastError = true)]
     public static extern bool WriteFile(nint file, in byte first, int count, out int written, nint overlapped);
 
+    [DllImport("kernel32", EntryPoint = "CreateHardLinkW", CharSet = CharSet.Unicode)]
+    public static extern bool CreateHardLink(string name, string existing, nint security);
+
     [DllImport("kernel32", EntryPoint = "GetDiskFreeSpaceExW", CharSet = CharSet.Unicode, SetLastError = true)]
     public static extern bool GetDiskFreeSpace(string directory, out long available, out long total, out long free);
 }

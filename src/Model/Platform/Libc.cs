@@ -25,6 +25,9 @@ internal static class Libc
     [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
     public static extern int FSync(int descriptor);
 
+    [DllImport("libc", EntryPoint = "link")]
+    public static extern int Link(byte[] existing, byte[] name);
+
     [DllImport("libc", EntryPoint = "close")]
     public static extern int Close(int descriptor);
 

@@ -20,6 +20,10 @@ internal static class LocalDisk
             ? (free, total)
             : throw new IOException($"Cannot measure the disk of '{directory}': {Marshal.GetLastPInvokeErrorMessage()}");
 
+    /// <summary>Gives a file a second name. False if the file system has no hard links, or fails.</summary>
+    public static bool TryLink(string existing, string name) =>
+        OperatingSystem.IsWindows() ? Kernel32.CreateHardLink(name, existing, 0) : Libc.Link(Libc.PathOf(existing), Libc.PathOf(name)) == 0;
+
     /// <summary>Whether a file could not be opened because another process has locked it.</summary>
     public static bool IsLocked(IOException e) => OperatingSystem.IsWindows()
         ? Kernel32.ErrorOf(e) is Kernel32.SharingViolation or Kernel32.LockViolation

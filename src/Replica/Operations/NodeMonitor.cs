@@ -36,7 +36,11 @@ internal sealed class NodeMonitor(
                 Members: [], Path: [], progress.Oldest, progress.Subscription.Patterns?.ToArray())
             {
                 Notice = notice(), Condition = condition, ReadsPerSecond = _reads.Of(_node.Reads.Total),
-                Scrub = new(scrubber.Passes, scrubber.SincePass, scrubber.Damage?.Message), Disk = disk.Measure(),
+                Scrub = new(scrubber.Passes, scrubber.SincePass, scrubber.Damage?.Message)
+                {
+                    Share = scrubber.Progress?.Share, Left = scrubber.Progress?.Left,
+                },
+                Disk = disk.Measure(),
                 NotReady = NotReady, ClockSkew = ClockSkew.Of(_node.HubTime, time.GetUtcNow()),
                 Restore = _node.Store.Fence.Unconfirmed,
                 DismissedRestores = _node.Store.Fence.Dismissed is [_, ..] dismissed ? dismissed : null,

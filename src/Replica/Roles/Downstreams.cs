@@ -21,6 +21,7 @@ internal sealed class Downstreams : IDisposable
             : null;
         Log = new(settings.NodeId, _store, role.Node.Clock, new(), time, () => role.Path, isAdmitted) { LastBackup = new(directory, time) };
         Snapshots = new(settings.NodeId, _store, settings.Role == NodeRole.Hub ? role.TermOf : null, new(), time, isAdmitted);
+        Snapshots.Resume();
     }
 
     public LogSource Log { get; }

@@ -46,6 +46,7 @@ internal sealed class ReplicaRole : INodeRole
         };
         _steering.PauseChanged += _replicator.SetPaused;
         _steering.PinChanged += _link.Pin;
+        _link.StayWith(() => _replicator.Copy?.Source);
         var node = new NodeContext(settings.NodeId, settings.Role, settings.Region, settings.Gateway, settings.Upstreams, store, _clock)
         {
             Time = time, Steering = _steering, IgnoresRings = settings.IgnoresRings,
@@ -153,7 +154,7 @@ internal sealed class ReplicaRole : INodeRole
             PullState.Stopped => (NodeCondition.Stopped, $"stopped ({status.StopReason}): {status.Trouble}"),
             _ when _steering.Paused is { } pause => (NodeCondition.Paused, $"paused {SteeringText.ByAndUntil(pause)}"),
             PullState.Pulling => (NodeCondition.Pulling, "pulling"),
-            PullState.Bootstrapping => (NodeCondition.Bootstrapping, "bootstrapping"),
+            PullState.Bootstrapping => (NodeCondition.Bootstrapping, $"bootstrapping{ProgressOf(_replicator.Copy)}"),
             PullState.Disconnected when _link.Awaited is { } node => (NodeCondition.Bootstrapping, $"bootstrapping: waiting for {node}"),
             PullState.Disconnected => (NodeCondition.Disconnected, $"disconnected: {Diagnosis.InShort(_link.Trouble)}"),
             _ when status.Trouble is { } trouble => (NodeCondition.Retrying, $"retrying: {Diagnosis.InShort(trouble)}"),
@@ -161,11 +162,21 @@ internal sealed class ReplicaRole : INodeRole
         };
     }
 
+    private static string ProgressOf(SnapshotProgress? copy) => copy switch
+    {
+        { IsPaused: true, Share: null } => $": waiting for {copy.Source} to resume its snapshot",
+        { IsPaused: true } => ": installing the snapshot",
+        { Share: { } share } => $": {Forecast.Describe(share, copy.Left)}",
+        _ => "",
+    };
+
     public NodeStatus Complete(NodeStatus status) => status with
     {
         Keyspaces = _settings.Keyspaces.Common(Node.Store.Progress.Subscription).Patterns?.ToArray(), AllKeyspaces = status.Keyspaces,
         Path = _replicator.Path,
-        Copy = _replicator.Copy is { } copy ? new(copy.Source, copy.ReceivedBytes, copy.EstimatedBytes) : null,
+        Copy = _replicator.Copy is { } copy
+            ? new(copy.Source, copy.ReceivedBytes, copy.EstimatedBytes) { Share = copy.Share, Left = copy.Left, IsPaused = copy.IsPaused }
+            : null,
         Shards = _shards?.Mover.Status,
         Steering = new(_link.Session?.Gateway, _steering.Candidates, _steering.Paused, _steering.Pinned),
     };

@@ -19,15 +19,21 @@ internal enum MoveResult
 }
 
 /// <summary>
-/// Makes the rows of a node agree with the shard table: it fetches the values that the node is to keep, and replaces the others by stubs. It keeps no state
-/// that a restart could lose: a pass that was interrupted begins again. One thread takes the steps (<see cref="ShardDriver"/>); any may read the status.
+/// Makes the rows of a node agree with the shard table: it fetches the values that the node is to keep, and replaces the others by stubs. After a restart
+/// it resumes its pass. One thread takes the steps (<see cref="ShardDriver"/>); any may read the status.
 /// </summary>
 internal sealed class ShardMover(ValueResolver resolver, EarlyShards early)
 {
     /// <summary>Stubs are writes too, and one that fails stops the store. This is enough for the memtables and their logs.</summary>
     private const long MinBytesToDrop = 32L << 20;
 
+    private const int StepsPerMark = 16;
+
     private readonly NodeStore _store = resolver.Store;
+    private readonly Forecast _forecast = new(resolver.Time);
+    private bool _isFirstPass = true;
+    private long _steps;
+    private long _secondsLeft = -1;
     private volatile Known _known = new(null, null, [], IsSettled: false);
     private volatile string? _problem;
     private ShardPass? _pass;
@@ -77,6 +83,7 @@ internal sealed class ShardMover(ValueResolver resolver, EarlyShards early)
             {
                 IsMoving = applied.Table.Next is not null, IsCacheOnly = layout.IsCacheOnly,
                 Progress = known.Goal == goal ? Volatile.Read(ref _progress) : 0,
+                Left = known.Goal == goal && !known.IsSettled && Volatile.Read(ref _secondsLeft) is >= 0 and var left ? TimeSpan.FromSeconds(left) : null,
                 MovedBytes = Volatile.Read(ref _movedBytes), CacheBytes = _store.Cache.Bytes, CacheMaxBytes = _store.Cache.MaxBytes, Values = resolver.Counts.Sources,
                 Owners = [.. layout.Nodes], NextOwners = map.Table.Next?.Nodes.ToArray(),
                 Problem = _problem ?? (_store.Cache.Problem is { } cache ? $"it cannot use its cache: {cache}" : null),
@@ -146,6 +153,13 @@ internal sealed class ShardMover(ValueResolver resolver, EarlyShards early)
         if (_pass is null)
         {
             (_pass, _left, _leftValues, _replacedValues, _hindrance) = (new(_store, map, goal), [], 0, 0, null);
+            if (_isFirstPass && !isRecheck)
+            {
+                _pass.Resume();
+            }
+
+            _isFirstPass = false;
+            _pass.Mark(agree: _pass.Rows > 0);
         }
 
         // A step that throws has moved past rows that it has not corrected, so its pass must not go on.
@@ -167,6 +181,11 @@ internal sealed class ShardMover(ValueResolver resolver, EarlyShards early)
         if (_mayHaveGarbage)
         {
             pass.Compact(isEnd: false, cancellation);
+        }
+
+        if (++_steps % StepsPerMark == 0 && _leftValues == 0)
+        {
+            pass.Mark(agree: true);
         }
 
         _pass = pass;
@@ -193,8 +212,9 @@ internal sealed class ShardMover(ValueResolver resolver, EarlyShards early)
     private (MisplacedRows? Rows, LogPosition Position) Walk(ShardPass pass)
     {
         using var view = _store.AcquireView();
-        _estimatedRows = pass.Rows == 0 ? view.Database.Property(ColumnFamily.Data, "rocksdb.estimate-num-keys") : _estimatedRows;
+        _estimatedRows = pass.Rows == 0 || _estimatedRows == 0 ? view.Database.Property(ColumnFamily.Data, "rocksdb.estimate-num-keys") : _estimatedRows;
         Volatile.Write(ref _progress, Math.Min(0.99, pass.Rows / Math.Max(1.0, _estimatedRows)));
+        Volatile.Write(ref _secondsLeft, (long?)_forecast.Left(_progress)?.TotalSeconds ?? -1);
         return (pass.Step(view, StepBytes), view.Position);
     }
 
@@ -249,6 +269,7 @@ internal sealed class ShardMover(ValueResolver resolver, EarlyShards early)
             return EndEarly(pass);
         }
 
+        pass.Mark(agree: false);
         if (pass.TrySettle())
         {
             (_known, _problem) = (_known with { Goal = pass.Goal with { LastChange = null }, IsSettled = true }, null);

@@ -112,6 +112,9 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
     /// <inheritdoc cref="UpstreamPolicy.OnBehind"/>
     public void OnBehind() => _policy.OnBehind();
 
+    /// <inheritdoc cref="UpstreamPolicy.SnapshotSource"/>
+    public void StayWith(Func<NodeId?> snapshotSource) => _policy.SnapshotSource = snapshotSource;
+
     public void Start() => _link.Start();
 
     /// <inheritdoc/>

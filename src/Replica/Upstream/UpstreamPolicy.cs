@@ -30,6 +30,9 @@ internal sealed class UpstreamPolicy(
     public Func<LinkSession, Task<SourceDescription>> Describe { get; init; } =
         static session => session.Grains.GetGrain<ILogSourceGrain>(session.Hello.Node.Value).Describe().AsTask();
 
+    /// <summary>Names the node whose snapshot is being received. The link stays with that node, or returns to it. Set before the start.</summary>
+    public Func<NodeId?> SnapshotSource { get; set; } = static () => null;
+
     public TimeSpan ConnectedFor => Locked(() => Now - _connectedAt);
 
     public int Others => Locked(() => _chooser.Others);
@@ -85,7 +88,13 @@ internal sealed class UpstreamPolicy(
     public override IReadOnlyList<string> TakeProbes(bool isFit)
     {
         _ = AskCurrentAsync(isUrgent: false);
-        return Locked(() => _chooser.TakeProbes(Gateways, IsDownstream, Now));
+        return Locked(() => WithSnapshot().TakeProbes(Gateways, IsDownstream, Now));
+    }
+
+    private UpstreamChooser WithSnapshot()
+    {
+        _chooser.Snapshot = SnapshotSource() is { } source ? (source, source == _session?.Hello.Node) : null;
+        return _chooser;
     }
 
     private async Task AskCurrentAsync(bool isUrgent)
@@ -128,7 +137,7 @@ internal sealed class UpstreamPolicy(
                 return false;
             }
 
-            if (Locked(() => _chooser.IsBetter(look, seen, cluster(), Now)) is { } isBetter)
+            if (Locked(() => WithSnapshot().IsBetter(look, seen, cluster(), Now)) is { } isBetter)
             {
                 return isBetter;
             }

@@ -55,6 +55,9 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
     /// <summary>The only gateway that the link may use, as an operator has set it; null for any.</summary>
     public string? Pin { get; set; }
 
+    /// <summary>The source of the snapshot that is being received; null for none. Only that node can resume it, so no other is better.</summary>
+    public (NodeId Source, bool IsLinked)? Snapshot { get; set; }
+
     /// <summary>True for a gateway that the pin rules out. A link to it is to be dropped, which is not the fault of that source.</summary>
     public bool Excludes(string gateway) => Pin is not null && Pin != gateway;
 
@@ -165,7 +168,12 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
     public IReadOnlyList<string> TakeProbes(IReadOnlyList<string> candidates, Func<string, bool> isDownstream, TimeSpan now)
     {
         SetCandidates(candidates);
-        _looksInTrouble = IsInTrouble(now) || choice.IsBehind(now);
+        if (Snapshot is { IsLinked: true })
+        {
+            return [];
+        }
+
+        _looksInTrouble = IsInTrouble(now) || choice.IsBehind(now) || Snapshot is not null;
         IReadOnlyList<string> probes = _looksInTrouble ? choice.NextLooksInTrouble(now) : choice.NextLook(now) is { } look ? [look] : [];
         if (_isAtNeighbour && IsInTrouble(now))
         {
@@ -187,6 +195,11 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
         if (Excludes(look.Gateway))
         {
             return false;
+        }
+
+        if (Snapshot is var (source, isLinked))
+        {
+            return !isLinked && seen.Node == source;
         }
 
         var isOtherCluster = !cluster.IsNone && !seen.Cluster.IsNone && seen.Cluster != cluster;

@@ -54,7 +54,7 @@ public abstract record PullEvent
         public long Copies { get; init; } = long.MaxValue;
     }
 
-    internal sealed record Subscribed(StoreProgress Progress) : PullEvent;
+    internal sealed record StoreChanged(StoreProgress Progress) : PullEvent;
 
     /// <summary>Keyspaces that could not be added may be tried again.</summary>
     public sealed record AddDue : PullEvent;
@@ -84,9 +84,15 @@ public abstract record PullAction
     }
 
     /// <summary>
-    /// Change what the store holds, as far as that takes no snapshot. Must be answered by Subscribed before the next event.
+    /// Change what the store holds, as far as that takes no snapshot. Must be answered by StoreChanged before the next event.
     /// </summary>
     internal sealed record Subscribe(Subscription Wanted) : PullAction;
+
+    /// <summary>
+    /// The store has what a restored hub has at the same revision: it continues in that history. Must be answered by StoreChanged or
+    /// ApplyFailed before the next event.
+    /// </summary>
+    internal sealed record Adopt(HistoryId History) : PullAction;
 
     /// <summary>Ask the source for its description; say Described or CallFailed.</summary>
     internal sealed record Describe(long Attempt) : PullAction;

@@ -51,6 +51,12 @@ internal interface IPulledStore
     /// <param name="quarantinedAt">Names the archive of the old database; null for no archive.</param>
     void InstallReceived(DateTimeOffset? quarantinedAt);
 
+    /// <inheritdoc cref="RestoredHistory.MayAdopt"/>
+    bool MayAdopt => true;
+
+    /// <inheritdoc cref="RestoredHistory.Adopt"/>
+    void Adopt(HistoryId history);
+
     /// <summary>Closes the snapshot after an attempt to add or install it.</summary>
     void ReleaseReceived();
 

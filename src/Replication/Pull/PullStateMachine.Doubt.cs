@@ -23,6 +23,9 @@ public sealed partial class PullStateMachine
     /// </summary>
     internal HistoryId[] Dismissed { get; set; } = [];
 
+    /// <inheritdoc cref="IPulledStore.MayAdopt"/>
+    internal bool MayAdopt { get; set; } = true;
+
     private bool IsReplaced(ClusterUuid cluster, HistoryId history) =>
         cluster == Newest.Cluster && !history.IsNone && (Newest.History.Replaces(history) || Dismissed.Contains(history));
 
@@ -110,6 +113,14 @@ public sealed partial class PullStateMachine
     private void OnDiverged(OpenPullAnswer answer, List<PullAction> effects)
     {
         Source = answer.Source;
+        if (answer.Source.History.Replaces(_own.Position.History) && answer.Source.Log == _own.Position.Log
+            && answer.Chain == _own.Chain && answer.Chain != ChainHash.Empty && !_isDamaged && _addition?.At is null && MayAdopt)
+        {
+            // Equal chains prove equal records up to here, and so equal rows.
+            effects.Add(new PullAction.Adopt(answer.Source.History));
+            return;
+        }
+
         if (answer.Source.History.Replaces(_own.Position.History) || Dismissed.Contains(_own.Position.History))
         {
             // The hub was restored from a backup, or such a restore was dismissed. The driver archives what was dropped by that.

@@ -197,8 +197,8 @@ public sealed partial class PullStateMachine(PullOptions options, Random random,
             case PullEvent.AddDue:
                 OnAddDue(effects);
                 break;
-            case PullEvent.Subscribed subscribed:
-                Reset(subscribed.Progress);
+            case PullEvent.StoreChanged changed:
+                Reset(changed.Progress);
                 Probe(effects);
                 break;
             case PullEvent.Refused refused:

@@ -38,7 +38,15 @@ internal sealed class PulledStore(NodeStore store, SnapshotReceiver receiver) : 
 
     public void InstallReceived(DateTimeOffset? quarantinedAt)
     {
-        store.Install(receiver.Whole, quarantinedAt);
+        store.Install(receiver.BeginInstall(), quarantinedAt);
+        _applier = new(store);
+    }
+
+    public bool MayAdopt => store.MayAdopt();
+
+    public void Adopt(HistoryId history)
+    {
+        store.Adopt(history);
         _applier = new(store);
     }
 

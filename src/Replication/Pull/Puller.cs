@@ -70,6 +70,7 @@ internal sealed partial class Puller
         _followed = link ?? _followed;
         _actions.Clear();
         (_machine.Newest, _machine.Dismissed) = ((_fence.Cluster, _fence.Newest), _fence.Dismissed);
+        _machine.MayAdopt = happened is PullEvent.Opened && _store.MayAdopt;
         if (!_awaitsOutcome && CheckDisk() is { } changed)
         {
             _machine.Step(changed, _actions);
@@ -118,7 +119,9 @@ internal sealed partial class Puller
                 return _writer.Install(install);
             case PullAction.Subscribe subscribe:
                 _writer.Subscribe(subscribe.Wanted, mayWiden: true);
-                return new PullEvent.Subscribed(_store.Progress);
+                return new PullEvent.StoreChanged(_store.Progress);
+            case PullAction.Adopt adopt:
+                return _writer.Adopt(adopt.History);
             case PullAction.LeaveSource leave:
                 LogLeaves(_followed?.Gateway ?? "", leave.Why);
                 _followed?.Leave(leave.Fault, leave.Why);

@@ -162,6 +162,21 @@ internal sealed partial class ReplicaWriter(IPulledStore store, ReplicaLogClock 
         }
     }
 
+    public PullEvent Adopt(HistoryId history)
+    {
+        try
+        {
+            store.Adopt(history);
+            LogAdopted(store.Progress.Position.Revision.Value);
+            return new PullEvent.StoreChanged(store.Progress);
+        }
+        catch (StorageException e)
+        {
+            LogStorageFailed(e);
+            return new PullEvent.ApplyFailed(e.Message);
+        }
+    }
+
     public void DiscardSnapshot()
     {
         try
@@ -192,6 +207,9 @@ internal sealed partial class ReplicaWriter(IPulledStore store, ReplicaLogClock 
 
     [LoggerMessage(21, LogLevel.Warning, "The hub was restored, and may lack writes that this node had, up to revision {Revision}. The old database is in 'quarantined-...'")]
     private partial void LogDropped(long revision);
+
+    [LoggerMessage(22, LogLevel.Information, "The hub was restored, and has what this node has at revision {Revision}; continuing without a snapshot")]
+    private partial void LogAdopted(long revision);
 
     [LoggerMessage(15, LogLevel.Information, "Keyspace filter reduced from {Before} to {Keyspaces}; deleting the others")]
     private partial void LogLetGo(Subscription keyspaces, Subscription before);

@@ -40,7 +40,9 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
         _machine = new(options, random, self.Node, wanted ?? Subscription.All);
         _time = time;
         _links = new(upstream, Report, time, logger, _stop.Token);
-        _snapshots = new(self, store, happened => Report(happened), logger, _stop.Token);
+        var patience = new SourcePatience(time);
+        _snapshots = new(
+            self, store, happened => Report(happened), begun => upstream.Others > 0 ? patience.Left(begun) : default, time, logger, _stop.Token);
         _puller = new(self, _machine, new PulledStore(store, _snapshots), new StoreFence(store), this, clock, time, logger);
     }
 
@@ -57,7 +59,7 @@ public sealed class Replicator : IPullDriver, IAsyncDisposable
 
     public ReplicationStatus Status => _puller.Status;
 
-    /// <summary>The snapshot that is being received; null for none.</summary>
+    /// <summary>The snapshot that is being received or installed; null for none.</summary>
     public SnapshotProgress? Copy => _snapshots.Progress;
 
     string? IPullDriver.Gateway => _links.Current?.Gateway;

@@ -7,7 +7,16 @@ namespace Quicksilver.Replication;
 /// <summary>How far a snapshot is received.</summary>
 /// <param name="ReceivedBytes">By this process.</param>
 /// <param name="EstimatedBytes">In all.</param>
-public sealed record SnapshotProgress(NodeId Source, long ReceivedBytes, long EstimatedBytes);
+public sealed record SnapshotProgress(NodeId Source, long ReceivedBytes, long EstimatedBytes)
+{
+    /// <summary>About the part that is received, 0 to 1; null if the source does not say.</summary>
+    internal double? Share { get; init; }
+
+    internal TimeSpan? Left { get; init; }
+
+    /// <summary>No bytes are due: the node installs the snapshot, or waits for its source to return.</summary>
+    internal bool IsPaused { get; init; }
+}
 
 /// <summary>
 /// Receives a snapshot of another node, block by block, aside from what the store has; installs nothing. What was received stays over
@@ -15,8 +24,6 @@ public sealed record SnapshotProgress(NodeId Source, long ReceivedBytes, long Es
 /// </summary>
 public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore store, ILogger logger)
 {
-    private const int BlockBytes = 2 << 20;
-
     /// <summary>Room that must be left: for what else a node writes meanwhile.</summary>
     private const long SpareBytes = 64L << 20;
 
@@ -30,6 +37,17 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
 
     private SnapshotProgress? _progress;
 
+    // Of the session that was last received from, over all calls.
+    private (long Session, long Bytes) _received;
+
+    internal TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>
+    /// For a caller whose link returns to the source that <see cref="Progress"/> names: how long a call with another source waits for its
+    /// cancellation, before it gives up what was received.
+    /// </summary>
+    internal Func<IncomingSnapshot, TimeSpan> Patience { get; init; } = static _ => TimeSpan.Zero;
+
     /// <summary>True for a hub member, which also copies what the source keeps for undo.</summary>
     internal bool WithKeptRows { get; init; }
 
@@ -41,7 +59,7 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
     /// cannot serve this store; whatever the source throws; <see cref="MalformedDataException"/> where a block is not what it says;
     /// <see cref="StorageException"/> (Io) where the disk has no room.
     /// </summary>
-    /// <param name="node">The source's node. What came from another one cannot be gone on with.</param>
+    /// <param name="node">The source's node. An incomplete snapshot of another one cannot be gone on with.</param>
     /// <param name="isOfUse">What the snapshot must be; null where any will do that is not behind the store.</param>
     /// <param name="wanted">The keyspaces that the store is to hold; null for all.</param>
     /// <param name="held">Those that it keeps, for a snapshot of what is to be added; null for a snapshot that takes the place of everything.</param>
@@ -62,59 +80,39 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
                 && isOfUse?.Invoke(header) != false;
 
             // What is there may be of another time, before this store went on by itself.
-            if (snapshot.Header is not { } begun || begun.Source != node || IsInPlace(begun) || !IsOfUse(begun))
+            var begun = snapshot.Header is { } stored && !IsInPlace(stored) && IsOfUse(stored) ? stored : null;
+            if (begun is not null && begun.Source != node && !snapshot.IsComplete)
             {
-                await BeginAsync(source, snapshot, wanted, held, IsOfUse, cancellation).ConfigureAwait(false);
+                await AwaitSourceAsync(snapshot, cancellation).ConfigureAwait(false);
+                begun = null;
             }
 
-            var (reported, looked, lost) = (0L, 0L, 0);
-            Task<NextBlockAnswer> Ask(SnapshotSection section, ReadOnlyMemory<byte> after) =>
-                source.NextAsync(new(snapshot.Session, section, new(after.ToArray()), BlockBytes), cancellation).AsTask();
-
-            Task<NextBlockAnswer>? next = null;
-            while (!snapshot.IsComplete)
+            for (var lost = 0; ; lost++, begun = null)
             {
-                Volatile.Write(ref _progress, new(snapshot.Header!.Source, snapshot.ReceivedBytes, snapshot.Header.EstimatedBytes));
-                var answer = await (next ?? Ask(snapshot.Section, snapshot.After)).ConfigureAwait(false);
-                next = null;
-                switch (answer.Status)
+                if (begun is null)
                 {
-                    case SnapshotStatus.Ok:
-                        // The next block is on its way while this one is written.
-                        var (section, after) = snapshot.Follows(answer.Block.Span);
-                        next = section == SnapshotSection.End ? null : Ask(section, after);
-
-                        // Nobody waits for it where this one cannot be written.
-                        _ = next?.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
-                        snapshot.Add(answer.Block.Span);
-                        break;
-                    case SnapshotStatus.SessionLost when ++lost <= MaxLost:
-                        await BeginAsync(source, snapshot, wanted, held, IsOfUse, cancellation).ConfigureAwait(false);
-                        break;
-                    case SnapshotStatus.NotHeld:
-                        throw new InvalidOperationException(LacksValues);
-                    default:
-                        throw new InvalidOperationException($"The upstream stopped sending the snapshot: {answer.Status}.");
+                    await BeginAsync(source, snapshot, wanted, held, IsOfUse, cancellation).ConfigureAwait(false);
                 }
 
-                if (snapshot.ReceivedBytes - looked >= SpareBytes)
+                var status = await FetchAsync(source, snapshot, cancellation).ConfigureAwait(false);
+                if (status == SnapshotStatus.Ok)
                 {
-                    looked = snapshot.ReceivedBytes;
-                    if (store.FreeBytes < Spare)
-                    {
-                        throw new StorageException(StorageFault.Io, $"The disk of the data directory has {store.FreeBytes >> 20} MiB left, and the snapshot of '{snapshot.Header!.Source}' is incomplete. Free disk space.");
-                    }
+                    break;
                 }
 
-                if (snapshot.ReceivedBytes - reported >= ReportBytes)
+                if (status != SnapshotStatus.SessionLost || lost == MaxLost)
                 {
-                    reported = snapshot.ReceivedBytes;
-                    LogReceived(snapshot.Header!.Source, reported >> 20, snapshot.Header.EstimatedBytes >> 20);
+                    throw new InvalidOperationException(
+                        status == SnapshotStatus.NotHeld ? LacksValues : $"The upstream stopped sending the snapshot: {status}.");
                 }
             }
 
             LogWhole(snapshot.Header!.Source, snapshot.Header.Progress.Position.Revision.Value, snapshot.ReceivedBytes >> 20);
-            await source.CloseAsync(snapshot.Session, cancellation).ConfigureAwait(false);
+            if (snapshot.Header.Source == node)
+            {
+                await source.CloseAsync(snapshot.Session, cancellation).ConfigureAwait(false);
+            }
+
             return snapshot;
         }
         catch
@@ -126,6 +124,65 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
         {
             Volatile.Write(ref _progress, null);
         }
+    }
+
+    /// <summary>The progress of a snapshot that is being installed.</summary>
+    internal SnapshotProgress WhileInstalled(SnapshotHeader header) =>
+        new(header.Source, _received.Bytes, header.EstimatedBytes) { Share = 1, IsPaused = true };
+
+    private async Task AwaitSourceAsync(IncomingSnapshot snapshot, CancellationToken cancellation)
+    {
+        var (header, left) = (snapshot.Header!, Patience(snapshot));
+        if (left > TimeSpan.Zero)
+        {
+            LogAwaited((long)left.TotalSeconds, header.Source, snapshot.StoredBytes >> 20);
+            Volatile.Write(ref _progress, new(header.Source, _received.Bytes, header.EstimatedBytes) { IsPaused = true });
+            await Task.Delay(left, Time, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Receives the rest of the snapshot. Returns Ok, or the status with which the source has stopped.</summary>
+    private async Task<SnapshotStatus> FetchAsync(ISnapshotSource source, IncomingSnapshot snapshot, CancellationToken cancellation)
+    {
+        var header = snapshot.Header!;
+        var blocks = new BlockFetcher(
+            request => source.NextAsync(request, cancellation).AsTask(), snapshot.Session, new(snapshot.Section, snapshot.After),
+            header.SectionAfter, Time);
+        var forecast = new Forecast(Time);
+        var (reported, looked) = (snapshot.ReceivedBytes, snapshot.ReceivedBytes);
+        _received = _received.Session == snapshot.Session ? _received : (snapshot.Session, 0);
+        Volatile.Write(ref _progress, new(header.Source, _received.Bytes, header.EstimatedBytes));
+        while (!snapshot.IsComplete)
+        {
+            var (answer, block) = await blocks.NextAsync().ConfigureAwait(false);
+            if (answer.Status != SnapshotStatus.Ok)
+            {
+                return answer.Status;
+            }
+
+            snapshot.Add(block.Span);
+            _received.Bytes += block.Length;
+            var left = answer.ReadsAhead ? forecast.Left(answer.Share) : null;
+            Volatile.Write(
+                ref _progress, new(header.Source, _received.Bytes, header.EstimatedBytes) { Share = answer.ReadsAhead ? answer.Share : null, Left = left });
+            if (snapshot.ReceivedBytes - looked >= SpareBytes)
+            {
+                looked = snapshot.ReceivedBytes;
+                if (store.FreeBytes < Spare)
+                {
+                    throw new StorageException(StorageFault.Io, $"The disk of the data directory has {store.FreeBytes >> 20} MiB left, and the snapshot of '{header.Source}' is incomplete. Free disk space.");
+                }
+            }
+
+            if (snapshot.ReceivedBytes - reported >= ReportBytes)
+            {
+                reported = snapshot.ReceivedBytes;
+                var progress = answer.ReadsAhead ? Forecast.Describe(answer.Share, left) : "the upstream is too old to say of how much";
+                LogReceived(header.Source, _received.Bytes >> 20, progress);
+            }
+        }
+
+        return SnapshotStatus.Ok;
     }
 
     /// <summary>Or the node would stop replicating as soon as it has the snapshot.</summary>
@@ -193,8 +250,11 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
     [LoggerMessage(1, LogLevel.Information, "Receiving snapshot from {Source} at revision {Revision}, about {Size} MiB")]
     private partial void LogBegun(NodeId source, long revision, long size);
 
-    [LoggerMessage(2, LogLevel.Information, "Receiving snapshot from {Source}: {Received} of about {Size} MiB")]
-    private partial void LogReceived(NodeId source, long received, long size);
+    [LoggerMessage(2, LogLevel.Information, "Receiving snapshot from {Source}: {Received} MiB of rows and records, {Progress}")]
+    private partial void LogReceived(NodeId source, long received, string progress);
+
+    [LoggerMessage(4, LogLevel.Information, "Waiting up to {Seconds} s for {Source} to resume its snapshot, of which {Size} MiB are on disk")]
+    private partial void LogAwaited(long seconds, NodeId source, long size);
 
     [LoggerMessage(3, LogLevel.Information, "Received snapshot from {Source} at revision {Revision} ({Received} MiB by this process)")]
     private partial void LogWhole(NodeId source, long revision, long received);

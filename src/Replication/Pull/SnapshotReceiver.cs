@@ -7,16 +7,18 @@ namespace Quicksilver.Replication;
 /// <summary>Runs the snapshot downloads of a <see cref="Replicator"/>, and owns the snapshot that was received last. For its loop only.</summary>
 /// <param name="report">Gets the result of each download, on any thread.</param>
 internal sealed partial class SnapshotReceiver(
-    ReplicaIdentity self, NodeStore store, Action<PullEvent> report, ILogger logger, CancellationToken stop)
+    ReplicaIdentity self, NodeStore store, Action<PullEvent> report, Func<IncomingSnapshot, TimeSpan> patience, TimeProvider time,
+    ILogger logger, CancellationToken stop)
 {
-    private readonly SnapshotDownload _copy = new(self, store, logger);
+    private readonly SnapshotDownload _copy = new(self, store, logger) { Time = time, Patience = patience };
     private readonly NodeStore _store = store;
     private readonly ILogger _logger = logger;
     private Task<IncomingSnapshot?> _receiving = Task.FromResult<IncomingSnapshot?>(null);
     private Action? _cancel;
+    private volatile SnapshotProgress? _installed;
 
-    /// <summary>The snapshot that is being received; null for none. Any thread may read it.</summary>
-    public SnapshotProgress? Progress => _copy.Progress;
+    /// <summary>The snapshot that is being received or installed; null for none. Any thread may read it.</summary>
+    public SnapshotProgress? Progress => _copy.Progress ?? _installed;
 
     /// <summary>Only after <see cref="PullEvent.SnapshotReceived"/> was reported for the last download.</summary>
     public IncomingSnapshot Whole => _receiving.Result!;
@@ -33,9 +35,17 @@ internal sealed partial class SnapshotReceiver(
     /// <summary>Ends the last download, if it still runs.</summary>
     public void Cancel() => _cancel?.Invoke();
 
+    /// <summary>Returns <see cref="Whole"/>, and reports it as being installed until <see cref="Release"/>.</summary>
+    public IncomingSnapshot BeginInstall()
+    {
+        _installed = _copy.WhileInstalled(Whole.Header!);
+        return Whole;
+    }
+
     /// <summary>Closes <see cref="Whole"/>.</summary>
     public void Release()
     {
+        _installed = null;
         using var snapshot = Whole;
         _receiving = Task.FromResult<IncomingSnapshot?>(null);
     }

@@ -39,6 +39,10 @@ public sealed partial class Scrubber(
 
     private static readonly TimeSpan MaxTimer = TimeSpan.FromDays(30);
 
+    private static readonly TimeSpan MarkPeriod = TimeSpan.FromSeconds(30);
+
+    private readonly ScrubMark _mark = new(store);
+    private volatile Running? _running;
     private readonly BackgroundLoop _loop = new(LoopKind.Scrub, Pause, time, logger);
     private readonly ILogger _logger = logger;
     private long _copies;
@@ -47,6 +51,12 @@ public sealed partial class Scrubber(
 
     // 0 for never.
     private long _passedAt;
+
+    /// <param name="Share">About the part of the pass that is done, 0 to 1.</param>
+    internal sealed record Running(double Share, TimeSpan? Left);
+
+    /// <summary>Null between two passes, and at the start of one.</summary>
+    internal Running? Progress => _running;
 
     /// <summary>What is damaged, or null.</summary>
     public StorageException? Damage { get; private set; }
@@ -72,6 +82,8 @@ public sealed partial class Scrubber(
     {
         var begun = time.GetTimestamp();
         await PassAsync().ConfigureAwait(false);
+        _running = null;
+        _mark.Delete();
         return await RestAsync(begun).ConfigureAwait(false);
     }
 
@@ -79,7 +91,8 @@ public sealed partial class Scrubber(
     private async Task PassAsync()
     {
         _copies = store.Progress.FullCopies;
-        var walk = new ScrubPass(store);
+        var walk = new ScrubPass(store) { After = _mark.Read() };
+        var (forecast, markedAt) = (new Forecast(time), time.GetTimestamp());
         try
         {
             while (true)
@@ -93,6 +106,14 @@ public sealed partial class Scrubber(
                 }
 
                 Bytes += bytes;
+                if (time.GetElapsedTime(markedAt) >= MarkPeriod)
+                {
+                    markedAt = time.GetTimestamp();
+                    _mark.Write(_copies, walk.After);
+                    var done = walk.Share;
+                    _running = new(done, forecast.Left(done));
+                }
+
                 var worked = time.GetElapsedTime(start);
                 var due = TimeSpan.FromSeconds((double)bytes / options.BytesPerSecond);
                 var share = (ShareOfProcessor - 1) * worked;

@@ -26,11 +26,17 @@ public sealed record SnapshotSourceOptions
 
     /// <summary>About the most that is read when a snapshot is opened in or for a sharded region, to find stubs and to estimate its size. Default 16 MiB.</summary>
     internal int SampleBytes { get; init; } = 16 << 20;
+
+    /// <summary>A snapshot of this size on disk is sent from a <see cref="StoreCheckpoint"/>. Default 16 MiB: a smaller one is sent again in seconds.</summary>
+    internal long CheckpointFromBytes { get; init; } = 16L << 20;
+
+    /// <summary>As <see cref="SessionIdle"/>, for a session with a checkpoint whose place no other child needs. Default 30 minutes.</summary>
+    internal TimeSpan CheckpointIdle { get; init; } = TimeSpan.FromMinutes(30);
 }
 
 /// <summary>
-/// Sends this node's state, as it was at one moment, to those who must begin with it. It pins the View for a while, and has nothing else
-/// to remember: each question names where it goes on.
+/// Sends this node's state, as it was at one moment, to those who must begin with it. It pins the View for a while, or, for a large state,
+/// keeps a checkpoint that outlives a restart. Each question names where it goes on.
 /// </summary>
 /// <param name="termOf">Hub: the term of a Raft entry, or null where it is not known any more. Null on a replica.</param>
 public sealed class SnapshotSource(
@@ -38,6 +44,9 @@ public sealed class SnapshotSource(
     Func<NodeId, PeerProof?, bool>? isAdmitted = null) : ISnapshotSource, IDisposable
 {
     private static readonly TimeSpan SweepPeriod = TimeSpan.FromSeconds(15);
+
+    /// <summary>A checkpoint waits for a flush. If that takes longer, the child gets the View before its call times out.</summary>
+    private static readonly TimeSpan CheckpointLimit = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _reading = new(options.MaxReading);
@@ -49,21 +58,19 @@ public sealed class SnapshotSource(
     // A source that restarts must not give out the numbers of its last life.
     private long _lastSession = time.GetUtcNow().UtcTicks;
 
-    private sealed class Session(long id, View view, SnapshotSelection? selection, Revision needs, long at)
+    /// <param name="checkpoint">Null if the content is of a View of the store.</param>
+    private sealed class Session(long id, SnapshotOrder order, SnapshotContent content, StoreCheckpoint? checkpoint, long at)
     {
         public long Id { get; } = id;
 
-        /// <summary>The first record of the log that the child will ask for.</summary>
-        public Revision Needs { get; } = needs;
+        public SnapshotOrder Order { get; } = order;
 
-        public View View { get; } = view;
+        /// <summary>The session owns its View.</summary>
+        public SnapshotContent Content { get; } = content;
 
-        public SnapshotSelection? Selection { get; } = selection;
+        public StoreCheckpoint? Checkpoint { get; } = checkpoint;
 
-        public required bool HasKeptRows { get; init; }
-
-        /// <summary>Null if the child must get no stub.</summary>
-        public required SnapshotStubs? Stubs { get; init; }
+        public required BlockReadAhead Blocks { get; init; }
 
         public long Begun { get; } = at;
 
@@ -101,18 +108,32 @@ public sealed class SnapshotSource(
 
                 return
                 [
-                    .. _sessions.Select(session => new RetentionHold(session.Key, session.Value.Needs)),
+                    .. _sessions.Select(session => new RetentionHold(session.Key, session.Value.Order.Needs)),
                     .. _sent.Select(sent => new RetentionHold(sent.Key, sent.Value.From)),
                 ];
             }
         }
     }
 
-    /// <inheritdoc/>
-    public ValueTask<OpenSnapshotAnswer> OpenAsync(OpenSnapshotRequest request, CancellationToken cancellation)
+    /// <summary>Continues the sessions whose checkpoints an earlier process has left. Before the first request. Blocks while it opens them.</summary>
+    internal void Resume()
     {
-        static ValueTask<OpenSnapshotAnswer> Refuse(SnapshotStatus why) => new(new OpenSnapshotAnswer(why, 0, default));
+        foreach (var checkpoint in StoreCheckpoint.List(store).OrderBy(checkpoint => checkpoint.Number))
+        {
+            if (TryOpen(checkpoint, null) is { } session)
+            {
+                lock (_gate)
+                {
+                    _lastSession = Math.Max(_lastSession, session.Id);
+                    Add(session);
+                }
+            }
+        }
+    }
 
+    /// <inheritdoc/>
+    public async ValueTask<OpenSnapshotAnswer> OpenAsync(OpenSnapshotRequest request, CancellationToken cancellation)
+    {
         if (!NodeId.TryParse(request.Child.Value, out _) || !RegionName.TryParse(request.Region.Value, out _)
             || !Subscription.TryCreate(request.Keyspaces, out var wanted, out _) || !Subscription.TryCreate(request.Except, out var held, out _))
         {
@@ -132,98 +153,168 @@ public sealed class SnapshotSource(
         // The caller may be an application, whose word does not fence a source. A node says the same when it opens its pull session.
         if (store.Fence.IsReplaced || (request.Cluster == store.Progress.Cluster && request.Newest.Replaces(store.Progress.Position.History)))
         {
-            return new(new OpenSnapshotAnswer(SnapshotStatus.Unavailable, 0, default) { IsFenced = true });
+            return Refuse(SnapshotStatus.Unavailable) with { IsFenced = true };
         }
 
+        Session session;
         lock (_gate)
         {
             ForgetIdle();
+            if (request.Resumes != 0)
+            {
+                return _sessions.GetValueOrDefault(request.Child) is { } known && known.Id == request.Resumes
+                    ? Answer(known)
+                    : Refuse(SnapshotStatus.SessionLost);
+            }
+
+            if (_sessions.Count >= options.MaxSessions && !_sessions.ContainsKey(request.Child))
+            {
+                var longest = _sessions.Values.Where(open => IsIdle(open, options.SessionIdle)).MinBy(open => open.LastSeen);
+                Forget(open => open == longest);
+            }
+
             if (_disposed || (_sessions.Count >= options.MaxSessions && !_sessions.ContainsKey(request.Child)))
             {
                 return Refuse(SnapshotStatus.Unavailable);
             }
 
-            var view = store.AcquireView();
-            var progress = view.Progress;
-            if (progress.Cluster.IsNone || (!request.Cluster.IsNone && request.Cluster != progress.Cluster))
-            {
-                view.Dispose();
-                return Refuse(progress.Cluster.IsNone ? SnapshotStatus.Unavailable : SnapshotStatus.OtherCluster);
-            }
-
-            if (!progress.Subscription.Covers(wanted))
-            {
-                view.Dispose();
-                return Refuse(SnapshotStatus.NotHeld);
-            }
-
-            SnapshotSelection? selection;
-            SnapshotStubs? stubs;
-            SnapshotHeader content;
-            try
-            {
-                if (!TrySelect(view, request, wanted, request.Adds ? held : null, out selection, out stubs))
-                {
-                    view.Dispose();
-                    return new(new OpenSnapshotAnswer(SnapshotStatus.NotHeld, 0, default) { LacksValues = true });
-                }
-
-                content = Describe(view, selection, stubs, wanted, request.Adds ? held : null) with
-                {
-                    HasKeptRows = request.WithKeptRows && selection is null && KeptRows.Since(view) is not null,
-                    StubsFor = stubs is null ? null : request.Region,
-                };
-            }
-            catch (StorageException)
-            {
-                view.Dispose();
-                return Refuse(SnapshotStatus.SourceDamaged);
-            }
-
-            _sent.Remove(request.Child);
-            if (_sessions.Remove(request.Child, out var before))
-            {
-                End(before);
-            }
+            using var view = store.AcquireView();
 
             // One that adds pulls up to the snapshot first, by the log.
             var end = view.Position.Revision;
             var needs = request.Adds && request.Applied >= Revision.None && request.Applied < end ? request.Applied.Next : end.Next;
-            var session = new Session(++_lastSession, view, selection, needs, time.GetTimestamp()) { HasKeptRows = content.HasKeptRows, Stubs = stubs };
-            _sessions.Add(request.Child, session);
-            _sweeper.Start(store.Loops, Sweep);
-            var header = new ByteWriter();
-            content.Write(header);
-            return new(new OpenSnapshotAnswer(SnapshotStatus.Ok, session.Id, new(header.WrittenMemory)));
+            var order = new SnapshotOrder(
+                request.Child, request.Region, wanted, request.Adds ? held : null, request.AcceptsStubs, request.WithKeptRows, needs);
+            try
+            {
+                if (RefusalOf(view, request.Cluster, order) is { } refusal)
+                {
+                    return refusal;
+                }
+
+                session = NewSession(++_lastSession, order, view, null);
+            }
+            catch (StorageException)
+            {
+                return Refuse(SnapshotStatus.SourceDamaged);
+            }
+
+            // It holds the place and the change log while the checkpoint is made.
+            Add(session);
+            var bytes = session.Content.Header.EstimatedBytes;
+            if (bytes < options.CheckpointFromBytes || !StoreCheckpoint.HasRoom(store, store.EstimatedBytes))
+            {
+                return Answer(session);
+            }
+
+            session.Reading++;
         }
+
+        return await MoveToCheckpointAsync(session).ConfigureAwait(false);
     }
 
-    /// <summary>False if the child needs values that this node lacks. Invariant: only a child that accepts stubs and will have a shard table gets any.</summary>
-    /// <param name="selection">Null for everything, with the log.</param>
-    private bool TrySelect(View view, OpenSnapshotRequest request, Subscription wanted, Subscription? held, out SnapshotSelection? selection, out SnapshotStubs? stubs)
+    private static OpenSnapshotAnswer Refuse(SnapshotStatus why) => new(why, 0, default);
+
+    private OpenSnapshotAnswer Answer(Session session)
     {
-        (selection, stubs) = (wanted.IsAll && held is null ? null : new(view, wanted, held), null);
-        if (!request.AcceptsStubs || SnapshotStubs.TableOf(view, request.Region, request.Child, wanted) is not { } table)
+        var header = new ByteWriter();
+        session.Content.Header.Write(header);
+        session.LastSeen = time.GetTimestamp();
+        return new(SnapshotStatus.Ok, session.Id, new(header.WrittenMemory)) { IsDurable = session.Checkpoint is not null };
+    }
+
+    /// <param name="cluster">That of the child's data.</param>
+    private OpenSnapshotAnswer? RefusalOf(View view, ClusterUuid cluster, SnapshotOrder order)
+    {
+        var progress = view.Progress;
+        if (progress.Cluster.IsNone || (!cluster.IsNone && cluster != progress.Cluster))
         {
-            return !view.Progress.HasStubs || !SnapshotStubs.AreIn(view, selection ?? new(view, wanted, held), store.Shards.Of(view), options.SampleBytes);
+            return Refuse(progress.Cluster.IsNone ? SnapshotStatus.Unavailable : SnapshotStatus.OtherCluster);
         }
 
-        var asked = selection ?? new(view, wanted, held);
-        stubs = SnapshotStubs.For(view, asked, table, options.SampleBytes);
-        selection = stubs is null ? selection : asked;
-        return true;
+        if (!progress.Subscription.Covers(order.Wanted))
+        {
+            return Refuse(SnapshotStatus.NotHeld);
+        }
+
+        var lacksValues = progress.HasStubs && order.TableIn(view) is null
+            && SnapshotStubs.AreIn(view, new(view, order.Wanted, order.Held), store.Shards.Of(view), options.SampleBytes);
+        return lacksValues ? Refuse(SnapshotStatus.NotHeld) with { LacksValues = true } : null;
     }
 
-    /// <summary>A snapshot of some keyspaces has no log, nor has one with stubs, because records have all values: the receiver's log begins behind it.</summary>
-    private SnapshotHeader Describe(View view, SnapshotSelection? selection, SnapshotStubs? stubs, Subscription wanted, Subscription? held)
+    /// <summary>Takes a reference to the View, unless it throws <see cref="StorageException"/>.</summary>
+    private Session NewSession(long id, SnapshotOrder order, View view, StoreCheckpoint? checkpoint)
     {
-        var progress = view.Progress with { HasStubs = stubs is not null };
-        var term = termOf?.Invoke(progress.AppliedIndex) ?? default;
-        return selection is null
-            ? new(self, progress, term, store.EstimatedBytes)
-            : new(
-                self, progress with { Subscription = wanted, Oldest = progress.Position.Revision.Next, OldestChain = progress.Chain }, term,
-                stubs?.EstimatedBytes ?? selection.EstimateBytes(view), held);
+        var term = termOf?.Invoke(view.Progress.AppliedIndex) ?? default;
+        var content = SnapshotContent.Of(view, order, self, term, store.EstimatedBytes, options.SampleBytes);
+        view.TryAcquire();
+        return new(id, order, content, checkpoint, time.GetTimestamp()) { Blocks = new(content, _reading, options.MaxBlockBytes) };
+    }
+
+    private void Add(Session session)
+    {
+        _sent.Remove(session.Order.Child);
+        Forget(open => open.Order.Child == session.Order.Child);
+        _sessions.Add(session.Order.Child, session);
+        _sweeper.Start(store.Loops, Sweep);
+    }
+
+    /// <summary>Replaces a new session by one with a checkpoint, which may be of a later revision, if that can be made in time.</summary>
+    private async Task<OpenSnapshotAnswer> MoveToCheckpointAsync(Session session)
+    {
+        var making = Task.Run(() =>
+        {
+            try
+            {
+                return StoreCheckpoint.TryCreate(store, session.Content.View, session.Id) is { } made ? TryOpen(made, session.Order) : null;
+            }
+            finally
+            {
+                EndReading(session);
+            }
+        });
+        await ((Task)making.WaitAsync(CheckpointLimit, time)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_gate)
+        {
+            if (!session.IsOver && making is { IsCompletedSuccessfully: true, Result: { } durable })
+            {
+                Add(durable);
+                return Answer(durable);
+            }
+
+            _ = making.ContinueWith(
+                static late => End(late.Result), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
+            return session.IsOver ? Refuse(SnapshotStatus.Unavailable) : Answer(session);
+        }
+    }
+
+    /// <summary>Null if the checkpoint cannot be used. It is deleted then.</summary>
+    /// <param name="order">Null for that which is stored with the checkpoint.</param>
+    private Session? TryOpen(StoreCheckpoint checkpoint, SnapshotOrder? order)
+    {
+        try
+        {
+            if (order is not null)
+            {
+                checkpoint.WriteSession(order.ToBytes());
+            }
+
+            order ??= SnapshotOrder.Read(checkpoint.ReadSession());
+            using var view = checkpoint.Open(store);
+            var (theirs, own) = (view.Progress, store.Progress);
+            if ((theirs.Cluster, theirs.Position.History) == (own.Cluster, own.Position.History) && !store.Fence.IsReplaced
+                && theirs.Subscription.Covers(order.Wanted))
+            {
+                return NewSession(checkpoint.Number, order, view, checkpoint);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or StorageException or MalformedDataException)
+        {
+            // Its child starts again.
+        }
+
+        checkpoint.Delete();
+        return null;
     }
 
     /// <inheritdoc/>
@@ -245,30 +336,16 @@ public sealed class SnapshotSource(
 
         try
         {
-            var isSection = request.Section is >= SnapshotSection.Rows and < SnapshotSection.End || (request.Section == SnapshotSection.KeptRows && session.HasKeptRows);
-            if (!isSection || request.After.Length > SnapshotBlock.MaxKeyBytes)
-            {
-                throw new MalformedDataException($"A snapshot has no part {(int)request.Section}, or no key of {request.After.Length} bytes.");
-            }
-
-            await _reading.WaitAsync(cancellation).ConfigureAwait(false);
-            try
-            {
-                // Off the caller's scheduler: it comes from disk.
-                var block = await Task.Run(
-                    () => SnapshotBlock.Read(
-                        session.View, request.Section, request.After.Span, Math.Clamp(request.MaxBytes, 1, options.MaxBlockBytes), session.Selection, session.HasKeptRows,
-                        session.Stubs),
-                    cancellation).ConfigureAwait(false);
-                return new(SnapshotStatus.Ok, new(block.WrittenMemory));
-            }
-            finally
-            {
-                _reading.Release();
-            }
+            return await session.Blocks.AnswerAsync(request).ConfigureAwait(false);
         }
         catch (StorageException e) when (e.Fault is StorageFault.Corrupt or StorageFault.Io)
         {
+            // A checkpoint would keep the corrupted file after this node has repaired itself, and after a restart.
+            lock (_gate)
+            {
+                Forget(open => open == session && e.Fault == StorageFault.Corrupt);
+            }
+
             return new(SnapshotStatus.SourceDamaged, default);
         }
         catch (StorageException e) when (e.Fault == StorageFault.Foreign)
@@ -283,13 +360,18 @@ public sealed class SnapshotSource(
         }
         finally
         {
-            lock (_gate)
+            EndReading(session);
+        }
+    }
+
+    private void EndReading(Session session)
+    {
+        lock (_gate)
+        {
+            session.LastSeen = time.GetTimestamp();
+            if (--session.Reading == 0 && session.IsOver)
             {
-                session.LastSeen = time.GetTimestamp();
-                if (--session.Reading == 0 && session.IsOver)
-                {
-                    session.View.Dispose();
-                }
+                session.Content.View.Dispose();
             }
         }
     }
@@ -303,7 +385,7 @@ public sealed class SnapshotSource(
             {
                 var now = time.GetTimestamp();
                 var took = time.GetElapsedTime(closed.Begun, now);
-                _sent[child] = (closed.Needs, now, took > options.HoldAfter ? took : options.HoldAfter);
+                _sent[child] = (closed.Order.Needs, now, took > options.HoldAfter ? took : options.HoldAfter);
                 Forget(open => open == closed);
             }
         }
@@ -316,29 +398,43 @@ public sealed class SnapshotSource(
         lock (_gate)
         {
             ForgetIdle();
+            Forget(session => session.Checkpoint is not null && !StoreCheckpoint.HasRoom(store));
         }
     }
 
-    private void ForgetIdle() => Forget(session => session.Reading == 0 && time.GetElapsedTime(session.LastSeen) > options.SessionIdle);
+    private bool IsIdle(Session session, TimeSpan limit) => session.Reading == 0 && time.GetElapsedTime(session.LastSeen) > limit;
+
+    private void ForgetIdle() => Forget(session => IsIdle(session, session.Checkpoint is null ? options.SessionIdle : options.CheckpointIdle));
 
     private void Forget(Predicate<Session> isOver)
     {
         foreach (var (child, session) in _sessions.Where(pair => isOver(pair.Value)).ToList())
         {
             _sessions.Remove(child);
-            End(session);
+            End(session, keepsCheckpoint: _disposed);
         }
     }
 
-    private static void End(Session session)
+    private static void End(Session? session, bool keepsCheckpoint = false)
     {
+        if (session is null)
+        {
+            return;
+        }
+
+        if (!keepsCheckpoint)
+        {
+            session.Checkpoint?.Discard();
+        }
+
         session.IsOver = true;
         if (session.Reading == 0)
         {
-            session.View.Dispose();
+            session.Content.View.Dispose();
         }
     }
 
+    /// <summary>The checkpoints stay, for the next start.</summary>
     public void Dispose()
     {
         lock (_gate)

@@ -25,6 +25,9 @@ internal static class StorageKeys
     /// <summary>Says for which shard table all rows were checked.</summary>
     public static ReadOnlySpan<byte> SettledShards => "S"u8;
 
+    /// <summary>Says how far the rows were checked for a shard table.</summary>
+    public static ReadOnlySpan<byte> CheckedShards => "W"u8;
+
     /// <summary>A shard table that the node follows before it has applied it.</summary>
     public static ReadOnlySpan<byte> EarlyShards => "E"u8;
 

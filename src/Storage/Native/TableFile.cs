@@ -11,13 +11,13 @@ internal sealed class TableFile : IDisposable
     private readonly List<Action> _release = [];
     private readonly IntPtr _writer;
 
-    /// <param name="pinsIndexes">As the database has it that takes the file in: see <see cref="Database.FamilyOptions"/>.</param>
+    /// <param name="pinsIndexes">As the database has it that takes the file in: see <see cref="FamilyOptions.Create"/>.</param>
     public TableFile(string path, ColumnFamily family, bool pinsIndexes)
     {
         var api = NativeCall.Api;
         var environment = api.rocksdb_envoptions_create();
         _release.Add(() => api.rocksdb_envoptions_destroy(environment));
-        var options = Database.FamilyOptions(family, IntPtr.Zero, pinsIndexes, _release);
+        var options = FamilyOptions.Create(family, IntPtr.Zero, pinsIndexes, _release);
         _writer = api.rocksdb_sstfilewriter_create(environment, options);
         _release.Add(() => api.rocksdb_sstfilewriter_destroy(_writer));
         try

@@ -41,6 +41,27 @@ public sealed class ScrubPass(NodeStore store)
     /// <summary>Records looked at.</summary>
     public long Records { get; private set; }
 
+    /// <summary>About the part of the pass that is done, 0 to 1.</summary>
+    internal double Share
+    {
+        get
+        {
+            using var view = store.AcquireView();
+            Span<byte> record = stackalloc byte[StorageKeys.RevisionBytes];
+            StorageKeys.WriteRevision(record, _next);
+            return _part == Part.Rows
+                ? StoredShare.Of(view, SnapshotSection.Rows, _after, withLog: true)
+                : StoredShare.Of(view, SnapshotSection.Records, record, withLog: true);
+        }
+    }
+
+    /// <summary>The last key of <c>data</c> that was looked at. Set before the first step, it lets a pass resume another.</summary>
+    internal byte[] After
+    {
+        get => _part == Part.Rows ? _after : StorageKeys.KeyspacesEnd.ToArray();
+        init => (_part, _after) = StorageKeys.KeyspacesEnd.SequenceCompareTo(value) > 0 ? (Part.Rows, value) : (Part.Records, []);
+    }
+
     /// <summary>How often a record was read to check rows.</summary>
     internal long RecordsLoaded { get; private set; }
 

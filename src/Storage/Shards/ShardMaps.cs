@@ -78,6 +78,7 @@ internal sealed class ShardMaps(RegionName? region, NodeId node)
             var batch = new WriteBatchBuilder();
             batch.Put(view.Database.FamilyId(ColumnFamily.Meta), StorageKeys.EarlyShards, early.ToBytes());
             StorageKeys.SettledShards.CopyTo(batch.Delete(view.Database.FamilyId(ColumnFamily.Meta), StorageKeys.SettledShards.Length));
+            StorageKeys.CheckedShards.CopyTo(batch.Delete(view.Database.FamilyId(ColumnFamily.Meta), StorageKeys.CheckedShards.Length));
             store.WriteAndPublish(batch, view.Progress);
             Volatile.Write(ref _early, new(early));
         }

@@ -86,6 +86,59 @@ internal sealed class ShardPass(NodeStore store, ShardMap map, ShardGoal goal)
         return goal is { LastChange: null, IsEarly: false } && mark.Found && mark.Bytes.SequenceEqual(goal.ToBytes());
     }
 
+    /// <summary>Before the first step: continues after the rows that <see cref="Mark"/> has noted for this goal, if there are any.</summary>
+    public void Resume()
+    {
+        using var mark = store.ReadLatest(ColumnFamily.Meta, StorageKeys.CheckedShards);
+        var wanted = goal.ToBytes();
+        if (goal is { LastChange: null, IsEarly: false } && mark.Found)
+        {
+            (Rows, _next, _uncompacted) = Undamaged.Read(
+                mark.Bytes,
+                bytes =>
+                {
+                    static byte[] Key(ref ByteReader reader) => reader.ReadBytes(SnapshotBlock.MaxKeyBytes, "the length of a key").ToArray();
+                    var reader = new ByteReader(bytes);
+                    var noted = (reader.ReadVarint(), Key(ref reader), Key(ref reader));
+                    return reader.Take(reader.Remaining).SequenceEqual(wanted) ? noted : (Rows, _next, _uncompacted);
+                },
+                "the mark of a shard move");
+        }
+    }
+
+    /// <summary>
+    /// Notes that all rows so far agree with the table, or with false deletes any such note. The write-ahead log has it behind the
+    /// writes of those rows, so a crash cannot keep it without them.
+    /// </summary>
+    public void Mark(bool agree)
+    {
+        var batch = new WriteBatchBuilder();
+        lock (store.Writing)
+        {
+            store.ThrowIfFailed();
+            using var view = store.AcquireView();
+            using var before = store.ReadLatest(ColumnFamily.Meta, StorageKeys.CheckedShards);
+            if (agree && goal is { LastChange: null, IsEarly: false } && IsCurrent(view))
+            {
+                var mark = new ByteWriter();
+                mark.WriteVarint(Rows);
+                mark.WriteBytes(_next);
+                mark.WriteBytes(_uncompacted);
+                mark.WriteRaw(goal.ToBytes());
+                batch.Put(view.Database.FamilyId(ColumnFamily.Meta), StorageKeys.CheckedShards, mark.WrittenSpan);
+            }
+            else if (before.Found)
+            {
+                StorageKeys.CheckedShards.CopyTo(batch.Delete(view.Database.FamilyId(ColumnFamily.Meta), StorageKeys.CheckedShards.Length));
+            }
+
+            if (batch.Count > 0)
+            {
+                store.WriteUnpublished(batch);
+            }
+        }
+    }
+
     /// <summary>Looks at the next rows; null at the end.</summary>
     /// <param name="maxBytes">About the most that is read, and that the keys and values of the result have together.</param>
     public MisplacedRows? Step(View view, int maxBytes)

@@ -50,6 +50,9 @@ public sealed class IncomingSnapshot : IDisposable
 
     internal IReadOnlyList<SnapshotFile> Files => _files;
 
+    /// <summary>Size of the files that are durable. Throws <see cref="StorageException"/> (Io).</summary>
+    internal long StoredBytes => Guarded(_directory, () => _files.Sum(file => new FileInfo(file.Path).Length));
+
     private string StatePath => Path.Combine(_directory, "state");
 
     /// <summary>What is there of a snapshot that was begun before, or nothing. Throws <see cref="StorageException"/> (Io).</summary>

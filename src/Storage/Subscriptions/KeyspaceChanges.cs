@@ -137,6 +137,7 @@ public static class KeyspaceChanges
 
             // It may be of an earlier time with the same subscription, and says nothing of these rows.
             StorageKeys.SettledShards.CopyTo(batch.Delete(store.Database.FamilyId(ColumnFamily.Meta), StorageKeys.SettledShards.Length));
+            StorageKeys.CheckedShards.CopyTo(batch.Delete(store.Database.FamilyId(ColumnFamily.Meta), StorageKeys.CheckedShards.Length));
 
             // What was read of these keyspaces while they were held before is of another time.
             store.Database.Hot.TouchAll(progress.Position.Revision);

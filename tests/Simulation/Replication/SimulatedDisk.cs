@@ -113,6 +113,8 @@ internal sealed class SimulatedDisk(World world, SimulatedNode node) : IPulledSt
         world.Checks.Shown(node);
     }
 
+    public void Adopt(HistoryId history) => throw new InvalidOperationException("The simulated hub is never restored.");
+
     public void ReleaseReceived()
     {
     }

@@ -35,6 +35,30 @@ public sealed class ShardMoverTests : IDisposable
     }
 
     [Fact]
+    public async Task A_pass_is_resumed_after_a_restart()
+    {
+        var node = _region.Add("a");
+        string[] keys = [.. Enumerable.Range(100, 200).Select(i => $"k{i}")];
+        _region.Fill(Owned, keys);
+        Write(new(NotOwned));
+        var steps = 0;
+        for (; node.Keys(stubs: true).Count < 180; steps++)
+        {
+            await node.Mover.StepAsync(Stop);
+        }
+
+        node.Restart();
+        var later = 0;
+        for (; !node.Mover.Status.IsSettled; later++)
+        {
+            await node.Mover.StepAsync(Stop);
+        }
+
+        Assert.Equal(keys, node.Keys(stubs: true));
+        Assert.InRange(later, 1, 16 + (steps / 8));
+    }
+
+    [Fact]
     public async Task A_row_that_changes_between_walk_and_write_is_left_as_it_is()
     {
         var node = _region.Add("a");

@@ -26,7 +26,7 @@ internal static class ShardJson
         json.WriteBoolean("cacheOnly", shards.IsCacheOnly);
         json.WriteBoolean("moving", shards.IsMoving);
         json.WriteBoolean("settled", shards.IsSettled);
-        json.WriteNumber("progress", Math.Round(shards.Progress, 3));
+        ProgressJson.Write(json, shards.Progress, shards.Left);
         json.WriteNumber("movedBytes", shards.MovedBytes);
         json.WriteString("problem", shards.Problem);
         json.WriteNumber("cacheBytes", shards.CacheBytes);
