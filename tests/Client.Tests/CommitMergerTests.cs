@@ -237,4 +237,25 @@ public sealed class CommitMergerTests
             })));
         },
         iter: 50);
+
+    [Fact]
+    public async Task Bulk_work_goes_at_once_in_calls_of_its_own_and_holds_up_no_small_write()
+    {
+        var calls = new List<TaskCompletionSource<CommitManyAnswer>>();
+        Task<CommitManyAnswer> Send(CommitManyRequest request)
+        {
+            calls.Add(new());
+            return calls[^1].Task;
+        }
+
+        var merger = new CommitMerger(Send) { Time = new Microsoft.Extensions.Time.Testing.FakeTimeProvider() };
+        var commands = new Commands(default);
+        var bulk = commands.Transaction(new(1), [.. Enumerable.Range(0, 500).Select(i => Mutation.Delete($"k{i}"))]);
+        Task[] imports = [merger.CommitAsync([bulk], Stop), merger.CommitAsync([bulk], Stop)];
+        var put = merger.CommitAsync([commands.Put(new(1), "switch", "off")], Stop);
+        Assert.Equal(3, calls.Count);
+        calls[2].SetResult(new([CommitOutcome.Committed(new(1))], default));
+        await put;
+        Assert.DoesNotContain(imports, import => import.IsCompleted);
+    }
 }

@@ -44,6 +44,57 @@ public sealed class ProposalBatcherTests
         Assert.Equal(Enumerable.Repeat(expected, submission.Commands.Count), Answer(submission));
     }
 
+    private static Submission Bulk()
+    {
+        var batch = new Testing.Commands(default).Transaction(new(1), [.. Enumerable.Range(0, 500).Select(i => Mutation.Delete($"k{i}"))]);
+        return new([batch], batch.Length);
+    }
+
+    [Fact]
+    public void Small_writes_pass_bulk_work_and_the_two_take_turns()
+    {
+        var pump = new ProposalBatcher(new(), 42);
+        Submission[] bulk = [Bulk(), Bulk(), Bulk(), Bulk()], small = [Make(1), Make(1)];
+        Assert.All([.. bulk, small[0]], submission => Assert.Null(pump.Enqueue(submission)));
+        Assert.Equal([small[0]], pump.MakeEntry(State, new(2_000))!.Submissions);
+        pump.Enqueue(small[1]);
+        Assert.Equal([bulk[0]], pump.MakeEntry(State, new(2_000))!.Submissions);
+        Assert.Equal([small[1]], pump.MakeEntry(State, new(2_000))!.Submissions);
+
+        // Entries of bulk work are large again a second after the last small write.
+        Assert.Equal([bulk[1]], pump.MakeEntry(State, new(2_999))!.Submissions);
+        Assert.Equal(bulk[2..], pump.MakeEntry(State, new(3_000))!.Submissions);
+        Assert.Equal((0, 0L), (pump.QueuedCommands, pump.QueuedBytes));
+    }
+
+    [Fact]
+    public void Bulk_work_shares_entries_beside_small_writes_if_the_members_are_far_apart()
+    {
+        var pump = new ProposalBatcher(new(), 42);
+        Assert.All([Make(1), Bulk(), Bulk(), Bulk()], submission => Assert.Null(pump.Enqueue(submission)));
+        pump.PauseAfter(pump.MakeEntry(State, new(2_000))!, TimeSpan.FromMilliseconds(80), new(2_000), () => 0);
+        Assert.Equal(3, pump.MakeEntry(State, new(2_000))!.Submissions.Count);
+    }
+
+    [Fact]
+    public void Bulk_work_that_fills_the_queue_does_not_keep_small_writes_out()
+    {
+        var pump = new ProposalBatcher(new() { MaxQueuedBytes = Bulk().Bytes }, 42);
+        Assert.Equal([true, false, true, true], new[] { Bulk(), Bulk(), Make(1), Make(1) }.Select(one => pump.Enqueue(one) is null));
+    }
+
+    [Fact]
+    public void Bulk_work_pauses_only_while_there_are_small_writes_and_longer_while_compactions_are_behind()
+    {
+        var (pump, took) = (new ProposalBatcher(new(), 42), TimeSpan.FromMilliseconds(5));
+        Assert.All([Make(1), Bulk()], submission => Assert.Null(pump.Enqueue(submission)));
+        Assert.Equal(TimeSpan.Zero, pump.PauseAfter(pump.MakeEntry(State, new(2_000))!, took / 5, new(2_000), () => 30));
+        var entry = pump.MakeEntry(State, new(2_000))!;
+        Assert.Equal(took * 4 / 5, pump.PauseAfter(entry, took, new(2_000), () => 0));
+        Assert.True(pump.PauseAfter(entry, took, new(2_000), () => 19) > took * 4 / 5);
+        Assert.Equal(TimeSpan.Zero, pump.PauseAfter(entry, took, new(3_000), () => 19));
+    }
+
     [Fact]
     public void What_is_queued_goes_into_one_entry_in_order_and_each_caller_gets_its_own_outcomes()
     {

@@ -41,8 +41,13 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
     private long _waitingBytes;
     private bool _calling;
     private int _lateCalls;
+    private int _bulkCalls;
+    private long _bulkBytes;
 
-    /// <summary>If set, a call whose answer is late is overtaken and repeated. Null: calls are made strictly one after the other, each once.</summary>
+    /// <summary>
+    /// If set, a call whose answer is late is overtaken and repeated, and <see cref="BulkCommands"/> go at once in calls of their own. Null:
+    /// calls are made strictly one after the other, each once.
+    /// </summary>
     internal TimeProvider? Time { get; init; }
 
     private sealed class Waiting(IReadOnlyList<ReadOnlyMemory<byte>> commands, Deadline? deadline, CancellationToken cancellation)
@@ -74,6 +79,12 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
     {
         ArgumentNullException.ThrowIfNull(commands);
         var waiting = new Waiting(commands, deadline, cancellation);
+        if (Time is not null && BulkCommands.AreIn(commands))
+        {
+            _ = SendBulkAsync(waiting);
+            return waiting.Done.Task.WaitAsync(cancellation);
+        }
+
         List<Waiting>? batch = null;
         lock (_gate)
         {
@@ -99,6 +110,24 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
         }
 
         return waiting.Done.Task.WaitAsync(cancellation);
+    }
+
+    /// <summary>Merging gains it nothing. In the queue it would hold up small writes, and wait a round trip for each MiB.</summary>
+    private async Task SendBulkAsync(Waiting waiting)
+    {
+        var bytes = Interlocked.Add(ref _bulkBytes, waiting.Bytes);
+        if (bytes > MaxWaitingBytes && bytes > waiting.Bytes)
+        {
+            waiting.Done.TrySetResult(new(CommitOutcome.Overloaded(RetryAfter).Repeat(waiting.Commands.Count), default));
+        }
+        else if (!waiting.IsAbandoned)
+        {
+            // With many in flight a late answer means a queue at the hub, which copies of them all would double.
+            await CallAsync([waiting], repeats: Interlocked.Increment(ref _bulkCalls) <= MaxLateCalls).ConfigureAwait(false);
+            Interlocked.Decrement(ref _bulkCalls);
+        }
+
+        Interlocked.Add(ref _bulkBytes, -waiting.Bytes);
     }
 
     /// <summary>Sends a batch, and then what has gathered meanwhile, one call after the other.</summary>
@@ -141,7 +170,7 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
     }
 
     /// <summary>Sends a batch, and gives each of its callers the answer or the exception. Throws nothing.</summary>
-    private async Task CallAsync(List<Waiting> batch)
+    private async Task CallAsync(List<Waiting> batch, bool repeats = true)
     {
         using var traced = CarriedTrace.StartShared(span, batch.ConvertAll(waiting => waiting.Origin));
         try
@@ -154,7 +183,7 @@ public sealed class CommitMerger(Func<CommitManyRequest, Task<CommitManyAnswer>>
                 Authors = AuthoredCommands.AuthorsOf(lists), Credentials = AuthoredCommands.CredentialsOf(lists),
             };
             var call = send(request);
-            if (Time is { } time
+            if (repeats && Time is { } time
                 && !await EndsAsync(call, RepeatAfter + TimeSpan.FromSeconds(request.Commands.Length / SlowestLink), time).ConfigureAwait(false)
                 && batch.TrueForAll(waiting => waiting.MayBeRepeated))
             {

@@ -21,8 +21,7 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
     private readonly HandOverWait _handOver;
     private readonly LeaderCalls _leaders;
     private readonly CommitMerger _toLeader;
-    private readonly ulong _caller = BinaryPrimitives.ReadUInt64BigEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-    private ulong _calls;
+    private readonly CommitMerger _bulkToLeader;
     private readonly Lock _gate = new();
     private (Peer Leader, SingleFlight<Revision?> Round)? _barriers;
 
@@ -35,7 +34,14 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
         _sequencer = sequencer;
         _findPeer = findPeer;
         _leaders = new(() => sequencer.Leadership.Leader, time);
-        _toLeader = new(SendToLeaderAsync, Traces.Forward);
+        (_toLeader, _bulkToLeader) = (NewMerger(), NewMerger());
+    }
+
+    /// <summary>It makes one call at a time, so its numbers arrive in order.</summary>
+    private CommitMerger NewMerger()
+    {
+        var (caller, calls) = (BinaryPrimitives.ReadUInt64BigEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))), 0UL);
+        return new(request => SendToLeaderAsync(request with { Call = new(caller, ++calls) }), Traces.Forward);
     }
 
     /// <inheritdoc/>
@@ -58,7 +64,7 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
 
         try
         {
-            var merged = await _toLeader.CommitAsync(commands, cancellation);
+            var merged = await (BulkCommands.AreIn(commands) ? _bulkToLeader : _toLeader).CommitAsync(commands, cancellation);
             return new([.. merged.Outcomes], merged.Context);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -74,8 +80,7 @@ internal sealed class HubRouter : ICommitRouter, IHubReader
             throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"{Unreachable ?? "The hub has no leader"}.", WriteOutcome.NotCommitted);
         }
 
-        // One call at a time, so the numbers arrive in order.
-        return await _leaders.AnswerAsync(leader.Node, leader.Service.Sequence(request with { Call = new(_caller, ++_calls) }).WaitAsync(leader.Lost));
+        return await _leaders.AnswerAsync(leader.Node, leader.Service.Sequence(request).WaitAsync(leader.Lost));
     }
 
     private NodeId? UnreachableLeader =>

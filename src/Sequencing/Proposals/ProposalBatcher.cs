@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Quicksilver.Model;
 using Quicksilver.Storage;
+using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Sequencing;
 
@@ -12,6 +13,8 @@ internal sealed class Submission(IReadOnlyList<ReadOnlyMemory<byte>> commands, l
     public IReadOnlyList<ReadOnlyMemory<byte>> Commands { get; } = commands;
 
     public long Bytes { get; } = bytes;
+
+    public bool IsBulk { get; } = BulkCommands.AreIn(commands);
 
     /// <summary>The span of its caller, where it is traced.</summary>
     public Activity? Span { get; init; }
@@ -33,13 +36,33 @@ internal sealed record Proposal(ProposalId Id, IReadOnlyList<Submission> Submiss
 /// <summary>
 /// Group commit as a state machine: submissions and applied entries go in, proposals and outcomes come out; time is an argument.
 /// What is queued when an entry may be made goes into it, so there is no timer: a lone command waits for nobody, and under load
-/// an entry grows while the one before it is on its way.
+/// an entry grows while the one before it is on its way. <see cref="BulkCommands"/> have a queue and entries of their own, and the two
+/// queues take turns: a small write waits for at most one entry of bulk work, and bulk work for at most one of small writes.
 /// Invariant: every submission is completed exactly once: by its applied entry, by expiry, or by a refusal.
 /// </summary>
 internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnation)
 {
+    /// <summary>For so long after a small write, entries of bulk work are small, because the next small write waits for one.</summary>
+    private const long SmallWritesMilliseconds = 1_000;
+
+    /// <summary>Size of such an entry for each millisecond that a small one takes: where members are far apart, its size matters little.</summary>
+    private const int BulkBytesPerMillisecond = 32 << 10;
+
+    /// <summary>For each MiB of bulk work and each file beyond <see cref="EarlyFiles"/>.</summary>
+    private static readonly TimeSpan PausePerFile = TimeSpan.FromMilliseconds(50);
+    private const int EarlyFiles = Backlog.SlowFiles - 8;
+
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(500);
+
     private readonly Lock _gate = new();
-    private readonly Queue<Submission> _queue = new();
+    private readonly Queue<Submission> _small = new();
+    private readonly Queue<Submission> _bulk = new();
+    private long _bulkBytes;
+    private bool _wasBulk = true;
+    private LogTime _lastSmall;
+
+    // About the least time that an entry of small writes takes.
+    private TimeSpan _round;
 
     // Proposals whose fate is open, by id. More than one only after a leadership was lost with an entry on its way.
     private readonly Dictionary<ProposalId, Proposal> _open = [];
@@ -58,6 +81,17 @@ internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnatio
 
     public long QueuedBytes => Volatile.Read(ref _queuedBytes);
 
+    public bool HasOnlyBulk
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _small.Count == 0;
+            }
+        }
+    }
+
     /// <summary>
     /// Queues a submission. Null: it will be completed. Else the outcome to refuse it with, and nothing was kept.
     /// </summary>
@@ -70,16 +104,18 @@ internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnatio
                 return CommitOutcome.Unavailable;
             }
 
-            // A lone submission is let in whatever its size: a limit that refuses it for ever would be a dead end.
-            if (_queue.Count > 0
-                && (_queuedCommands + submission.Commands.Count > options.MaxQueuedCommands
-                    || _queuedBytes + submission.Bytes > options.MaxQueuedBytes))
+            // A lone submission is let in whatever its size: a limit that refuses it for ever would be a dead end. Bulk work that
+            // fills the queue does not keep small writes out.
+            var (queue, bytes) = submission.IsBulk ? (_bulk, _queuedBytes) : (_small, _queuedBytes - _bulkBytes);
+            if (queue.Count > 0
+                && (_queuedCommands + submission.Commands.Count > options.MaxQueuedCommands || bytes + submission.Bytes > options.MaxQueuedBytes))
             {
                 _refused += submission.Commands.Count;
                 return CommitOutcome.Overloaded(options.RetryAfter);
             }
 
-            _queue.Enqueue(submission);
+            queue.Enqueue(submission);
+            _bulkBytes += submission.IsBulk ? submission.Bytes : 0;
             _queuedCommands += submission.Commands.Count;
             _queuedBytes += submission.Bytes;
             return null;
@@ -90,29 +126,37 @@ internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnatio
     /// Makes the next entry from what is queued, or null where nothing is. One at a time: the entry's buffer is used again by
     /// the next call. <paramref name="progress"/> is the state of this leader, <paramref name="now"/> its clock.
     /// </summary>
-    public Proposal? MakeEntry(StoreProgress progress, LogTime now)
+    /// <param name="holdsBulk">True during a pause of <see cref="PauseAfter"/>: bulk work goes only if nothing else is queued.</param>
+    public Proposal? MakeEntry(StoreProgress progress, LogTime now, bool holdsBulk = false)
     {
         lock (_gate)
         {
-            if (_queue.Count == 0)
+            if (_small.Count + _bulk.Count == 0)
             {
                 return null;
             }
 
+            _wasBulk = _small.Count == 0 || (_bulk.Count > 0 && !_wasBulk && !holdsBulk);
+            _lastSmall = _small.Count > 0 ? now : _lastSmall;
+            var queue = _wasBulk ? _bulk : _small;
+            var maxBytes = _wasBulk && HadSmall(now)
+                ? Math.Min(options.MaxEntryBytes, _round.TotalMilliseconds * BulkBytesPerMillisecond)
+                : options.MaxEntryBytes;
             var submissions = new List<Submission>();
             var commands = 0;
             long bytes = 0;
-            while (_queue.TryPeek(out var next)
+            while (queue.TryPeek(out var next)
                 && (submissions.Count == 0
-                    || (commands + next.Commands.Count <= options.MaxEntryCommands && bytes + next.Bytes <= options.MaxEntryBytes)))
+                    || (commands + next.Commands.Count <= options.MaxEntryCommands && bytes + next.Bytes <= maxBytes)))
             {
-                submissions.Add(_queue.Dequeue());
+                submissions.Add(queue.Dequeue());
                 commands += next.Commands.Count;
                 bytes += next.Bytes;
             }
 
             _queuedCommands -= commands;
             _queuedBytes -= bytes;
+            _bulkBytes -= _wasBulk ? bytes : 0;
 
             // Log time never goes back: not when the clock does, and not when this leader has not applied its last entry yet.
             var stamp = now > progress.LogTime ? now : progress.LogTime;
@@ -134,6 +178,31 @@ internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnatio
             _open.Add(id, proposal);
             return proposal;
         }
+    }
+
+    private bool HadSmall(LogTime now) => Math.Abs(now.Value - _lastSmall.Value) < SmallWritesMilliseconds;
+
+    /// <summary>
+    /// To be called after each entry. Returns how long bulk work is to wait, so that small writes find an idle hub: as much as this entry
+    /// took longer than a small one, and more while compactions are behind, because apply would pause all writes for them. Zero unless
+    /// there were small writes lately.
+    /// </summary>
+    /// <param name="files">Asks for <see cref="Backlog.Files"/>.</param>
+    public TimeSpan PauseAfter(Proposal proposal, TimeSpan took, LogTime now, Func<int> files)
+    {
+        if (!proposal.Submissions[0].IsBulk)
+        {
+            _round = took < _round || _round == TimeSpan.Zero ? took : _round + ((took - _round) / 64);
+            return TimeSpan.Zero;
+        }
+
+        if (!HadSmall(now))
+        {
+            return TimeSpan.Zero;
+        }
+
+        var pause = took - _round + (PausePerFile * Math.Max(0, files() - EarlyFiles) * proposal.Entry.Length / (1 << 20));
+        return pause < MaxPause ? pause : MaxPause;
     }
 
     /// <summary>Null if members of earlier builds would take the name for that of a principal, or if it names a user of none.</summary>
@@ -202,13 +271,13 @@ internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnatio
     {
         lock (_gate)
         {
-            while (_queue.TryDequeue(out var submission))
+            while (_small.TryDequeue(out var submission) || _bulk.TryDequeue(out submission))
             {
                 submission.CompleteAll(CommitOutcome.Unavailable);
             }
 
             _queuedCommands = 0;
-            _queuedBytes = 0;
+            _queuedBytes = _bulkBytes = 0;
         }
     }
 

@@ -27,6 +27,7 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
 
     // In which this member has applied all that was committed before it led.
     private Term _caughtUp;
+    private (long From, TimeSpan For) _bulkPause;
 
     public Sequencer(
         IConsensusLog log, NodeStore store, ILogClock clock, SequencerOptions options, ulong incarnation, TimeProvider time, ILogger<Sequencer> logger)
@@ -185,15 +186,26 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
 
         // Nothing here belongs to whoever started the node.
         Activity.Current = null;
+        Func<int> countFiles = CountFiles;
         while (true)
         {
             await _signal.WaitAsync(CancellationToken.None).ConfigureAwait(false);
             Volatile.Write(ref _signalled, 0);
             while (_batcher.QueuedCommands > 0)
             {
-                if (await CatchUpAsync().ConfigureAwait(false) && _batcher.MakeEntry(_store.Progress, _clock.Now) is { } proposal)
+                var held = Takes ? _bulkPause.For - _time.GetElapsedTime(_bulkPause.From) : TimeSpan.Zero;
+                if (held > TimeSpan.Zero && _batcher.HasOnlyBulk)
                 {
+                    await _signal.WaitAsync((int)Math.Ceiling(held.TotalMilliseconds), CancellationToken.None).ConfigureAwait(false);
+                    Volatile.Write(ref _signalled, 0);
+                }
+                else if (await CatchUpAsync().ConfigureAwait(false)
+                    && _batcher.MakeEntry(_store.Progress, _clock.Now, holdsBulk: held > TimeSpan.Zero) is { } proposal)
+                {
+                    var began = _time.GetTimestamp();
                     await ProposeAsync(proposal).ConfigureAwait(false);
+                    var pause = _batcher.PauseAfter(proposal, _time.GetElapsedTime(began), _clock.Now, countFiles);
+                    _bulkPause = pause > TimeSpan.Zero ? (_time.GetTimestamp(), pause) : _bulkPause;
                 }
             }
 
@@ -204,6 +216,12 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
                 return;
             }
         }
+    }
+
+    private int CountFiles()
+    {
+        using var view = _store.AcquireView();
+        return view.Database.Backlog.Files;
     }
 
     /// <summary>
