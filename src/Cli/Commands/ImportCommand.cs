@@ -21,6 +21,14 @@ internal static class ImportCommand
 
         /// <summary>What is put before each key of the file. <see cref="Prefix"/> starts with it.</summary>
         public byte[] Into { get; init; } = [];
+
+        /// <summary>The first line or record that is written.</summary>
+        public long From { get; init; }
+
+        public bool IsInOrder { get; init; }
+
+        /// <summary>A line of a settings file can have several keys, and they need not come in order.</summary>
+        public bool IsResumable => Format is not { } format || !SettingsFiles.Reads(format);
     }
 
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
@@ -35,13 +43,15 @@ internal static class ImportCommand
         var into = new Option<string>("--into") { Description = "Put this prefix before each key of the file", DefaultValueFactory = _ => "" };
         var deleteMissing = new Option<bool>("--delete-missing") { Description = "Also delete the keys that the file lacks; only shows the changes without --yes" };
         var yes = new Option<bool>("--yes") { Description = "Confirm --delete-missing" };
+        var from = new Option<long>("--from") { Description = "Resume an import at this line or record, as the interrupted one has said", HelpName = "NUMBER" };
+        var inOrder = new Option<bool>("--in-order") { Description = "Write one transaction at a time, in the order of the file. Slower, above all from afar" };
         var overrideGuard = ValueCommands.OverrideGuard();
         return add(
             new Verb(
                 "import", Needs.Write, "Sets the keys of a file. Safe to repeat: a batch that changes nothing takes no revision",
                 "qs import flags flags.ndjson", "qs import flags shop.ndjson --prefix shop/ --delete-missing")
             {
-                keyspace, file, format, batch, rate, prefix, into, deleteMissing, yes, overrideGuard,
+                keyspace, file, format, batch, rate, prefix, into, from, inOrder, deleteMissing, yes, overrideGuard,
             },
             async (parsed, run) =>
             {
@@ -54,7 +64,17 @@ internal static class ImportCommand
                 var asked = parsed.GetResult(format) is { Implicit: false } ? Enum.Parse<ImportFormat>(parsed.GetRequiredValue(format), ignoreCase: true) : (ImportFormat?)null;
                 var plan = new Plan(
                     parsed.GetRequiredValue(file), asked, size, parsed.GetValue(rate), Encoding.UTF8.GetBytes(parsed.GetRequiredValue(into) + parsed.GetRequiredValue(prefix)),
-                    parsed.GetValue(deleteMissing), parsed.GetValue(yes), parsed.GetValue(overrideGuard)) { Into = Encoding.UTF8.GetBytes(parsed.GetRequiredValue(into)) };
+                    parsed.GetValue(deleteMissing), parsed.GetValue(yes), parsed.GetValue(overrideGuard))
+                {
+                    Into = Encoding.UTF8.GetBytes(parsed.GetRequiredValue(into)), From = parsed.GetValue(from), IsInOrder = parsed.GetValue(inOrder),
+                };
+                if (plan.From < 0 || (plan.From > 0 && !plan.IsResumable))
+                {
+                    throw new ArgumentException(plan.From < 0
+                        ? $"--from is {plan.From}; it must be the number of a line or record."
+                        : "--from is not for settings files. Import the whole file again.");
+                }
+
                 if (plan.IsSure && !plan.DeletesMissing)
                 {
                     throw new ArgumentException("--yes is only for --delete-missing.");
@@ -77,28 +97,50 @@ internal static class ImportCommand
                 $"{plan.Name} is {name}, not one record per line. Nothing was imported. To import it, add --format {format.ToString().ToLowerInvariant()}");
         }
 
-        var progress = new ProgressLine(run, input);
+        using var progress = new ProgressLine(run);
         var complaints = new Complaints(run, RecordReader.UnitOf(plan.Format), progress);
         var context = new ImportContext(
-            Encoding.UTF8.GetString(plan.Into), Path.GetFileName(plan.Path), Encoding.UTF8.GetString(plan.Prefix.AsSpan(plan.Into.Length)));
+            Encoding.UTF8.GetString(plan.Into), Path.GetFileName(plan.Path), Encoding.UTF8.GetString(plan.Prefix.AsSpan(plan.Into.Length)))
+        {
+            // --delete-missing needs all keys.
+            FirstLine = replacement is null ? plan.From : 0,
+        };
         var records = RecordReader.ReadAsync(text, plan.Format ?? ImportFormat.Ndjson, context, run.Cancellation);
         if (replacement is not null && !plan.IsSure)
         {
             return await PreviewAsync(run, new(run, keyspace), replacement, plan, records, complaints);
         }
 
-        var importer = new Importer(run, keyspace, plan.Batch, plan.Rate, isLive: !input.CanSeek, plan.OverridesGuard);
+        var importer = new Importer(run, keyspace, plan.Batch, plan.Rate, isLive: !input.CanSeek, plan.OverridesGuard) { IsInOrder = plan.IsInOrder };
         var counts = new Counts();
-        var isDone = true;
+        var (isDone, isRead, added) = (true, false, 0L);
+        Func<string> amount = () => string.Create(CultureInfo.InvariantCulture, $"{importer.Put + importer.Unchanged:N0} records");
         try
         {
             await foreach (var record in GoodAsync(records, plan, complaints, counts, replacement, importer.WaitAsync))
             {
-                await importer.AddAsync(record);
-                progress.Show(importer.Put + importer.Unchanged);
+                if (counts.Last < plan.From)
+                {
+                    continue;
+                }
+
+                await importer.AddAsync(record, counts.Last);
+                counts.LastAdded = counts.Last;
+
+                // The length of a file takes a system call.
+                if (added++ % plan.Batch == 0)
+                {
+                    progress.Show(null, input.CanSeek && input.Length > 0 ? input.Position / (double)input.Length : null, amount);
+                }
             }
 
             await importer.CommitAsync();
+            isRead = true;
+            if (plan.From > 0 && counts.Last < plan.From)
+            {
+                throw new InvalidDataException($"{plan.Name} has nothing from {RecordReader.UnitOf(plan.Format)} {plan.From} on. Check --from.");
+            }
+
             if (replacement is not null && (isDone = await MayDeleteAsync(run, replacement, complaints)))
             {
                 if (!plan.OverridesGuard)
@@ -108,7 +150,7 @@ internal static class ImportCommand
 
                 await foreach (var key in replacement.MissingAsync())
                 {
-                    await importer.AddAsync(new(key, [], [], null, ImportEvent.Deleted));
+                    await importer.AddAsync(new(key, [], [], null, ImportEvent.Deleted), counts.Last);
                 }
 
                 await importer.CommitAsync();
@@ -117,10 +159,13 @@ internal static class ImportCommand
         finally
         {
             // Also where it ends early: how far it got is what decides whether to run it again.
+            await importer.DrainAsync();
             progress.Clear();
             complaints.SayRest();
             Advise(run, plan, counts, complaints);
-            Report(run, importer, counts, complaints.Count);
+            var hasWritten = importer.Put + importer.Unchanged + importer.Deleted > 0;
+            counts.ResumeAt = !isRead && hasWritten && plan.IsResumable ? importer.FirstOpen ?? counts.LastAdded + 1 : null;
+            Report(run, plan, importer, counts, complaints.Count);
         }
 
         return complaints.Count == 0 && isDone ? ExitCodes.Ok : ExitCodes.Error;
@@ -251,8 +296,14 @@ internal static class ImportCommand
         }
     }
 
-    private static void Report(Invocation run, Importer importer, Counts counts, long bad)
+    private static void Report(Invocation run, Plan plan, Importer importer, Counts counts, long bad)
     {
+        if (counts.ResumeAt is { } first)
+        {
+            run.Errors.WriteLine(FormattableString.Invariant(
+                $"qs: the import is complete before {RecordReader.UnitOf(plan.Format)} {first}. To resume it, add --from {first}"));
+        }
+
         if (run.Json)
         {
             run.WriteJson(json =>
@@ -263,18 +314,32 @@ internal static class ImportCommand
                 json.WriteNumber("expired", counts.Expired);
                 json.WriteNumber("outsidePrefix", counts.Outside);
                 json.WriteNumber("bad", bad);
+                if (importer.Unknown > 0)
+                {
+                    json.WriteNumber("unknown", importer.Unknown);
+                }
+
+                if (counts.ResumeAt is { } from)
+                {
+                    json.WriteNumber("resumeFrom", from);
+                }
             });
             return;
         }
 
         string Some(long count, string what) => count == 0 ? "" : $"{count.ToString(CultureInfo.InvariantCulture)} {what}, ";
         run.WriteLine($"imported {importer.Put} records, {importer.Unchanged} unchanged, {Some(importer.Deleted, "deleted")}{Some(counts.Expired, "expired")}"
-            + $"{Some(counts.Outside, "outside of the prefix")}{bad} bad lines left out");
+            + $"{Some(counts.Outside, "outside of the prefix")}{Some(importer.Unknown, "with an unknown outcome")}{bad} bad lines left out");
     }
 
     private sealed class Counts
     {
         public long Last { get; set; }
+
+        public long LastAdded { get; set; }
+
+        /// <summary>Null unless the import has ended early.</summary>
+        public long? ResumeAt { get; set; }
 
         public long Expired { get; set; }
 

@@ -1,3 +1,5 @@
+using Quicksilver.Cli.Streams;
+
 namespace Quicksilver.Cli.Import;
 
 /// <summary>

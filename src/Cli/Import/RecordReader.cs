@@ -25,7 +25,7 @@ internal static class RecordReader
     public static IAsyncEnumerable<ReadRecord> ReadAsync(
         Stream text, ImportFormat format, ImportContext context, CancellationToken cancellation) => format switch
     {
-        ImportFormat.Ndjson => LinesAsync(text, cancellation),
+        ImportFormat.Ndjson => LinesAsync(text, context.FirstLine, cancellation),
         ImportFormat.Json => ValuesAsync(text, cancellation),
         ImportFormat.Consul => OfArraysAsync(text, "key", ConsulRow, cancellation, warn: ConsulWarning),
         ImportFormat.Etcd => OfArraysAsync(text, "kvs", EtcdRow, cancellation),
@@ -49,10 +49,15 @@ internal static class RecordReader
             Warnings = [.. warnings.Select(text => new ImportWarning(line, text))],
         };
 
-    private static async IAsyncEnumerable<ReadRecord> LinesAsync(Stream text, [EnumeratorCancellation] CancellationToken cancellation)
+    private static async IAsyncEnumerable<ReadRecord> LinesAsync(Stream text, long first, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await foreach (var line in LineReader.ReadAsync(text, ImportRecord.MaxLineBytes, cancellation))
         {
+            if (line.Number < first)
+            {
+                continue;
+            }
+
             if (line.IsTooLong)
             {
                 yield return new(line.Number, null, $"it has more than {ImportRecord.MaxLineBytes} bytes");

@@ -9,6 +9,9 @@ namespace Quicksilver.Cli.Import;
 /// <param name="Prefix">Only keys with it are imported. It is compared before <paramref name="Into"/> is added.</param>
 internal sealed record ImportContext(string Into = "", string FileName = "", string Prefix = "")
 {
+    /// <summary>Lines of NDJSON before this one need not be parsed.</summary>
+    public long FirstLine { get; init; }
+
     /// <summary>Whether a selected key would be skipped under another name, and so be lost with <c>--delete-missing</c>.</summary>
     public bool Loses(string key, string renamed) =>
         key.StartsWith(Prefix, StringComparison.Ordinal) && !renamed.StartsWith(Prefix, StringComparison.Ordinal);

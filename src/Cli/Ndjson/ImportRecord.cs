@@ -34,6 +34,9 @@ internal sealed record ImportRecord(Key Key, byte[] Value, byte[] Metadata, Date
     /// <summary>Whether it is of get, scan or watch, which print a part of a keyspace. An export has neither revisions nor events.</summary>
     public bool IsExcerpt { get; init; }
 
+    /// <summary>Whether it is of a watch.</summary>
+    public bool IsChange { get; init; }
+
     /// <summary>
     /// Reads a line as export, scan and watch print it: <c>{"key"|"key_base64", "value"|"value_base64", "metadata"|"metadata_base64"?, "expires"?,
     /// "event"?}</c>. Its revision and cursor mean nothing here. Throws <see cref="FormatException"/> with the reason.
@@ -137,7 +140,7 @@ internal sealed record ImportRecord(Key Key, byte[] Value, byte[] Metadata, Date
             _ when value is null => throw new FormatException("it has no value"),
             _ => new(Mutation.Put(Key.From(key), value, metadata).Key, value, metadata ?? [], expires),
         };
-        return isExcerpt ? record with { IsExcerpt = true } : record;
+        return isExcerpt ? record with { IsExcerpt = true, IsChange = happened is not null } : record;
     }
 
     private static ImportEvent EventOf(ref Utf8JsonReader reader) => (reader.TokenType == JsonTokenType.String ? reader.GetString() : null) switch

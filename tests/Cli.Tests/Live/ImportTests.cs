@@ -188,6 +188,43 @@ public sealed class ImportTests(LiveNode node) : IDisposable
     }
 
     [Fact]
+    public async Task The_last_line_of_a_key_wins_with_many_transactions_in_flight_and_the_last_line_of_the_file_is_written_last()
+    {
+        var (keyspace, random) = (await node.KeyspaceAsync(), new Random(1));
+        var rows = Enumerable.Range(0, 12_000).Select(i => (Key: $"k{(random.Next(400) == 0 ? random.Next(i + 1) : i):d5}", Value: $"{i}")).ToList();
+        var run = await ImportAsync(keyspace, string.Concat(rows.Select(row => Row(row.Key, row.Value))) + Row("z", "end"), "--batch", "200");
+        Assert.Equal((ExitCodes.Ok, "imported 12001 records, 0 unchanged, 0 bad lines left out\n"), (run.Code, run.Output));
+        var last = rows.GroupBy(row => row.Key).OrderBy(key => key.Key, StringComparer.Ordinal).Select(key => Row(key.Key, key.Last().Value));
+        Assert.Equal(string.Concat(last) + Row("z", "end"), await node.RowsAsync(keyspace));
+        var revisions = (await node.QsAsync("scan", keyspace, "--json", "--limit", "20000")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => System.Text.Json.Nodes.JsonNode.Parse(line)!["revision"]!.GetValue<long>()).ToList();
+        Assert.Equal(revisions.Max(), revisions[^1]);
+    }
+
+    [Fact]
+    public async Task An_import_that_a_guard_stops_counts_what_was_written_and_is_resumed_at_the_line_that_it_names()
+    {
+        var keyspace = await node.KeyspaceAsync();
+        var file = _directory.Sub("rows");
+        var rows = string.Concat(Enumerable.Range(1, 8_000).Select(i => Row($"k{i:d4}", i == 5_100 ? "" : "v")));
+        await File.WriteAllTextAsync(file, rows, Stop);
+        Assert.Equal(ExitCodes.Ok, (await node.QsAsync("guard", "set", keyspace, "--not-empty", "--yes")).Code);
+        var stopped = await node.QsAsync("import", keyspace, file, "--batch", "250");
+        var written = (await node.RowsAsync(keyspace)).Count(letter => letter == '\n');
+        Assert.Equal($"imported {written} records, 0 unchanged, 0 bad lines left out\n", stopped.Output);
+        Assert.Contains("complete before line 5001. To resume it, add --from 5001", stopped.Errors, StringComparison.Ordinal);
+
+        var resumed = await node.QsAsync("import", keyspace, file, "--batch", "250", "--from", "5001", "--override-guard", "--in-order");
+        Assert.Equal($"imported {8_000 - written} records, {written - 5_000} unchanged, 0 bad lines left out\n", resumed.Output);
+        Assert.Equal(rows, await node.RowsAsync(keyspace));
+
+        // The lines before it still count as being in the file.
+        await node.QsAsync("import", keyspace, file, "--from", "7001", "--delete-missing", "--yes", "--override-guard");
+        Assert.Equal(rows, await node.RowsAsync(keyspace));
+        Assert.Contains("has nothing from line 9000 on", (await node.QsAsync("import", keyspace, file, "--from", "9000")).Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task After_an_interrupt_no_more_of_what_was_read_is_written()
     {
         var keyspace = await node.KeyspaceAsync();

@@ -30,7 +30,10 @@ public sealed class ProcessTests(LiveNode node)
             """, Stop);
         await Eventually.TrueAsync(async () => run.IsCompleted || await node.RowsAsync(keyspace) != "", "the row that came", Stop, TimeSpan.FromSeconds(60));
         await File.WriteAllTextAsync(directory.Sub("seen"), "", Stop);
-        Assert.Equal("1\nimported 1 records, 0 unchanged, 0 bad lines left out\nqs: interrupted\n", (await run).Output);
+        Assert.Equal(
+            "1\nimported 1 records, 0 unchanged, 0 bad lines left out\n"
+                + "qs: the import is complete before line 2. To resume it, add --from 2\nqs: interrupted\n",
+            (await run).Output);
     }
 
     [Fact]
