@@ -16,7 +16,7 @@ metadata:
   {{- $remedy := "Add a region that has replicas, no owners and no setting Keyspaces, or enable the backup in another release." }}
   {{- fail (print "backup.enabled needs the hub, or a region that is neither sharded nor partial. " $remedy) }}
 {{- end }}
-{{- $deadline := kindIs "invalid" .deadline | ternary "6h" .deadline | include "quicksilver.text" }}
+{{- $deadline := kindIs "invalid" .deadline | ternary "3d" .deadline | include "quicksilver.text" }}
 {{- if not (regexMatch "^[1-9][0-9]{0,6}[smhd]?$" $deadline) }}
   {{- fail (printf "backup.deadline is '%s'. Write a number of seconds, or a number with one unit, such as 90m, 12h or 2d." $deadline) }}
 {{- end }}

@@ -7,7 +7,7 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      activeDeadlineSeconds: 21600
+      activeDeadlineSeconds: 259200
       backoffLimit: 2
       template:
         metadata:

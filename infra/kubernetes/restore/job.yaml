@@ -6,7 +6,7 @@ metadata:
     app.kubernetes.io/name: quicksilver-restore
   name: restore
 spec:
-  activeDeadlineSeconds: 21600
+  activeDeadlineSeconds: 259200
   backoffLimit: 3
   template:
     metadata:

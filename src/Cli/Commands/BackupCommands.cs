@@ -3,6 +3,7 @@ using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Cli.Blobs;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
@@ -18,8 +19,6 @@ internal static class BackupCommands
 
     private const string AboutReplacement =
         "This hub replaces the one that was backed up: that one takes no writes once it hears of the restore. For a test, use --copy.";
-
-    private static readonly TimeSpan ReportPeriod = TimeSpan.FromMilliseconds(250);
 
     public static Command Backup(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
@@ -41,28 +40,14 @@ internal static class BackupCommands
             BackupPlaces.With(directory, async (parsed, run, place) =>
             {
                 var source = parsed.GetValue(newest) ? await NewestSource.FindAsync(run) : null;
+                using var line = new ProgressLine(run);
                 var writer = new BackupWriter(source is null ? run.Gateways : [source.Gateway], run.Time, NullLoggerFactory.Instance)
                 {
                     Timeout = run.Deadline, Certificate = run.Certificate, FollowsRestore = parsed.GetValue(follow), Relay = run.Relay,
-                    FullEvery = parsed.GetValue(fullEvery) is { } period ? Durations.Parse(period) : null,
+                    FullEvery = parsed.GetValue(fullEvery) is { } period ? Durations.Parse(period) : null, Progress = ProgressOn(line, run),
                 };
-                var next = ReportPeriod;
-                var began = TimeProvider.System.GetTimestamp();
-                void Report(long bytes)
-                {
-                    if (run.Around.ErrorsAreSeen && !run.Json && TimeProvider.System.GetElapsedTime(began) is var now && now >= next)
-                    {
-                        next = now + ReportPeriod;
-                        run.Errors.Write($"\r\e[K{Size(bytes)}");
-                    }
-                }
-
-                var done = await writer.WriteAsync(place, parsed.GetValue(full), Report, run.Cancellation);
-                if (next > ReportPeriod)
-                {
-                    await run.Errors.WriteAsync("\r\e[K");
-                }
-
+                var done = await writer.WriteAsync(place, parsed.GetValue(full), null, run.Cancellation);
+                line.Clear();
                 var deleted = parsed.GetValue(keep) is { } kept ? Prune(place, Durations.Parse(kept), done, run.Cancellation) : 0;
                 if (run.Json)
                 {
@@ -105,6 +90,15 @@ internal static class BackupCommands
         return backup;
     }
 
+    private static BackupProgress ProgressOn(ProgressLine line, Invocation run) => new((step, share, bytes) => line.Show(step, share, () => Size(bytes)))
+    {
+        OnWait = why =>
+        {
+            line.Clear();
+            run.Warn(why);
+        },
+    };
+
     private static int Prune(IBackupPlace place, TimeSpan keep, BackupRun done, CancellationToken cancellation)
     {
         try
@@ -130,11 +124,13 @@ internal static class BackupCommands
             {
                 var code = ExitCodes.NotFound;
                 var then = Moment.InBackup(parsed.GetValue(at));
+                using var line = new ProgressLine(run);
                 var files = parsed.GetValue(at) is null
-                    ? BackupReader.Check(place, run.Cancellation)
-                    : BackupReader.CheckRestore(place, then.Revision, then.Time, run.Cancellation);
+                    ? BackupReader.Check(place, run.Cancellation, ProgressOn(line, run))
+                    : BackupReader.CheckRestore(place, then.Revision, then.Time, run.Cancellation, ProgressOn(line, run));
                 foreach (var file in files)
                 {
+                    line.Clear();
                     code = file.Problem is not null ? ExitCodes.Error : code == ExitCodes.NotFound ? ExitCodes.Ok : code;
                     if (run.Json)
                     {
@@ -188,7 +184,10 @@ internal static class BackupCommands
             {
                 var then = Moment.InBackup(parsed.GetValue(at));
                 var access = new RestoredAccess(keepsRevocations: !parsed.GetValue(ignore)) { IsCopy = parsed.GetValue(copy) };
-                var done = BackupReader.PrepareRestore(place, parsed.GetRequiredValue(data), then.Revision, then.Time, run.Cancellation, access);
+                using var progress = new ProgressLine(run);
+                var done = BackupReader.PrepareRestore(
+                    place, parsed.GetRequiredValue(data), then.Revision, then.Time, run.Cancellation, access, ProgressOn(progress, run));
+                progress.Clear();
                 RestoredAccessReport.Write(run, access);
                 if (run.Json)
                 {

@@ -25,7 +25,7 @@ public static class BackupReader
         Check(BackupHistories.Newest(new BackupDirectory(directory), cancellation), cancellation);
 
     /// <summary>The same at any place.</summary>
-    internal static IEnumerable<CheckedBackupFile> Check(IBackupPlace place, CancellationToken cancellation)
+    internal static IEnumerable<CheckedBackupFile> Check(IBackupPlace place, CancellationToken cancellation, BackupProgress? progress = null)
     {
         (BackupFile File, BackupPosition End)? before = null;
         foreach (var file in place.List(cancellation))
@@ -34,7 +34,7 @@ public static class BackupReader
             var (end, problem, times) = (default(BackupPosition), default(string), TimeCorrections.None);
             try
             {
-                end = Read(file, stream, file.Last, until: null, out times, cancellation);
+                end = Read(file, stream, file.Last, until: null, out times, cancellation, progress);
                 problem = before is { } last ? ProblemAfter(last.File, last.End, file, end) : file.IsState ? null : "no state before it can be used";
                 before = problem is null ? (file, end) : before;
             }
@@ -60,13 +60,16 @@ public static class BackupReader
         Read(file, stream, upTo, until, out _, cancellation);
 
     private static BackupPosition Read(
-        BackupFile file, Stream stream, Revision upTo, LogTime? until, out TimeCorrections times, CancellationToken cancellation)
+        BackupFile file, Stream stream, Revision upTo, LogTime? until, out TimeCorrections times, CancellationToken cancellation,
+        BackupProgress? progress = null)
     {
+        var onBytes = progress?.Of($"checking {file.Name}", stream.Length);
         var at = BackupStream.ReadStart(stream, out times);
         var (section, after, isHeader) = (SnapshotSection.Rows, Array.Empty<byte>(), true);
         foreach (var part in BackupStream.ReadParts(stream))
         {
             cancellation.ThrowIfCancellationRequested();
+            onBytes?.Invoke(stream.Position);
             if (!file.IsState)
             {
                 if (!at.TryFollow(part.Span, upTo, until, out at))
@@ -106,7 +109,8 @@ public static class BackupReader
 
     /// <summary>The same from any place.</summary>
     internal static (Revision Revision, DateTimeOffset Time) PrepareRestore(
-        IBackupPlace backup, string data, Revision? at, DateTimeOffset? time, CancellationToken cancellation, RestoredAccess? access = null)
+        IBackupPlace backup, string data, Revision? at, DateTimeOffset? time, CancellationToken cancellation, RestoredAccess? access = null,
+        BackupProgress? progress = null)
     {
         var restore = Path.Combine(data, RestoreDirectory);
         RestoreCopy.RequireEmpty(data);
@@ -115,7 +119,7 @@ public static class BackupReader
         RestoreCopy.Prepare(data, chosen);
         var times = TimeCorrections.None;
         var end = ReadChosen(backup, files, chosen, wanted, file => RestoreCopy.Fetch(
-            backup, file, restore, copy => Read(file, copy, wanted, until: null, out times, cancellation), cancellation));
+            backup, file, restore, copy => Read(file, copy, wanted, until: null, out times, cancellation, progress), cancellation, progress));
         (access ?? new()).Prepare(backup, files, chosen, wanted, restore, cancellation);
         var plan = Path.Combine(restore, PlanFile);
         using (var partial = PrivateFiles.Open(plan + ".partial", new() { Mode = FileMode.Create, Access = FileAccess.Write, Options = FileOptions.WriteThrough }))
@@ -132,7 +136,7 @@ public static class BackupReader
 
     /// <summary>Checks the files that a restore would copy, and throws as that would. Each result ends where the restore would.</summary>
     internal static List<CheckedBackupFile> CheckRestore(
-        IBackupPlace backup, Revision? at, DateTimeOffset? time, CancellationToken cancellation)
+        IBackupPlace backup, Revision? at, DateTimeOffset? time, CancellationToken cancellation, BackupProgress? progress = null)
     {
         var files = backup.List(cancellation);
         List<CheckedBackupFile> whole = [];
@@ -142,7 +146,7 @@ public static class BackupReader
             ReadChosen(backup, files, chosen, wanted, file =>
             {
                 using var stream = backup.Open(file, cancellation);
-                var end = Read(file, stream, wanted, until: null, out var times, cancellation);
+                var end = Read(file, stream, wanted, until: null, out var times, cancellation, progress);
                 whole.Add(new(file.Name, end.Position.Revision, times.ToDate(end.LogTime), stream.Length, null));
                 return end;
             });

@@ -11,15 +11,25 @@ internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain 
 {
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
+    public NodeId Node { get; init; }
+
+    /// <summary>Cancelled when the connection to the node is lost.</summary>
+    public CancellationToken Lost { get; init; }
+
     public static BackupSource Of(LinkSession session, DateTimeOffset now)
     {
         // A node sends to each name once: two backups at the same time have two. A certificate allows some names only.
         var suffix = string.Create(CultureInfo.InvariantCulture, $"backup-{now.Ticks:x}");
         var name = session.Transport?.Current.Name is { } own ? own.IsNode ? own.Name : NodeId.Parse($"{own.Name}-{suffix}") : NodeId.Parse(suffix);
+        return Of(session, name);
+    }
+
+    public static BackupSource Of(LinkSession session, NodeId name)
+    {
         var node = session.Hello.Node;
         return new(
             session.Grains.GetGrain<ISnapshotSourceGrain>(node.Value), session.Grains.GetGrain<ILogSourceGrain>(node.Value), name, $"{node} ({session.Gateway})",
-            () => session.Prove(name));
+            () => session.Prove(name)) { Node = node, Lost = session.Lost };
     }
 
     public Task<SourceDescription> DescribeAsync(TimeProvider time, CancellationToken cancellation) =>
@@ -29,7 +39,13 @@ internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain 
     {
         try
         {
-            return await call.AsTask().WaitAsync(CallTimeout, time, cancellation).ConfigureAwait(false);
+            return await call.AsTask().WaitAsync(Lost).WaitAsync(CallTimeout, time, cancellation).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (Lost.IsCancellationRequested && !cancellation.IsCancellationRequested)
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.Unavailable, $"The connection to {Text} was lost. What was whole before is kept; run it again.",
+                WriteOutcome.NotCommitted);
         }
         catch (TimeoutException)
         {

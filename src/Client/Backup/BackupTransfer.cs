@@ -5,79 +5,125 @@ namespace Quicksilver.Client;
 
 /// <summary>One run of a backup: writes what a node has, and the backup has not.</summary>
 /// <param name="onBytes">Hears how much of a file was written so far; null where nobody does.</param>
-internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, TimeProvider time, Action<long>? onBytes)
+internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, TimeProvider time, Action<long>? onBytes)
 {
-    private const int BlockBytes = 2 << 20;
     private const int PageBytes = 1 << 20;
+    private const int MaxPagesInFlight = 16;
 
     /// <summary>So often in a row the node may forget a session before it has sent anything in it.</summary>
     private const int MaxLostSessions = 3;
 
-    private const string LacksValues = "is in a sharded region and has only some of the values. Use a gateway of the hub or of a region that is not sharded.";
-
     private static readonly TimeSpan CallTimeout = BackupSource.CallTimeout;
 
-    /// <summary>A node forgets a state that it was not asked for in 2 minutes.</summary>
-    private static readonly TimeSpan HoldPeriod = TimeSpan.FromSeconds(30);
-
-    private static readonly RegionName s_region = RegionName.Parse("backup");
+    /// <summary>The node, over the newest connection.</summary>
+    private BackupSource _source = first;
 
     /// <summary>The highest position that this run has written.</summary>
     private BackupPosition? _written;
 
     public TimeCorrections Corrections { get; init; } = TimeCorrections.None;
 
+    /// <inheritdoc cref="StateCopy.Reconnect"/>
+    public Func<CancellationToken, Task<BackupSource>>? Reconnect { get; init; }
+
+    public BackupProgress? Progress { get; init; }
+
     /// <param name="ends">As <see cref="BackupEnds.Find"/> found them.</param>
     /// <param name="full">Write the state also where there is a backup.</param>
     public async Task<BackupRun> RunAsync(IReadOnlyList<BackupPosition> ends, bool full, CancellationToken cancellation)
     {
         var run = await WriteMissingAsync(ends, full, cancellation).ConfigureAwait(false);
-
-        // For the node's metric. The backup is complete without it, and a report that is lost shows as an alert.
-        Task reported = AskAsync(source.Changes.Open(RequestAt(_written ?? ends[^1]) with { IsBackedUp = true }), cancellation);
-        await reported.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ReportAsync(_written ?? ends[^1], cancellation).ConfigureAwait(false);
         return run with { Corrections = Corrections };
     }
 
     private async Task<BackupRun> WriteMissingAsync(IReadOnlyList<BackupPosition> ends, bool full, CancellationToken cancellation)
     {
-        var end = ends.Count > 0 ? ends[^1] : null;
-        var state = full || end is null ? await WriteStateAsync(end, cancellation).ConfigureAwait(false) : null;
+        if (!full && await WriteChangesAsync(ends, cancellation).ConfigureAwait(false) is { } changes)
+        {
+            return changes;
+        }
 
-        // After the state: so the changes reach over it, and no revision before it is missing.
+        // The changes first: they are saved also if the state fails, or the run is killed during it.
+        var saved = full ? await TryWriteChangesAsync(ends, cancellation).ConfigureAwait(false) : null;
+        ends = _written is { } reached ? [reached] : ends;
+        BackupRun state;
+        try
+        {
+            state = await WriteStateAsync(ends.Count > 0 ? ends[^1] : null, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e) when (saved is not null && e is QuicksilverException or IOException)
+        {
+            await ReportAsync(ends[^1], cancellation).ConfigureAwait(false);
+            var message = $"The changes up to revision {saved.Revision} are saved, but the full backup failed. {e.Message}";
+            throw e is QuicksilverException failure ? new QuicksilverException(failure.Code, message, failure.Outcome, e) : new IOException(message, e);
+        }
+
+        // And after the state: so the changes reach over it, and no revision before it is missing.
+        if (full)
+        {
+            await WriteChangesAsync(ends, cancellation).ConfigureAwait(false);
+        }
+
+        return state;
+    }
+
+    /// <summary>For the node's metric. The backup is complete without it, and a report that is lost shows as an alert.</summary>
+    private async Task ReportAsync(BackupPosition end, CancellationToken cancellation)
+    {
+        Task reported = AskAsync(_source.Changes.Open(RequestAt(end) with { IsBackedUp = true }), cancellation);
+        await reported.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Null also if the node does not send them: its state may still be of use.</summary>
+    private async Task<BackupRun?> TryWriteChangesAsync(IReadOnlyList<BackupPosition> ends, CancellationToken cancellation)
+    {
+        try
+        {
+            return await WriteChangesAsync(ends, cancellation).ConfigureAwait(false);
+        }
+        catch (QuicksilverException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>From the first end that the node's change log reaches back to. Null if there is none.</summary>
+    private async Task<BackupRun?> WriteChangesAsync(IReadOnlyList<BackupPosition> ends, CancellationToken cancellation)
+    {
         foreach (var from in ends)
         {
-            if (await WriteChangesAsync(from, end!, cancellation).ConfigureAwait(false) is { } changes)
+            if (await WriteChangesAsync(from, ends[^1], cancellation).ConfigureAwait(false) is { } changes)
             {
-                return state ?? changes;
+                return changes;
             }
         }
 
-        return state ?? await WriteStateAsync(end, cancellation).ConfigureAwait(false);
+        return null;
     }
 
     private InvalidDataException OtherCluster() => new(
         $"'{place.Name}' has the backup of another cluster, or of another history of this one. Use another directory. "
         + "Only if this hub was restored without --copy, 'qs backup --follow-restore' continues in the same one.");
 
-    private Task<T> AskAsync<T>(ValueTask<T> call, CancellationToken cancellation) => source.AskAsync(call, time, cancellation);
+    private Task<T> AskAsync<T>(ValueTask<T> call, CancellationToken cancellation) => _source.AskAsync(call, time, cancellation);
 
     /// <param name="end">Of the backup; null where there is none.</param>
     private async Task<BackupRun> WriteStateAsync(BackupPosition? end, CancellationToken cancellation)
     {
-        var opened = await AskAsync(source.State.Open(new(source.Name, s_region, default) { Proof = source.Prove() }), cancellation).ConfigureAwait(false);
+        var opened = await AskAsync(_source.State.Open(new(_source.Name, StateCopy.Region, default) { Proof = _source.Prove() }), cancellation).ConfigureAwait(false);
         if (opened.Status != SnapshotStatus.Ok)
         {
             throw opened.Status switch
             {
-                SnapshotStatus.NotHeld when opened.LacksValues => source.Refused(LacksValues),
-                SnapshotStatus.NotHeld => source.Refused("has some keyspaces only. Use a gateway of a node that has all."),
+                SnapshotStatus.NotHeld when opened.LacksValues => _source.Refused(StateCopy.LacksValues),
+                SnapshotStatus.NotHeld => _source.Refused("has some keyspaces only. Use a gateway of a node that has all."),
                 // With the certificate of the node that is asked, the backup has its name.
-                SnapshotStatus.Refused or SnapshotStatus.Self => source.NoCertificate(),
+                SnapshotStatus.Refused or SnapshotStatus.Self => _source.NoCertificate(),
                 SnapshotStatus.Unavailable when opened.IsFenced =>
-                    source.Refused("is fenced: its data is from before a restore of the hub. Use a gateway of the restored cluster."),
-                SnapshotStatus.SourceDamaged => source.Refused("has damaged data and sends none. Use another gateway."),
-                _ => source.Refused("has no data yet, or sends as many snapshots as it may. Try again later, or use another gateway."),
+                    _source.Refused("is fenced: its data is from before a restore of the hub. Use a gateway of the restored cluster."),
+                SnapshotStatus.SourceDamaged => _source.Refused("has damaged data and sends none. Use another gateway."),
+                _ => _source.Refused("has no data yet, or sends as many snapshots as it may. Try again later, or use another gateway."),
             };
         }
 
@@ -92,15 +138,20 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
 
             if (at.Position.Revision < end?.Position.Revision)
             {
-                throw source.Behind(at.Position.Revision, end.Position.Revision);
+                throw _source.Behind(at.Position.Revision, end.Position.Revision);
             }
 
             return await WriteAsync(BackupFile.StateName(at.Position.Revision), at, async file =>
             {
                 BackupStream.Add(file, opened.Header.Span);
-                foreach (var section in new[] { SnapshotSection.Rows, SnapshotSection.KeyspaceStates })
+                var copy = new StateCopy(_source, opened, time) { Reconnect = Reconnect, OnWait = Progress?.OnWait };
+                try
                 {
-                    await CopySectionAsync(opened.Session, section, file, cancellation).ConfigureAwait(false);
+                    await copy.RunAsync(file, share => FlushAsync(file, "state", share, cancellation), cancellation).ConfigureAwait(false);
+                }
+                finally
+                {
+                    _source = copy.Source;
                 }
 
                 return at;
@@ -109,42 +160,12 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
         finally
         {
             // The node sends few at a time, and holds this state until then. It forgets it by itself, too.
-            await source.State.Close(opened.Session).AsTask().WaitAsync(CallTimeout, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await CloseAsync(opened.Session).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task CopySectionAsync(long session, SnapshotSection section, Stream file, CancellationToken cancellation)
-    {
-        byte[] after = [];
-        for (var isLast = false; !isLast;)
-        {
-            var answer = await AskAsync(source.State.Next(new(session, section, new(after), BlockBytes), CancellationToken.None), cancellation).ConfigureAwait(false);
-            if (answer.Status != SnapshotStatus.Ok)
-            {
-                throw source.Refused(answer.Status == SnapshotStatus.SessionLost
-                    ? "does not hold the state any more that it was sending: it was restarted, or another backup with the same certificate has begun. Run it again."
-                    : answer.Status == SnapshotStatus.NotHeld ? LacksValues
-                    : $"stopped sending its state ({answer.Status}). Use another gateway.");
-            }
-
-            (var last, isLast) = SnapshotBlockReader.Read(answer.Block.Span, section, after);
-            BackupStream.Add(file, answer.Block.Span);
-            after = last ?? after;
-            var flushed = FlushAsync(file, cancellation);
-            while (!flushed.IsCompleted)
-            {
-                await flushed.WaitAsync(HoldPeriod, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (!flushed.IsCompleted)
-                {
-                    // Blob storage can take longer for a part than the node holds a state that nobody asks for. The next question tells whether it does.
-                    Task held = source.State.Next(new(session, section, new(after), MaxBytes: 1), CancellationToken.None).AsTask();
-                    await held.WaitAsync(CallTimeout, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                }
-            }
-
-            await flushed.ConfigureAwait(false);
-        }
-    }
+    private async Task CloseAsync(long session) =>
+        await _source.State.Close(session).AsTask().WaitAsync(CallTimeout, time, _source.Lost).ConfigureAwait(false);
 
     /// <summary>Null where the node has not all the changes any more.</summary>
     /// <param name="end">Of the backup: after <paramref name="from"/>, or the same.</param>
@@ -165,40 +186,48 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
     }
 
     private Task<OpenPullAnswer> OpenAsync(BackupPosition from, CancellationToken cancellation) =>
-        AskAsync(source.Changes.Open(RequestAt(from)), cancellation);
+        AskAsync(_source.Changes.Open(RequestAt(from)), cancellation);
 
-    private OpenPullRequest RequestAt(BackupPosition at) => new(source.Name, s_region, "", at.Cluster, at.Position, at.Chain) { Proof = source.Prove() };
+    private OpenPullRequest RequestAt(BackupPosition at) => new(_source.Name, StateCopy.Region, "", at.Cluster, at.Position, at.Chain) { Proof = _source.Prove() };
 
     /// <summary>Returns the revision of the node.</summary>
     private Revision RequireOpen(OpenPullAnswer opened, BackupPosition end) => opened.Status switch
     {
         OpenPullStatus.Open when opened.Source.Revision >= end.Position.Revision => opened.Source.Revision,
-        OpenPullStatus.Open or OpenPullStatus.SourceBehind => throw source.Behind(opened.Source.Revision, end.Position.Revision),
+        OpenPullStatus.Open or OpenPullStatus.SourceBehind => throw _source.Behind(opened.Source.Revision, end.Position.Revision),
         OpenPullStatus.OtherCluster or OpenPullStatus.Diverged => throw OtherCluster(),
-        OpenPullStatus.Refused or OpenPullStatus.Self => throw source.NoCertificate(),
-        OpenPullStatus.TooOld => throw source.Refused("deleted changes that it had not sent yet. Run it again: it writes the whole state then."),
-        _ => throw source.Refused($"does not send its changes ({opened.Status}). Use another gateway."),
+        OpenPullStatus.Refused or OpenPullStatus.Self => throw _source.NoCertificate(),
+        OpenPullStatus.TooOld => throw _source.Refused("deleted changes that it had not sent yet. Run it again: it writes the whole state then."),
+        _ => throw _source.Refused($"does not send its changes ({opened.Status}). Use another gateway."),
     };
 
     private async Task<BackupPosition> CopyChangesAsync(long session, BackupPosition from, Revision until, Stream file, CancellationToken cancellation)
     {
         var at = from;
         var lost = 0;
+        var (asked, window) = (new Queue<Task<(LogPage, TimeSpan)>>(), new TransferWindow(MaxPagesInFlight));
         for (long number = 0; at.Position.Revision < until;)
         {
-            var page = await AskAsync(source.Changes.Next(new(session, number++, at.Position.Revision, PageBytes, TimeSpan.Zero), CancellationToken.None), cancellation).ConfigureAwait(false);
+            while (asked.Count < window.Size)
+            {
+                asked.Enqueue(AskForPageAsync(new(session, number++, at.Position.Revision, PageBytes, TimeSpan.Zero), cancellation));
+            }
+
+            var (page, took) = await asked.Dequeue().ConfigureAwait(false);
+            window.OnAnswer(took);
             if (page.Status == PageStatus.SessionLost && ++lost <= MaxLostSessions)
             {
                 // Blob storage can take longer for a part than the node remembers who asks for nothing. The file goes on where it is.
                 var again = await OpenAsync(at, cancellation).ConfigureAwait(false);
                 RequireOpen(again, at);
                 (session, number) = (again.Session, 0);
+                asked.Clear();
                 continue;
             }
 
             if (page.Status != PageStatus.Ok || page.Records.Length == 0)
             {
-                throw source.Refused($"stopped sending its changes ({page.Status}). Run it again.");
+                throw _source.Refused($"stopped sending its changes ({page.Status}). Run it again.");
             }
 
             // A revision is one record.
@@ -207,17 +236,26 @@ internal sealed class BackupTransfer(BackupSource source, IBackupPlace place, Ti
             var records = page.Records.Span;
             at.TryFollow(records, until, until: null, out at);
             BackupStream.Add(file, records[..BackupPosition.SizeOf(records, at.Position.Revision.Value - before.Value)]);
-            await FlushAsync(file, cancellation).ConfigureAwait(false);
+            var share = (at.Position.Revision.Value - from.Position.Revision.Value) / (double)(until.Value - from.Position.Revision.Value);
+            await FlushAsync(file, "changes", share, cancellation).ConfigureAwait(false);
         }
 
         return at;
     }
 
+    private async Task<(LogPage, TimeSpan)> AskForPageAsync(NextPageRequest request, CancellationToken cancellation)
+    {
+        var began = time.GetTimestamp();
+        var page = await AskAsync(_source.Changes.Next(request, CancellationToken.None), cancellation).ConfigureAwait(false);
+        return (page, time.GetElapsedTime(began));
+    }
+
     /// <summary>After each part: a blob is sent then.</summary>
-    private async Task FlushAsync(Stream file, CancellationToken cancellation)
+    private async Task FlushAsync(Stream file, string step, double? share, CancellationToken cancellation)
     {
         await file.FlushAsync(cancellation).ConfigureAwait(false);
         onBytes?.Invoke(file.Position);
+        Progress?.OnStep(step, share, file.Position);
     }
 
     /// <param name="write">Returns where the file ends.</param>

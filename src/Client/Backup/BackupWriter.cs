@@ -38,6 +38,8 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
     /// <summary>After a restore, a run starts a new backup in a folder of the place, instead of failing.</summary>
     internal bool FollowsRestore { get; init; }
 
+    internal BackupProgress? Progress { get; init; }
+
     /// <summary>
     /// Adds what changed since the last run, or, where there is none, the whole state. A file gets its name when it is whole and on disk. Throws
     /// <see cref="QuicksilverException"/> where no node answers or the node refuses, <see cref="InvalidDataException"/> where the directory has the backup of
@@ -56,7 +58,10 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
         return await source.DescribeAsync(time, cancellation).ConfigureAwait(false);
     }
 
-    private AdminConnection Connect() => new(gateways, Certificate, time, loggers) { Relay = Relay, Target = AdminTarget.AllData };
+    private AdminConnection Connect(IReadOnlyList<string>? to = null) =>
+        new(to ?? gateways, Certificate, time, loggers) { Relay = Relay, Target = AdminTarget.AllData };
+
+    private static ValueTask CloseAsync(AdminConnection? connection) => connection is null ? default : connection.DisposeAsync();
 
     /// <summary>Writes a backup to any place.</summary>
     internal async Task<BackupRun> WriteAsync(IBackupPlace root, bool full, Action<long>? onBytes, CancellationToken cancellation)
@@ -66,11 +71,19 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
         var ends = BackupEnds.Find(place, cancellation);
         await using var connection = Connect();
         var session = await connection.Link.ConnectAsync(Timeout, cancellation).ConfigureAwait(false);
-        using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.Lost);
+        var source = BackupSource.Of(session, time.GetUtcNow());
+        AdminConnection? later = null;
+        async Task<BackupSource> ReconnectAsync(CancellationToken stop)
+        {
+            // A new one for each try: a gateway may stand for several nodes.
+            await CloseAsync(later).ConfigureAwait(false);
+            later = Connect([session.Gateway]);
+            return BackupSource.Of(await later.Link.ConnectAsync(Timeout, stop).ConfigureAwait(false), source.Name);
+        }
+
         try
         {
-            var source = BackupSource.Of(session, time.GetUtcNow());
-            var node = await source.DescribeAsync(time, bound.Token).ConfigureAwait(false);
+            var node = await source.DescribeAsync(time, cancellation).ConfigureAwait(false);
             var corrections = TimeCorrections.Parse(node.Corrections);
             full = full
                 || (FullEvery is { } period && BackupRetention.IsFullDue(place, period, time.GetUtcNow(), corrections, cancellation));
@@ -87,13 +100,13 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
                 place.Prepare(time.GetUtcNow());
             }
 
-            var run = await new BackupTransfer(source, place, time, onBytes) { Corrections = corrections }
-                .RunAsync(ends, full, bound.Token).ConfigureAwait(false);
+            var run = await new BackupTransfer(source, place, time, onBytes) { Corrections = corrections, Reconnect = ReconnectAsync, Progress = Progress }
+                .RunAsync(ends, full, cancellation).ConfigureAwait(false);
             return run with { Source = node };
         }
-        catch (OperationCanceledException) when (session.Lost.IsCancellationRequested && !cancellation.IsCancellationRequested)
+        finally
         {
-            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"The connection to {session.Gateway} was lost. What was whole before is kept; run it again.", WriteOutcome.NotCommitted);
+            await CloseAsync(later).ConfigureAwait(false);
         }
     }
 }

@@ -52,16 +52,19 @@ internal static class RestoreCopy
 
     /// <summary>Completes the copy of a file, and returns what <paramref name="check"/> returns for it.</summary>
     /// <param name="check">Reads the copy, which is what the node reads. Throws <see cref="MalformedDataException"/>.</param>
-    public static BackupPosition Fetch(IBackupPlace backup, BackupFile file, string restore, Func<Stream, BackupPosition> check, CancellationToken cancellation)
+    public static BackupPosition Fetch(
+        IBackupPlace backup, BackupFile file, string restore, Func<Stream, BackupPosition> check, CancellationToken cancellation,
+        BackupProgress? progress = null)
     {
         using var from = backup.Open(file, cancellation);
         using var copy = PrivateFiles.Open(
             Path.Combine(restore, file.Name), new() { Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.None, Options = FileOptions.WriteThrough });
+        var onBytes = progress?.Of($"copying {file.Name}", from.Length);
         if (StartsAlike(from, copy))
         {
             try
             {
-                Append(from, copy, cancellation);
+                Append(from, copy, onBytes, cancellation);
                 return check(copy);
             }
             catch (MalformedDataException)
@@ -71,7 +74,7 @@ internal static class RestoreCopy
         }
 
         copy.SetLength(0);
-        Append(from, copy, cancellation);
+        Append(from, copy, onBytes, cancellation);
         return check(copy);
     }
 
@@ -91,13 +94,14 @@ internal static class RestoreCopy
     }
 
     /// <summary>Leaves the copy at its start.</summary>
-    private static void Append(Stream from, Stream copy, CancellationToken cancellation)
+    private static void Append(Stream from, Stream copy, Action<long>? onBytes, CancellationToken cancellation)
     {
         from.Position = copy.Seek(0, SeekOrigin.End);
         for (var buffer = new byte[BufferBytes]; from.Read(buffer) is > 0 and var count;)
         {
             cancellation.ThrowIfCancellationRequested();
             copy.Write(buffer.AsSpan(0, count));
+            onBytes?.Invoke(copy.Position);
         }
 
         copy.Position = 0;

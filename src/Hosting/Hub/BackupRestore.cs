@@ -15,6 +15,8 @@ namespace Quicksilver.Hosting;
 /// </remarks>
 internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory directory, TimeProvider time, Func<ulong> random, ILogger<BackupRestore> logger)
 {
+    private static readonly TimeSpan ReportPeriod = TimeSpan.FromSeconds(10);
+
     private readonly string _source = Path.Combine(directory.Path, BackupReader.RestoreDirectory);
 
     private string PlanPath => Path.Combine(_source, BackupReader.PlanFile);
@@ -85,6 +87,8 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
     {
         var revision = plan.Revision;
         var files = BackupFile.Select(BackupFile.List(_source), revision) ?? throw new MalformedDataException($"It does not have revision {revision}.");
+        var (total, done) = (files.Sum(file => new FileInfo(Path.Combine(_source, file.Name)).Length), 0L);
+        var (forecast, reportedAt) = (new Forecast(time), time.GetTimestamp());
         BackupInstaller? installer = null;
         try
         {
@@ -95,6 +99,13 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
                 foreach (var part in BackupStream.ReadParts(stream))
                 {
                     cancellation.ThrowIfCancellationRequested();
+                    var progress = forecast.Describe((done += part.Length) / (double)total);
+                    if (time.GetElapsedTime(reportedAt) >= ReportPeriod)
+                    {
+                        reportedAt = time.GetTimestamp();
+                        LogProgress(progress);
+                    }
+
                     if (installer is null)
                     {
                         installer = new(store, part.Span);
@@ -122,6 +133,9 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
 
     [LoggerMessage(1, LogLevel.Information, "Restored revision {Revision} of {Time:u} from a backup. This node is the only member of a new hub; the others join when they start with empty data directories")]
     private partial void LogRestored(long revision, DateTimeOffset time);
+
+    [LoggerMessage(3, LogLevel.Information, "Restoring a backup: {Progress}")]
+    private partial void LogProgress(string progress);
 
     [LoggerMessage(2, LogLevel.Information, "This hub is a copy. Its cluster id is {Cluster}")]
     private partial void LogCopy(ClusterUuid cluster);

@@ -26,6 +26,8 @@ internal sealed class BackedUpHub : IDisposable
 
     public BackupNode Node { get; }
 
+    public HubStore Hub => _hub;
+
     public string Backup => _directory.Sub("backup");
 
     /// <summary>Names of all files in the backup, in their order.</summary>

@@ -9,17 +9,20 @@ namespace Quicksilver.Client.Tests.Backup;
 /// <summary>A node without its silo: answers whoever backs up its store, a little at a time, with the sources that every node has.</summary>
 internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDisposable
 {
-    private readonly SnapshotSource _state;
+    private SnapshotSource _state;
     private readonly LogSource _changes;
     private readonly NodeStore _store;
     private readonly TimeProvider _time;
+    private readonly SnapshotSourceOptions _options;
     private int _pulls;
     private int _blocks;
 
-    public BackupNode(NodeStore store, TimeProvider time)
+    /// <param name="isDurable">Its state counts as large enough for a checkpoint.</param>
+    public BackupNode(NodeStore store, TimeProvider time, bool isDurable = false)
     {
         var self = NodeId.Parse("hub-0");
-        _state = new(self, store, null, new() { MaxBlockBytes = 1_000 }, time);
+        _options = new() { MaxBlockBytes = 1_000, CheckpointFromBytes = isDurable ? 1 : long.MaxValue };
+        _state = new(self, store, null, _options, time);
         _changes = new(self, store, new HubLogClock(store, () => true, time), new() { MaxPageBytes = 1_000 }, time) { LastBackup = new(store.Path, time) };
         (_store, _time) = (store, time);
     }
@@ -39,6 +42,9 @@ internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDispo
     /// <summary>How often somebody asked for a part of the state.</summary>
     public int Blocks => Volatile.Read(ref _blocks);
 
+    /// <summary>Calls for the state fail from this block on, until the backup has connected again. The node restarts meanwhile.</summary>
+    public int? RestartsAtBlock { get; set; }
+
     /// <param name="time">Of the tool that makes the backup.</param>
     /// <param name="name">Of the caller, as its certificate has it.</param>
     public Task<BackupRun> BackUpAsync(
@@ -46,14 +52,28 @@ internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDispo
     {
         place.Prepare(time.GetUtcNow());
         var source = new BackupSource(this, this, NodeId.Parse(name), "hub-0", () => null);
-        return new BackupTransfer(source, place, time, onBytes).RunAsync(BackupEnds.Find(place, cancellation), full, cancellation);
+        Task<BackupSource> ReconnectAsync(CancellationToken stop)
+        {
+            _state.Dispose();
+            (_state, RestartsAtBlock) = (new(NodeId.Parse("hub-0"), _store, null, _options, _time), null);
+            _state.Resume();
+            return Task.FromResult(source);
+        }
+
+        return new BackupTransfer(source, place, time, onBytes) { Reconnect = ReconnectAsync }
+            .RunAsync(BackupEnds.Find(place, cancellation), full, cancellation);
     }
 
     public ValueTask<OpenSnapshotAnswer> Open(OpenSnapshotRequest request) => _state.OpenAsync(request, CancellationToken.None);
 
     public ValueTask<NextBlockAnswer> Next(NextBlockRequest request, CancellationToken cancellation)
     {
-        var answer = _state.NextAsync(request, cancellation);
+        if (Blocks >= RestartsAtBlock)
+        {
+            return ValueTask.FromException<NextBlockAnswer>(new Orleans.Runtime.OrleansException("The silo is stopping."));
+        }
+
+        var answer = AtOnce(_state.NextAsync(request, cancellation));
         Interlocked.Increment(ref _blocks);
         return answer;
     }
@@ -68,7 +88,16 @@ internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDispo
 
     public ValueTask<SourceDescription> Describe() => _changes.DescribeAsync(CancellationToken.None);
 
-    public ValueTask<LogPage> Next(NextPageRequest request, CancellationToken cancellation) => Fault is { } fault ? ValueTask.FromException<LogPage>(fault) : _changes.NextAsync(request, cancellation);
+    public ValueTask<LogPage> Next(NextPageRequest request, CancellationToken cancellation) =>
+        Fault is { } fault ? ValueTask.FromException<LogPage>(fault) : AtOnce(_changes.NextAsync(request, cancellation));
+
+    /// <summary>So that no call is in flight while a test moves the time.</summary>
+    private static ValueTask<T> AtOnce<T>(ValueTask<T> call)
+    {
+        var answer = call.AsTask();
+        SpinWait.SpinUntil(() => answer.IsCompleted);
+        return new(answer);
+    }
 
     public void Dispose()
     {

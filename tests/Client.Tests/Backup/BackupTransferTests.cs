@@ -116,6 +116,48 @@ public sealed class BackupTransferTests : IDisposable
     }
 
     [Fact]
+    public async Task The_changes_are_saved_although_the_node_has_no_room_for_another_snapshot()
+    {
+        await _hub.BackUpAsync(10);
+        foreach (var child in new[] { "eu-0", "us-0" })
+        {
+            await _hub.Node.Open(new OpenSnapshotRequest(NodeId.Parse(child), RegionName.Parse("eu"), default));
+        }
+
+        var failure = await Assert.ThrowsAsync<QuicksilverException>(() => _hub.BackUpAsync(20, full: true));
+        Assert.StartsWith("The changes up to revision 20 are saved, but the full backup failed. hub-0 has", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(($"{Changes(11, 20)} {StateOf(10)}", 20), (_hub.Files, _hub.Restored()));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_state_is_resumed_after_a_restart_of_the_node_if_it_has_a_checkpoint(bool isDurable)
+    {
+        _hub.WriteTo(60);
+        var state = _hub.Hub.Hashes().State;
+        using var node = new BackupNode(_hub.Hub.Store, _hub.Time, isDurable) { RestartsAtBlock = 1 };
+        var time = new PausedTime();
+        var run = node.BackUpAsync(new BackupDirectory(_hub.Backup), time, full: false, _ => _hub.WriteTo(70), Stop);
+        await Eventually.TrueAsync(
+            () =>
+            {
+                time.EndPause(time.GetUtcNow().AddSeconds(2));
+                return run.IsCompleted;
+            },
+            "the end of the backup", Stop);
+        if (isDurable)
+        {
+            Assert.Equal((new Revision(60), state), ((await run).Revision, _hub.Install(new(60)).State));
+        }
+        else
+        {
+            await Assert.ThrowsAsync<QuicksilverException>(() => run);
+            Assert.Empty(_hub.Files);
+        }
+    }
+
+    [Fact]
     public async Task A_new_cluster_is_backed_up_before_its_first_change_and_restored()
     {
         var (node, store, write) = _hub.Form(new(9, 9));
