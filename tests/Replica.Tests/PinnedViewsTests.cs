@@ -64,6 +64,30 @@ public sealed class PinnedViewsTests : IDisposable
             "a smaller change log", Stop, found: () => $"{LogBytes} of {before} bytes");
     }
 
+    [Theory]
+    [InlineData(10, true)]
+    [InlineData(60, false)]
+    public async Task A_hash_of_three_minutes_ends_with_its_result_as_long_as_it_is_polled(int pollSeconds, bool ends)
+    {
+        using var slow = new ManualResetEventSlim();
+        using var pins = new PinnedViews(_hub.Store, _time) { BeforeHash = () => slow.Wait(Stop) };
+        var pin = pins.Pin()!.Value.Pin;
+        _hub.ApplyOne(_hub.Commands.Put(HubStore.Flags, "k", "v"));
+        var order = new PinnedViews.HashOrder(_hub.Store.Progress.Position.Revision, Only: null, ByStubs: false);
+        for (var seconds = 0; seconds < 180; seconds += pollSeconds)
+        {
+            var (hashes, share) = await pins.PollAsync(pin, order, TimeSpan.Zero, Stop);
+            Assert.Equal((null, ends || seconds == 0), (hashes, share is not null));
+            _time.Advance(TimeSpan.FromSeconds(pollSeconds));
+        }
+
+        // Also for a second hash of the pin, whose records are truncated by then.
+        _hub.Store.CutLog(order.At.Next, Stop);
+        slow.Set();
+        Assert.Equal(ends ? _hub.Hashes() : null, (await pins.PollAsync(pin, order, wait: null, Stop)).Hashes);
+        Assert.Equal(ends ? _hub.Hashes() : null, (await pins.PollAsync(pin, order with { Only = Subscription.All }, wait: null, Stop)).Hashes);
+    }
+
     [Fact]
     public async Task A_hash_that_cannot_be_made_lets_its_pin_go_unless_it_is_asked_for_again()
     {

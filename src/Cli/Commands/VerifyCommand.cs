@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 
@@ -20,7 +21,11 @@ internal static class VerifyCommand
 
     private static async Task<int> RunAsync(Invocation run, bool skipsUnrouted)
     {
-        var result = await run.Inspector.VerifyAsync(run.Cancellation);
+        using var progress = new ProgressLine(run);
+        var inspector = run.Inspector;
+        inspector.OnVerified = share => progress.Show("comparing", share);
+        var result = await inspector.VerifyAsync(run.Cancellation);
+        progress.Clear();
         foreach (var node in result.Nodes)
         {
             Write(run, node, result);

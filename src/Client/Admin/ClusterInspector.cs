@@ -82,6 +82,9 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
     /// <summary>Of more regions than these the hub is asked for the state of each node, in place of the regions.</summary>
     internal int FewRegions { get; init; } = ClusterWalk.MaxAtOnce;
 
+    /// <summary>During <see cref="VerifyAsync"/>, on any thread: hears how far the slowest node is, 0 to 1.</summary>
+    internal Action<double>? OnVerified { get; set; }
+
     /// <summary>Status of every node, hub first. Throws <see cref="QuicksilverException"/> where not one gateway answers.</summary>
     public async Task<Inspection> StatusAsync(CancellationToken cancellation)
     {
@@ -115,7 +118,8 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         }
 
         // One would do, because rosters are exchanged. But a region may be partitioned from the hub, and the next 'qs status' should be right.
-        var failures = await Task.WhenAll(visit.Sessions.Select(asked => AskAsync(() => TellAsync(asked.Session, asked.Cluster), problem => problem))).ConfigureAwait(false);
+        var failures = await Task.WhenAll(visit.Sessions.Select(asked =>
+            NodeHashes.AskAsync(() => TellAsync(asked.Session, asked.Cluster), problem => problem))).ConfigureAwait(false);
         return failures.Contains(null) ? null : throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"No node took the change: {Diagnosis.InShort(failures[0]!)}");
 
         async Task<string?> TellAsync(LinkSession session, ClusterUuid cluster)
@@ -161,7 +165,7 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
             : Task.FromResult(new PinAnswer(0, default, default, $"{node.Gateway} belongs to another cluster; see 'qs status'"));
         var pins = await Task.WhenAll(nodes.Select(async node => (
             Node: node,
-            Answer: await AskAsync(() => PinAsync(node), problem => new PinAnswer(0, default, default, problem)).ConfigureAwait(false))))
+            Answer: await NodeHashes.AskAsync(() => PinAsync(node), problem => new PinAnswer(0, default, default, problem)).ConfigureAwait(false))))
             .ConfigureAwait(false);
         var at = new Revision(pins.Where(pin => pin.Answer.Problem is null).Select(pin => pin.Answer.Position.Revision.Value).DefaultIfEmpty().Max());
         var leader = visit.Nodes.FirstOrDefault(node => node.RaftRole == RaftRole.Leader)?.Node;
@@ -176,23 +180,23 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         var usual = first.Node is null ? default : KindOf(first.Node);
 
         // What a node must have that holds some keyspaces, or hashes in the other way: the same of one that holds all.
-        var parts = new Dictionary<string, StateHashAnswer>();
-        foreach (var kind in pins.Select(pin => KindOf(pin.Node)).Where(kind => kind != usual).DistinctBy(kind => kind.Name))
-        {
-            parts[kind.Name] = first.Node is null
-                ? new(default, default, default, 0, "no node with all keyspaces is reachable for the comparison")
-                : await HashAsync(visit, first.Node, first.Answer, at, kind, keepPin: true, cancellation).ConfigureAwait(false);
-        }
+        var others = pins.Select(pin => KindOf(pin.Node)).Where(kind => kind != usual).DistinctBy(kind => kind.Name).ToList();
+        var hashes = new NodeHashes(visit, at, OnVerified);
 
-        var compared = await Task.WhenAll(pins.Select(async pin =>
+        // All nodes at once: a pin that waited for the passes of another node would expire.
+        var hashed = await Task.WhenAll(pins.Select(pin => hashes.OfAsync(
+            pin.Node, pin.Answer, [.. pin == first ? others : [], KindOf(pin.Node) with { Keyspaces = null }], cancellation))).ConfigureAwait(false);
+        var parts = others.Index().ToDictionary(other => other.Item.Name, other => first.Node is null
+            ? new(default, default, default, 0, "no node with all keyspaces is reachable for the comparison")
+            : hashed[Array.IndexOf(pins, first)][other.Index]);
+        var compared = pins.Zip(hashed, (pin, answers) =>
         {
-            var kind = KindOf(pin.Node);
-            var hash = await HashAsync(visit, pin.Node, pin.Answer, at, kind with { Keyspaces = null }, keepPin: false, cancellation).ConfigureAwait(false);
+            var (kind, hash) = (KindOf(pin.Node), answers[^1]);
             var part = parts.GetValueOrDefault(kind.Name);
             return (
                 Comparison: new NodeComparison(pin.Node.Node, pin.Node.Region, hash.Position, hash.Chain, hash.State, hash.Rows, hash.Problem ?? part?.Problem),
                 Part: part, IsWhole: kind.Keyspaces is null);
-        })).ConfigureAwait(false);
+        }).ToList();
 
         var comparable = compared.Where(node => node.Comparison.Problem is null).ToList();
         var reference = comparable.Find(node => node.Comparison.Node == first.Node?.Node).Comparison ?? comparable.Find(node => node.Part is null).Comparison;
@@ -208,37 +212,6 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
             Copies = CopyCount.Of(visit.Nodes), Embedded = [.. visit.Embedded.Select(replica => replica.Node)],
             Unrouted = [.. visit.Nodes.Where(node => !visit.CanAsk(node))],
         };
-    }
-
-    /// <summary>What is hashed, and how.</summary>
-    /// <param name="ByStubs">See <see cref="INodeGrain.StubHash"/>.</param>
-    private readonly record struct HashKind(string[]? Keyspaces, bool ByStubs)
-    {
-        /// <summary>Hub nodes whose build supports this level know <see cref="INodeGrain.StubHash"/>.</summary>
-        public const int StubsFeatureLevel = 4;
-
-        public string Name => $"{ByStubs} {string.Join(' ', Keyspaces ?? ["*"])}";
-    }
-
-    private static async Task<StateHashAnswer> HashAsync(
-        ClusterWalk visit, NodeStatus node, PinAnswer pin, Revision at, HashKind kind, bool keepPin, CancellationToken cancellation) => pin.Problem is { } problem
-        ? new(default, default, default, 0, problem)
-        : await AskAsync(
-            () => kind.ByStubs
-                ? visit.GrainOf(node).StubHash(pin.Pin, at, kind.Keyspaces, keepPin, cancellation)
-                : visit.GrainOf(node).StateHash(pin.Pin, at, kind.Keyspaces, keepPin, cancellation),
-            problem => new(default, default, default, 0, problem)).ConfigureAwait(false);
-
-    private static async Task<TAnswer> AskAsync<TAnswer>(Func<Task<TAnswer>> ask, Func<string, TAnswer> onProblem)
-    {
-        try
-        {
-            return await ask().ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is not (OutOfMemoryException or OperationCanceledException))
-        {
-            return onProblem(e.Message);
-        }
     }
 
     private AdminConnection Connect() => new(gateways, Certificate, time, loggers) { Relay = Relay };

@@ -11,6 +11,7 @@ public sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecor
     : Grain, INodeGrain, IIncomingGrainCallFilter
 {
     private static readonly TimeSpan CatchUp = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollWait = TimeSpan.FromSeconds(1);
 
     /// <inheritdoc/>
     public ValueTask<NodeStatus> Status() => new(monitor.Status);
@@ -20,7 +21,7 @@ public sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecor
 
     /// <inheritdoc/>
     public ValueTask<PinAnswer> Pin() => new(pins.Pin() is { } pin
-        ? new PinAnswer(pin.Pin, pin.Progress.Cluster, pin.Progress.Position, null)
+        ? new PinAnswer(pin.Pin, pin.Progress.Cluster, pin.Progress.Position, null) { CanPoll = true }
         : new(0, default, default, "Too many 'qs verify' runs are in progress at this node; retry in two minutes."));
 
     /// <inheritdoc/>
@@ -31,7 +32,13 @@ public sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecor
     public Task<StateHashAnswer> StubHash(long pin, Revision at, string[]? keyspaces, bool keepPin, CancellationToken cancellation) =>
         HashAsync(pin, at, keyspaces, keepPin, byStubs: true, cancellation);
 
-    private async Task<StateHashAnswer> HashAsync(long pin, Revision at, string[]? keyspaces, bool keepPin, bool byStubs, CancellationToken cancellation)
+    /// <inheritdoc/>
+    public Task<StateHashAnswer> PollHash(long pin, Revision at, string[]? keyspaces, bool byStubs, bool keepPin, CancellationToken cancellation) =>
+        HashAsync(pin, at, keyspaces, keepPin, byStubs, cancellation, PollWait);
+
+    /// <param name="wait">For the result; null for as long as it takes.</param>
+    private async Task<StateHashAnswer> HashAsync(
+        long pin, Revision at, string[]? keyspaces, bool keepPin, bool byStubs, CancellationToken cancellation, TimeSpan? wait = null)
     {
         try
         {
@@ -46,8 +53,10 @@ public sealed class NodeGrain(NodeContext node, INodeMonitor monitor, INodeRecor
                 return Problem($"The node is at revision {node.Store.Progress.Position.Revision} and did not reach {at} within {CatchUp.TotalSeconds} s{why}.");
             }
 
-            return await pins.HashAsync(pin, at, keyspaces is null ? null : only, keepPin, byStubs, cancellation) is { } hashes
-                ? new(hashes.Position, hashes.Chain, hashes.State, hashes.Rows, null)
+            var (hashes, share) = await pins.PollAsync(pin, new(at, keyspaces is null ? null : only, byStubs), wait, cancellation);
+            keepPin |= share is not null;
+            return hashes is { } done ? new(done.Position, done.Chain, done.State, done.Rows, null)
+                : share is not null ? new(default, default, default, 0, null) { Share = share }
                 : Problem("The pinned snapshot has expired; run 'qs verify' again.");
         }
         catch (Exception e) when (e is StorageException or ArgumentException or InvalidOperationException or MalformedDataException)

@@ -1,0 +1,84 @@
+using System.Collections.Concurrent;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>What is hashed, and how.</summary>
+/// <param name="ByStubs">See <see cref="INodeGrain.StubHash"/>.</param>
+internal readonly record struct HashKind(string[]? Keyspaces, bool ByStubs)
+{
+    /// <summary>Hub nodes whose build supports this level know <see cref="INodeGrain.StubHash"/>.</summary>
+    public const int StubsFeatureLevel = 4;
+
+    public string Name => $"{ByStubs} {string.Join(' ', Keyspaces ?? ["*"])}";
+}
+
+/// <summary>Has the nodes of one comparison hash their pinned Views, however long that takes. Safe for concurrent use.</summary>
+/// <param name="onShare">Hears how far the slowest node is.</param>
+internal sealed class NodeHashes(ClusterWalk visit, Revision at, Action<double>? onShare)
+{
+    private readonly ConcurrentDictionary<NodeId, double> _shares = new();
+
+    /// <summary>One answer for each kind. The node lets its pin go with the last one.</summary>
+    public async Task<List<StateHashAnswer>> OfAsync(NodeStatus node, PinAnswer pin, HashKind[] kinds, CancellationToken cancellation)
+    {
+        List<StateHashAnswer> answers = [];
+        var (polls, hasPolled) = (pin.CanPoll, false);
+        async Task<StateHashAnswer> CallAsync(HashKind kind, bool keepPin)
+        {
+            var grain = visit.GrainOf(node);
+            try
+            {
+                if (polls)
+                {
+                    var polled = await grain.PollHash(pin.Pin, at, kind.Keyspaces, kind.ByStubs, keepPin, cancellation).ConfigureAwait(false);
+                    hasPolled = true;
+                    return polled;
+                }
+            }
+            catch (Exception e) when (!hasPolled && e is not (OutOfMemoryException or OperationCanceledException or TimeoutException))
+            {
+                // The node knows the method, but the older gateway before it may not.
+                polls = false;
+            }
+
+            return await (kind.ByStubs
+                ? grain.StubHash(pin.Pin, at, kind.Keyspaces, keepPin, cancellation)
+                : grain.StateHash(pin.Pin, at, kind.Keyspaces, keepPin, cancellation)).ConfigureAwait(false);
+        }
+
+        _shares[node.Node] = 0;
+        while (answers.Count < kinds.Length)
+        {
+            var (kind, keepPin) = (kinds[answers.Count], answers.Count + 1 < kinds.Length);
+            var answer = pin.Problem is { } problem ? Failed(problem) : await AskAsync(() => CallAsync(kind, keepPin), Failed).ConfigureAwait(false);
+            if (answer.Share is { } share)
+            {
+                _shares[node.Node] = (answers.Count + share) / kinds.Length;
+                onShare?.Invoke(_shares.Values.Min());
+            }
+            else
+            {
+                answers.Add(answer);
+            }
+        }
+
+        _shares[node.Node] = 1;
+        return answers;
+    }
+
+    private static StateHashAnswer Failed(string problem) => new(default, default, default, 0, problem);
+
+    public static async Task<TAnswer> AskAsync<TAnswer>(Func<Task<TAnswer>> ask, Func<string, TAnswer> onProblem)
+    {
+        try
+        {
+            return await ask().ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not (OutOfMemoryException or OperationCanceledException))
+        {
+            return onProblem(e.Message);
+        }
+    }
+}
