@@ -39,7 +39,7 @@ hub:
 #   edges        with owners: nodes that only cache; 0 by default
 #   edge         values of `nodes` for the edges alone, such as a smaller storage
 #   shards       with owners: { copies: 2, count: 32, keyspaces: [] }
-#   upstreams    gateways to replicate from, as HOST:PORT; by default the members of the hub
+#   upstreams    gateways to replicate from, as HOST:PORT, best first; by default the members of the hub
 regions:
   local: {}
 
@@ -102,7 +102,7 @@ backup:
   fullEvery: 7d
   keep: 30d
   # A job ends after this time, such as 90m or 2d. It must be enough for a full backup.
-  deadline: 6h
+  deadline: 3d
   # For a workload identity.
   serviceAccountAnnotations: {}
   podLabels: {}

@@ -24,6 +24,20 @@ public sealed class NodeRosterTests : IDisposable
     }
 
     [Fact]
+    public void A_full_roster_forgets_a_retired_node_for_a_new_one_and_otherwise_warns()
+    {
+        using var log = new LogLines();
+        var roster = new NodeRoster(_directory.Path, Entry("us-0")) { Logger = log };
+        roster.Merge(s_cluster, Enumerable.Range(1, NodeRoster.MaxEntries - 1).Select(i => Entry($"eu-{i}", isRetired: i == 7)));
+        roster.Merge(s_cluster, [Entry("ap-0"), Entry("eu-7", isRetired: true)]);
+        Assert.Equal((Entry("ap-0"), NodeRoster.MaxEntries), (roster.Entries[0], roster.Entries.Count));
+        Assert.Empty(log.Lines);
+
+        roster.Merge(s_cluster, [Entry("ap-1"), Entry("ap-2")]);
+        Assert.Contains("ap-1 is not reported if it goes missing", Assert.Single(log.Lines), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void The_order_of_merges_does_not_change_the_result() =>
         Gen.Select(Gen.Int[0, 1].Select(i => $"eu-{i}"), Gen.Long[1, 2], Gen.Bool, Gen.Int[1, 2], Entry).Array[0, 8]
             .SelectMany(entries => Gen.Shuffle(entries.Concat(entries).ToArray()).Select(shuffled => (entries, shuffled)))

@@ -121,6 +121,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
     {{- $node := mergeOverwrite (deepCopy $.Values.nodes) $own }}
     {{- $upstreams := $region.upstreams | default list | join "," | default (include "quicksilver.hubGateways" $) }}
     {{- $set := dict "name" (print $prefix $name) "region" $name "role" "replicas" "upstreams" $upstreams "node" $node }}
+    {{- $_ := set $set "spreadsUpstreams" (and (empty $region.upstreams) (empty $.Values.hub.spread)) }}
     {{- $_ := set $set "front" $set.name }}
     {{- if hasKey $region "owners" }}
       {{- $shards := mergeOverwrite (dict "copies" 2 "count" 32 "keyspaces" list) ($region.shards | default dict) }}

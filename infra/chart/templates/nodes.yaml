@@ -4,6 +4,7 @@
 {{- $labels := dict "app.kubernetes.io/component" .region "quicksilver-orleans/role" .role }}
 {{- $selector := merge $labels (include "quicksilver.nodeLabels" $ | fromYaml) }}
 {{- $settings := dict "BindAddress" "*" }}
+{{- if .spreadsUpstreams }}{{ $_ := set $settings "Replication:SpreadUpstreams" true }}{{ end }}
 {{- $spread := $isHub | ternary (include "quicksilver.spread" $ | fromYaml) dict }}
 {{- $takesTokens := has .region (include "quicksilver.issuerRegions" $ | fromYamlArray) }}
 {{- if $takesTokens }}

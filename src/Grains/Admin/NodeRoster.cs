@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Text;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Storage;
@@ -15,11 +17,11 @@ namespace Quicksilver.Grains;
 /// the retired one. A node that finds its own entry retired or outdated writes one with a higher version. So a retired node that runs again is expected again.
 /// </remarks>
 /// <param name="self">The entry of this node; its version does not count.</param>
-internal sealed class NodeRoster(string directory, RosterEntry self)
+internal sealed partial class NodeRoster(string directory, RosterEntry self)
 {
     public const string FileName = "nodes";
 
-    /// <summary>Most entries. With the longest names and gateways of a real cluster they still fit a message.</summary>
+    /// <summary>Most entries. With the longest names and gateways of a real cluster they still fit a message. Retired ones make room.</summary>
     public const int MaxEntries = 20_000;
 
     private const string Heading = "quicksilver nodes 1";
@@ -27,12 +29,17 @@ internal sealed class NodeRoster(string directory, RosterEntry self)
     /// <summary>Two nodes of one name take their entry from each other about twice a minute.</summary>
     private static readonly TimeSpan DisplacedFor = TimeSpan.FromMinutes(2);
 
+    private static readonly TimeSpan WarnPeriod = TimeSpan.FromMinutes(10);
+
     private readonly string _path = Path.Combine(directory, FileName);
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, RosterEntry> _byName = new() { [self.Node] = self with { Version = 1 } };
     private volatile RosterEntry[] _entries = [self with { Version = 1 }];
     private readonly Dictionary<NodeId, (RosterEntry Entry, long At)> _displaced = [];
     private bool _isSaved = true;
+    private long? _warnedAt;
+
+    public ILogger Logger { get; init; } = NullLogger.Instance;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
@@ -104,7 +111,7 @@ internal sealed class NodeRoster(string directory, RosterEntry self)
         var hasChanged = false;
         foreach (var entry in entries.OfType<RosterEntry>().Where(IsValid))
         {
-            if (_byName.TryGetValue(entry.Node, out var known) ? entry.IsNewerThan(known) : _byName.Count < MaxEntries)
+            if (_byName.TryGetValue(entry.Node, out var known) ? entry.IsNewerThan(known) : MakeRoomFor(entry))
             {
                 _byName[entry.Node] = entry.Node == self.Node && entry != self with { Version = entry.Version } ? self with { Version = entry.Version + 1 } : entry;
                 hasChanged = true;
@@ -123,6 +130,31 @@ internal sealed class NodeRoster(string directory, RosterEntry self)
 
         return hasChanged;
     }
+
+    /// <summary>False if the roster is full. That is logged, unless the node is retired.</summary>
+    private bool MakeRoomFor(RosterEntry entry)
+    {
+        if (_byName.Count < MaxEntries || entry.IsRetired)
+        {
+            return _byName.Count < MaxEntries;
+        }
+
+        if (_byName.Values.FirstOrDefault(other => other.IsRetired) is { } retired)
+        {
+            return _byName.Remove(retired.Node);
+        }
+
+        if (_warnedAt is not { } last || Time.GetElapsedTime(last) >= WarnPeriod)
+        {
+            _warnedAt = Time.GetTimestamp();
+            LogFull(Logger, MaxEntries, entry.Node);
+        }
+
+        return false;
+    }
+
+    [LoggerMessage(1, LogLevel.Warning, "The roster is full with {Count} nodes, so {Node} is not reported if it goes missing. Run 'qs node retire' for nodes that are gone")]
+    private static partial void LogFull(ILogger logger, int count, NodeId node);
 
     private static bool IsValid(RosterEntry entry) =>
         NodeId.TryParse(entry.Node.Value, out _) && RegionName.TryParse(entry.Region.Value, out _) && entry.Role is NodeRole.Hub or NodeRole.Replica

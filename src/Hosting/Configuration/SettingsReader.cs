@@ -163,7 +163,7 @@ public static class SettingsReader
                 ? RaftLog(section)
                 : NotAllowed<RaftLogKind>(section, KnownSettings.RaftLog, "only hub nodes have a Raft log. Remove it.").FirstOrDefault(),
             Upstreams = role == NodeRole.Replica
-                ? Upstreams(section)
+                ? UpstreamOrder.Of(Upstreams(section), region, section.Read(KnownSettings.SpreadUpstreams))
                 : NotAllowed<string>(section, KnownSettings.Upstreams, "a hub node has no upstreams. Remove it."),
             Membership = Membership(section),
             Keyspaces = role == NodeRole.Replica

@@ -29,7 +29,10 @@ internal sealed class NodePeers : IAsyncDisposable
         (_store, _locator) = (store, hub?.Locator);
         _loop = new(LoopKind.Peers, Period, time);
         _restoreCheck = hub is null || table is null ? null : new(LoopKind.RestoreCheck, Period, time);
-        Roster = new(store.Path, new(settings.NodeId, settings.Region, settings.Role, settings.GatewayText, settings.OwnGateway, Version: 0, IsRetired: false));
+        Roster = new(store.Path, new(settings.NodeId, settings.Region, settings.Role, settings.GatewayText, settings.OwnGateway, Version: 0, IsRetired: false))
+        {
+            Logger = loggers.CreateLogger<NodeRoster>(),
+        };
         Directory = new(settings, store, Roster, table, hub);
         Links = new(settings, store, Directory, time, loggers);
         _exchange = new(Roster, store, time);

@@ -45,6 +45,7 @@ internal static class KnownSettings
     public static readonly ListSetting HubMembers = new("Hub:Members");
     public static readonly Setting RaftLog = new("Hub:RaftLog");
     public static readonly ListSetting Upstreams = new("Upstreams");
+    public static readonly SwitchSetting SpreadUpstreams = new("Replication:SpreadUpstreams");
     public static readonly ListSetting Keyspaces = new("Keyspaces");
     public static readonly Setting<int> Relays = new("Replication:Relays", 1, 1, 64);
     public static readonly Setting<TimeSpan> StaleSourceAfter = new("Replication:StaleSourceAfter", 30 * Second, Second, Day);
