@@ -40,7 +40,7 @@ internal sealed class Leaves(string gateway, int count, string directory, TimePr
         }
     }
 
-    private sealed class Leaf : IAsyncDisposable
+    internal sealed class Leaf : IAsyncDisposable
     {
         private readonly DataDirectory _directory;
         private readonly NodeStore _store;
@@ -51,7 +51,7 @@ internal sealed class Leaves(string gateway, int count, string directory, TimePr
         {
             var (node, region) = (NodeId.Parse(string.Create(CultureInfo.InvariantCulture, $"l{number}-0")), RegionName.Parse(string.Create(CultureInfo.InvariantCulture, $"l{number}")));
             _directory = DataDirectory.Take(path);
-            _store = NodeStore.Open(_directory, new() { Node = node, BlockCacheBytes = 8 << 20 });
+            _store = NodeStore.Open(_directory, new() { Node = node, BlockCacheBytes = 8 << 20, HasRaftLog = false });
             var neighbours = new Neighbours(() => [gateway], static _ => false, Region: null);
             _link = new(node, new() { Gateways = [gateway] }, neighbours, _store, new(), new(number), time, NullLoggerFactory.Instance);
             _replicator = new(
@@ -61,6 +61,16 @@ internal sealed class Leaves(string gateway, int count, string directory, TimePr
         public bool HasCopy => _store.Progress.FullCopies > 0;
 
         public bool IsLinked => _link.Session is not null;
+
+        public long Pages => _replicator.Status.AppliedPages;
+
+        public async Task ReachAsync(long revision, CancellationToken stop)
+        {
+            if (await _store.Waiters.WaitAsync(new(revision), TimeSpan.FromMinutes(2), TimeProvider.System, stop) != WaitResult.Reached)
+            {
+                throw new TimeoutException($"{_store.Options.Node} has not reached revision {revision}: {_replicator.Status}");
+            }
+        }
 
         public void Link() => _link.Start();
 

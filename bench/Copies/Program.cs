@@ -16,7 +16,7 @@ var below = new Argument<string>("directory");
 var process = new Command("leaves", "The process of --light.") { of, many, below };
 process.Hidden = true;
 process.SetAction((parsed, stop) => new Leaves(parsed.GetRequiredValue(of), parsed.GetRequiredValue(many), parsed.GetRequiredValue(below), TimeProvider.System).RunAsync(stop));
-var root = new RootCommand("Measures how fast a region catches up, how fast a new one copies, and what reads at the source feel of it.") { records, rows, leaves, leafRows, basePort, only, light, data, process, ShardsBench.Command() };
+var root = new RootCommand("Measures how fast a region catches up, how fast a new one copies, and what reads at the source feel of it.") { records, rows, leaves, leafRows, basePort, only, light, data, process, ShardsBench.Command(), ScaleBench.Command() };
 root.SetAction(async (parsed, stop) =>
 {
     var directory = Path.Combine(parsed.GetRequiredValue(data), $"quicksilver-copies-{Environment.ProcessId}");
