@@ -65,6 +65,16 @@ public sealed class StartTests : IDisposable
     }
 
     [Fact]
+    public async Task A_hub_does_not_start_on_an_interrupted_restore_which_can_still_be_resumed()
+    {
+        Directory.CreateDirectory(Path.Combine(_directory.Sub("data"), "restore"));
+        string[] hub = ["--Quicksilver:Role=hub", $"--Quicksilver:Hub:Members=hub-0=127.0.0.1:{Ports.Free()}"];
+        var shared = Replica("hub-0").Where(option => !option.Contains("Upstreams", StringComparison.Ordinal)).Skip(1);
+        await EndsAsync(ExitCode.ForeignData, "Run 'qs restore' again", [.. hub, .. shared]);
+        Client.RestoreCopy.RequireEmpty(_directory.Sub("data"));
+    }
+
+    [Fact]
     public async Task A_new_hub_of_one_beside_a_hub_that_runs_is_refused()
     {
         var table = _directory.Sub("membership");

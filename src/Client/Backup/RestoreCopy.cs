@@ -15,9 +15,11 @@ internal static class RestoreCopy
     /// <summary>Throws <see cref="InvalidDataException"/> if a data directory has more than an earlier run and a new file system leave there.</summary>
     public static void RequireEmpty(string data)
     {
+        // A node that was started during a restore leaves these when it refuses to run.
+        string[] left = Directory.Exists(Path.Combine(data, BackupReader.RestoreDirectory)) ? [DataArchives.LockName, "generation"] : [];
         List<string> others = Directory.Exists(data)
             ? [.. Directory.EnumerateFileSystemEntries(data).Select(entry => Path.GetFileName(entry))
-                .Where(name => name is not (BackupReader.RestoreDirectory or "lost+found")).Order(StringComparer.Ordinal)]
+                .Where(name => name is not (BackupReader.RestoreDirectory or "lost+found")).Except(left).Order(StringComparer.Ordinal)]
             : [];
         if (others.Count > 0)
         {

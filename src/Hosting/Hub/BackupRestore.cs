@@ -23,12 +23,19 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
 
     private string BuildPath => Path.Combine(_source, "build");
 
-    /// <summary>True where the node is to begin with a backup.</summary>
-    public bool IsWanted => File.Exists(PlanPath);
+    /// <summary>True where the node is to begin with a backup, also if <c>qs restore</c> has not copied all of it.</summary>
+    public bool IsWanted => File.Exists(PlanPath) || (Directory.Exists(_source) && !Directory.Exists(directory.DatabasePath));
 
     /// <summary>Returns when the node has its data. Long and blocking. Throws <see cref="StorageException"/>.</summary>
     public void Run(CancellationToken cancellation)
     {
+        if (!File.Exists(PlanPath))
+        {
+            throw new StorageException(
+                StorageFault.Foreign,
+                $"The restore into '{directory.Path}' is not complete. Run 'qs restore' again: it resumes. To start an empty hub instead, delete '{_source}'.");
+        }
+
         try
         {
             if (!Directory.Exists(directory.DatabasePath))
