@@ -85,6 +85,9 @@ internal sealed class Invocation : IAsyncDisposable
     /// <inheritdoc cref="QuicksilverClient.Corrections"/>
     public TimeCorrections Corrections => _client.Value.Corrections;
 
+    /// <summary>How to continue a command that has failed after some of its writes; null if it has written nothing.</summary>
+    public string? Resumption { get; set; }
+
     public StagedWrites StagedWrites => field ??= new(this);
 
     public Stream Output => Around.Output;

@@ -280,6 +280,11 @@ public static class QsCommand
             message += " This command needs the right --access.";
         }
 
+        if (invocation.Resumption is not null)
+        {
+            message = message.Replace("Nothing was changed by this call", "That transaction was not written", StringComparison.Ordinal);
+        }
+
         if (e.OperationId is not { } id)
         {
             Complain(invocation, message);
@@ -297,7 +302,8 @@ public static class QsCommand
 
         // The advice of the exception is for programs.
         var takesId = parsed.CommandResult.Command.Options.Any(static option => option.Name == ValueCommands.OperationIdName);
-        var advice = takesId ? $"Run the same command again with {ValueCommands.OperationIdName} {id}." : "Look what is there, then run the command again.";
+        var advice = takesId ? $"Run the same command again with {ValueCommands.OperationIdName} {id}."
+            : invocation.Resumption ?? "Look what is there, then run the command again.";
         Complain(invocation, message.Replace(CommitRetryPolicy.AskAgainWith(id), advice, StringComparison.Ordinal));
         if (takesId && code == ExitCodes.Unknown)
         {

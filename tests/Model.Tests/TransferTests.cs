@@ -102,7 +102,8 @@ public sealed class TransferTests
     [Theory]
     [InlineData(150, 10, 16, 46)]
     [InlineData(1, 10, 2, 31)]
-    [InlineData(150, 2_000, 1, 2)]
+    [InlineData(150, 1_000, 1, 2)]
+    [InlineData(150, 4_000, 1, 1)]
     public void A_window_fills_the_link_and_keeps_its_queue_short(int roundTrip, int each, int least, int most)
     {
         var window = new TransferWindow(128);

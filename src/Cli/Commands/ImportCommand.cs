@@ -300,6 +300,7 @@ internal static class ImportCommand
     {
         if (counts.ResumeAt is { } first)
         {
+            run.Resumption = FormattableString.Invariant($"Run the command again with --from {first}.");
             run.Errors.WriteLine(FormattableString.Invariant(
                 $"qs: the import is complete before {RecordReader.UnitOf(plan.Format)} {first}. To resume it, add --from {first}"));
         }

@@ -25,14 +25,21 @@ internal sealed class Importer(Invocation run, IKeyspace keyspace, int batchSize
     /// <summary>How long a batch that is on its way when the interrupt comes may take: its outcome is worth more than the time.</summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
 
+    /// <summary>No more bytes are in flight than were written in this time: the window may have grown with smaller batches than come now.</summary>
+    private static readonly TimeSpan RatePeriod = TimeSpan.FromSeconds(2);
+
     // For the keys of the open batch and of those in flight: the number of the last batch that has the key.
     private readonly Dictionary<Key, long> _batchOf = [];
     private readonly Queue<(ImportBatch Batch, Task<(CommitStatus Status, TimeSpan Took)> Done)> _inFlight = new();
+
+    // The batches that were written within the last RatePeriod, and their bytes.
+    private readonly Queue<(long At, int Bytes)> _recent = new();
     private readonly TransferWindow _window = new(MaxBatchesInFlight);
     private readonly long _start = TimeProvider.System.GetTimestamp();
     private ImportBatch _batch = new(1);
     private long _batchStart;
     private long _bytesInFlight;
+    private long _recentBytes;
     private long _sent;
     private long? _firstFailed;
 
@@ -143,7 +150,7 @@ internal sealed class Importer(Invocation run, IKeyspace keyspace, int batchSize
         _inFlight.Enqueue((_batch, CommitAsync(_batch)));
         (_sent, _bytesInFlight) = (_sent + _batch.Records.Count, _bytesInFlight + _batch.Bytes);
         _batch = new(_batch.Number + 1);
-        while (_inFlight.Count >= _window.Size || _bytesInFlight > MaxBytesInFlight)
+        while (_inFlight.Count >= _window.Size || _bytesInFlight > Math.Min(MaxBytesInFlight, _recentBytes))
         {
             await TakeOldestAsync();
         }
@@ -174,6 +181,13 @@ internal sealed class Importer(Invocation run, IKeyspace keyspace, int batchSize
             _firstFailed ??= batch.First;
             Unknown += (e as QuicksilverException ?? e.InnerException as QuicksilverException)?.Outcome == WriteOutcome.Unknown ? batch.Records.Count : 0;
             throw;
+        }
+
+        _recent.Enqueue((TimeProvider.System.GetTimestamp(), batch.Bytes));
+        _recentBytes += batch.Bytes;
+        while (_recent.TryPeek(out var old) && TimeProvider.System.GetElapsedTime(old.At) > RatePeriod)
+        {
+            _recentBytes -= _recent.Dequeue().Bytes;
         }
 
         var deleted = 0;

@@ -9,6 +9,9 @@ internal sealed class TransferWindow(int max)
     /// <summary>An answer that takes this much longer than the quickest one has waited in a queue.</summary>
     private static readonly TimeSpan Queued = TimeSpan.FromMilliseconds(150);
 
+    /// <summary>No round trip takes so long: one request fills such a link, and a second would only come closer to its timeout.</summary>
+    private static readonly TimeSpan Slow = TimeSpan.FromSeconds(2);
+
     private TimeSpan _quickest = TimeSpan.MaxValue;
     private double _size = 1;
 
@@ -19,6 +22,6 @@ internal sealed class TransferWindow(int max)
     {
         _quickest = took < _quickest ? took : _quickest;
         var waited = took - _quickest;
-        _size = Math.Clamp(_size + (waited < Queued ? 1 : waited < 2 * Queued ? 0 : -0.5), 1, max);
+        _size = took >= Slow ? 1 : Math.Clamp(_size + (waited < Queued ? 1 : waited < 2 * Queued ? 0 : -0.5), 1, max);
     }
 }
