@@ -40,7 +40,7 @@ public sealed record NodeStoreOptions
     /// <summary>Most reads that wait for a revision at the same time. Default 10,000.</summary>
     public int MaxWaiters { get; init; } = KnownSettings.MaxWaiters.Default;
 
-    /// <summary>Rows in one file of an incoming snapshot, bytes before compression: what a restart may receive again. Default 64 MiB.</summary>
+    /// <summary>Most rows in one file of an incoming snapshot, bytes before compression: what a restart may receive again. Default 64 MiB.</summary>
     public long SnapshotFileBytes { get; init; } = 64L << 20;
 
     /// <summary>Most long polls of children that wait at the same time. Default 10,000.</summary>

@@ -87,6 +87,11 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
                 begun = null;
             }
 
+            if (begun is not null)
+            {
+                LogResumed(begun.Source, begun.Progress.Position.Revision.Value, snapshot.StoredBytes >> 20);
+            }
+
             for (var lost = 0; ; lost++, begun = null)
             {
                 if (begun is null)
@@ -247,7 +252,7 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
         }
     }
 
-    [LoggerMessage(1, LogLevel.Information, "Receiving snapshot from {Source} at revision {Revision}, about {Size} MiB")]
+    [LoggerMessage(1, LogLevel.Information, "Receiving snapshot from {Source} at revision {Revision}, about {Size} MiB on disk")]
     private partial void LogBegun(NodeId source, long revision, long size);
 
     [LoggerMessage(2, LogLevel.Information, "Receiving snapshot from {Source}: {Received} MiB of rows and records, {Progress}")]
@@ -255,6 +260,9 @@ public sealed partial class SnapshotDownload(ReplicaIdentity self, NodeStore sto
 
     [LoggerMessage(4, LogLevel.Information, "Waiting up to {Seconds} s for {Source} to resume its snapshot, of which {Size} MiB are on disk")]
     private partial void LogAwaited(long seconds, NodeId source, long size);
+
+    [LoggerMessage(5, LogLevel.Information, "Resuming snapshot from {Source} at revision {Revision}, of which {Size} MiB are on disk")]
+    private partial void LogResumed(NodeId source, long revision, long size);
 
     [LoggerMessage(3, LogLevel.Information, "Received snapshot from {Source} at revision {Revision} ({Received} MiB by this process)")]
     private partial void LogWhole(NodeId source, long revision, long received);

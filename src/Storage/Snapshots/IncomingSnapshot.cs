@@ -21,6 +21,9 @@ public sealed class IncomingSnapshot : IDisposable
     private const int MaxFiles = 1_000_000;
     private const int MaxHeaderBytes = 4096 + (2 * Subscription.MaxBytes);
 
+    /// <summary>Each file is a tenth of those before it, up to the usual size: a restart receives the last one again.</summary>
+    private const double FirstFileBytes = 2 << 20, FileGrowth = 1.1;
+
     private readonly string _directory;
     private readonly long _fileBytes;
     private readonly List<SnapshotFile> _files = [];
@@ -152,7 +155,7 @@ public sealed class IncomingSnapshot : IDisposable
             Section = Header.SectionAfter(Section);
         }
 
-        if (isLast || _current?.Bytes >= _fileBytes)
+        if (isLast || _current?.Bytes >= Math.Min(_fileBytes, FirstFileBytes * Math.Pow(FileGrowth, _files.Count)))
         {
             Guarded(_directory, () =>
             {
