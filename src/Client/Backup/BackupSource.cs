@@ -9,6 +9,9 @@ namespace Quicksilver.Client;
 /// <param name="Prove">That it may be asked under that name; asked for each time, because a certificate may be replaced during a long run.</param>
 internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain Changes, NodeId Name, string Text, Func<PeerProof?> Prove)
 {
+    /// <summary>In the refusal of a node that relays one backup at a time. Its error code is that of any other outage.</summary>
+    public const string Busy = "is busy with another backup";
+
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     public NodeId Node { get; init; }

@@ -15,6 +15,8 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
 
     private static readonly TimeSpan CallTimeout = BackupSource.CallTimeout;
 
+    private static readonly TimeSpan BusyPause = TimeSpan.FromSeconds(5), BusyPatience = TimeSpan.FromMinutes(3);
+
     /// <summary>The node, over the newest connection.</summary>
     private BackupSource _source = first;
 
@@ -111,7 +113,7 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
     /// <param name="end">Of the backup; null where there is none.</param>
     private async Task<BackupRun> WriteStateAsync(BackupPosition? end, CancellationToken cancellation)
     {
-        var opened = await AskAsync(_source.State.Open(new(_source.Name, StateCopy.Region, default) { Proof = _source.Prove() }), cancellation).ConfigureAwait(false);
+        var opened = await OpenStateAsync(cancellation).ConfigureAwait(false);
         if (opened.Status != SnapshotStatus.Ok)
         {
             throw opened.Status switch
@@ -161,6 +163,28 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
         {
             // The node sends few at a time, and holds this state until then. It forgets it by itself, too.
             await CloseAsync(opened.Session).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Waits while the node is busy with another backup: that may be an earlier run, which was killed.</summary>
+    private async Task<OpenSnapshotAnswer> OpenStateAsync(CancellationToken cancellation)
+    {
+        for (var waited = TimeSpan.Zero; ; waited += BusyPause)
+        {
+            try
+            {
+                var request = new OpenSnapshotRequest(_source.Name, StateCopy.Region, default) { Proof = _source.Prove() };
+                return await AskAsync(_source.State.Open(request), cancellation).ConfigureAwait(false);
+            }
+            catch (QuicksilverException e) when (e.Message.Contains(BackupSource.Busy, StringComparison.Ordinal) && waited < BusyPatience)
+            {
+                if (waited == TimeSpan.Zero)
+                {
+                    Progress?.OnWait?.Invoke($"{_source.Text} {BackupSource.Busy}. Waiting up to {BusyPatience.TotalMinutes:0} minutes.");
+                }
+            }
+
+            await Task.Delay(BusyPause, time, cancellation).ConfigureAwait(false);
         }
     }
 

@@ -1,4 +1,5 @@
 using Quicksilver.Api;
+using Quicksilver.Client;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -46,7 +47,7 @@ internal sealed class RelayedBackups(NodeSettings settings, TimeProvider time)
             {
                 throw new QuicksilverException(
                     QuicksilverErrorCode.Unavailable,
-                    $"{settings.NodeId} is busy with another backup. Use another node, or retry 2 minutes after that backup has ended.");
+                    $"{settings.NodeId} {BackupSource.Busy}. Use another node, or retry 2 minutes after that backup has ended.");
             }
 
             _sessions.TryAdd((isSnapshot, name), (0, time.GetTimestamp()));

@@ -64,7 +64,12 @@ internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDispo
             .RunAsync(BackupEnds.Find(place, cancellation), full, cancellation);
     }
 
-    public ValueTask<OpenSnapshotAnswer> Open(OpenSnapshotRequest request) => _state.OpenAsync(request, CancellationToken.None);
+    /// <summary>So many requests for its state are refused, as a relay does during another backup.</summary>
+    public int BusyTimes { get; set; }
+
+    public ValueTask<OpenSnapshotAnswer> Open(OpenSnapshotRequest request) => BusyTimes-- > 0
+        ? ValueTask.FromException<OpenSnapshotAnswer>(new QuicksilverException(QuicksilverErrorCode.Unavailable, $"hub-0 {BackupSource.Busy}."))
+        : _state.OpenAsync(request, CancellationToken.None);
 
     public ValueTask<NextBlockAnswer> Next(NextBlockRequest request, CancellationToken cancellation)
     {

@@ -115,6 +115,24 @@ public sealed class BackupTransferTests : IDisposable
         Assert.Empty(_hub.Unusable());
     }
 
+    [Theory]
+    [InlineData(25, true)]
+    [InlineData(100, false)]
+    public async Task A_run_waits_for_the_place_of_a_killed_one_but_not_for_good(int refusals, bool succeeds)
+    {
+        var time = new PausedTime();
+        _hub.Node.BusyTimes = refusals;
+        var run = _hub.Node.BackUpAsync(new BackupDirectory(_hub.Backup), time, full: false, onBytes: null, Stop);
+        await Eventually.TrueAsync(
+            () =>
+            {
+                time.EndPause(time.GetUtcNow().AddSeconds(6));
+                return run.IsCompleted;
+            },
+            "the end of the backup", Stop);
+        Assert.Equal(succeeds, await Record.ExceptionAsync(() => run) is null);
+    }
+
     [Fact]
     public async Task The_changes_are_saved_although_the_node_has_no_room_for_another_snapshot()
     {
