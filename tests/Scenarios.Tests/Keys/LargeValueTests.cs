@@ -285,7 +285,9 @@ public sealed class LargeValueTests(SharedCluster shared) : IDisposable
         await using var watch = client.Keyspace(name).WatchAsync(cancellation: Stop).GetAsyncEnumerator(Stop);
         Assert.True(await watch.MoveNextAsync());
 
+        // Each qs has a session of its own, so it reads what its region has.
         await QsAsync("put", name, "k", "--file", _directory.Sub("in"));
+        await Cluster.LevelAsync("eu", Stop);
         Same((await QsAsync("get", name, "k")).OutputBytes);
         Assert.Equal(value[^100..], (await QsAsync("get", name, "k", "--range", "-100")).OutputBytes);
         Assert.Contains(value.Length.ToString("N0", CultureInfo.InvariantCulture), (await QsAsync("scan", name)).Output, StringComparison.Ordinal);
@@ -309,6 +311,7 @@ public sealed class LargeValueTests(SharedCluster shared) : IDisposable
         Assert.Contains("\"unchanged\":1", (await QsAsync("import", copy, _directory.Sub("rows"), "--json")).Output, StringComparison.Ordinal);
         Same((await client.Keyspace(copy).GetAsync("k", ReadOptions.Linearizable, Stop))!.Value.Span);
 
+        await Cluster.LevelAsync("eu", Stop);
         await QsAsync("backup", _directory.Sub("backup"));
         var restored = Cluster["hub"].Settings with
         {
