@@ -10,7 +10,10 @@ internal static class CompactionSize
 {
     /// <summary>RocksDB's defaults.</summary>
     public const long DefaultBytes = 25 * FileBytes;
-    private const long FileBytes = 64L << 20, BaseLevelBytes = 256L << 20;
+    private const long FileBytes = 64L << 20;
+
+    /// <summary>Table files of the level below level 0, where the disk is large. Those of each further level have twice the size.</summary>
+    private const long BaseFileBytes = 8L << 20;
 
     /// <summary>Four memtables, which start a compaction.</summary>
     private const long MinBytes = 32L << 20;
@@ -24,9 +27,10 @@ internal static class CompactionSize
     public static void Limit(IntPtr options, long bytes)
     {
         NativeCall.Api.rocksdb_options_set_max_compaction_bytes(options, (ulong)bytes);
-        NativeCall.Api.rocksdb_options_set_target_file_size_base(options, (ulong)Math.Min(bytes / 8, FileBytes));
+        NativeCall.Api.rocksdb_options_set_target_file_size_base(options, (ulong)(bytes < DefaultBytes ? Math.Min(bytes / 8, FileBytes) : BaseFileBytes));
+        NativeCall.Api.rocksdb_options_set_target_file_size_multiplier(options, bytes < DefaultBytes ? 1 : 2);
 
-        // Level 0 is merged with all of this level at once.
-        NativeCall.Api.rocksdb_options_set_max_bytes_for_level_base(options, (ulong)Math.Min(bytes, BaseLevelBytes));
+        // Level 0 is merged with all of this level at once, so it is about as large as level 0. RocksDB's default is for memtables of 64 MiB.
+        NativeCall.Api.rocksdb_options_set_max_bytes_for_level_base(options, MinBytes);
     }
 }

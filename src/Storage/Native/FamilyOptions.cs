@@ -116,7 +116,9 @@ internal static class FamilyOptions
             default:
                 // What is written over soon is compressed fast, the rest well.
                 api.rocksdb_options_set_num_levels(options, Levels);
-                api.rocksdb_options_set_compression_per_level(options, [.. Enumerable.Range(0, Levels).Select(level => level < 2 ? Compression.Lz4 : Compression.Zstd)], (UIntPtr)Levels);
+                var fastLevels = family == ColumnFamily.Data ? 3 : 2;
+                Compression[] compression = [.. Enumerable.Range(0, Levels).Select(level => level < fastLevels ? Compression.Lz4 : Compression.Zstd)];
+                api.rocksdb_options_set_compression_per_level(options, compression, (UIntPtr)Levels);
                 break;
         }
     }
