@@ -32,7 +32,8 @@ internal sealed class NodeHashes(ClusterWalk visit, Revision at, Action<double>?
             {
                 if (polls)
                 {
-                    var polled = await grain.PollHash(pin.Pin, at, kind.Keyspaces, kind.ByStubs, keepPin, cancellation).ConfigureAwait(false);
+                    var polled = await PollAsync(() => grain.PollHash(pin.Pin, at, kind.Keyspaces, kind.ByStubs, keepPin, cancellation))
+                        .ConfigureAwait(false);
                     hasPolled = true;
                     return polled;
                 }
@@ -66,6 +67,19 @@ internal sealed class NodeHashes(ClusterWalk visit, Revision at, Action<double>?
 
         _shares[node.Node] = 1;
         return answers;
+    }
+
+    /// <summary>The node goes on for longer than a poll takes to time out, so one lost message does not end a hash of hours.</summary>
+    private static async Task<StateHashAnswer> PollAsync(Func<Task<StateHashAnswer>> poll)
+    {
+        try
+        {
+            return await poll().ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return await poll().ConfigureAwait(false);
+        }
     }
 
     private static StateHashAnswer Failed(string problem) => new(default, default, default, 0, problem);
