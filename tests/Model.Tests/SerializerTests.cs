@@ -52,7 +52,7 @@ public sealed class SerializerTests : IDisposable
         new LogPage(PageStatus.Ok, default, default, default, default, default, new(1), new(1), default),
         new LogPage(PageStatus.Ok, Cluster, Position, new(4), new(99), TimeSpan.Zero, new(10), new(20), Bytes, [Node, Node], PageEncoding.Zstd, 99, Chain, 7) { IsSourcePaused = true },
         new OpenSnapshotRequest(Node, Region, Cluster, ["flags"], ["routes"], true, new(7), Proof) { Newest = Position.History, WithKeptRows = true, AcceptsStubs = true, Resumes = 5 },
-        Proof, new OpenSnapshotAnswer(SnapshotStatus.Ok, 5, Bytes) { LacksValues = true, IsFenced = true, IsDurable = true },
+        Proof, new OpenSnapshotAnswer(SnapshotStatus.Ok, 5, Bytes) { LacksValues = true, IsFenced = true, IsDurable = true, UnusedFor = TimeSpan.FromSeconds(6) },
         new NextBlockRequest(5, SnapshotSection.Records, Bytes, 8) { Skip = 3, AcceptsCompressed = true, Last = SnapshotSection.Records },
         new NextBlockAnswer(SnapshotStatus.SourceDamaged, Bytes) { ReadsAhead = true, Share = 0.5 },
         Context, Context with { WriteGateway = null }, new NodeHealth(Context, "lags"), new NodeHealth(Context, null), new CallId(7, 9), new CommitManyRequest(Bytes) { Call = new(7, 9), Cluster = Cluster, OnBehalf = "checkout", History = Position.History, Authors = ["cert:admin", null] },

@@ -186,6 +186,50 @@ public sealed class SnapshotTransferTests : IDisposable
     }
 
     [Theory]
+    [InlineData("eu-a", "eu")]
+    [InlineData("eu-edge", "eu")]
+    [InlineData("hub-1", null)]
+    public async Task A_resumed_snapshot_has_the_stubs_and_kept_rows_that_its_receiver_asked_for(string node, string? region)
+    {
+        using var cluster = new SnapshotRegion();
+        cluster.Hub.RaiseTo(KeptRows.FeatureLevel);
+        cluster.Hub.ApplyOne(cluster.Hub.Commands.Put(HubStore.Flags, "small", "off"));
+        SnapshotSource Start()
+        {
+            var source = new SnapshotSource(Hub, cluster.Hub.Store, _ => new(1), new() { MaxBlockBytes = 300, CheckpointFromBytes = 1 }, _time);
+            source.Resume();
+            return source;
+        }
+
+        Task<IncomingSnapshot> ReceiveAsync(NodeStore store, ISnapshotSource link) =>
+            new SnapshotDownload(SnapshotRegion.IdentityOf(store), store, NullLogger.Instance) { WithKeptRows = region is null }
+                .ReceiveAsync(link, Hub, isOfUse: null, Stop);
+
+        var (whole, resumed) = (cluster.Open(node, region, "whole"), cluster.Open(node, region));
+        using (var source = Start())
+        {
+            using var snapshot = await ReceiveAsync(whole, source);
+            whole.Install(snapshot);
+            var broken = new Link(source) { Limit = 3 };
+            await Assert.ThrowsAsync<TimeoutException>(() => ReceiveAsync(resumed, broken));
+            await broken.IdleAsync();
+        }
+
+        cluster.Hub.Reopen();
+        using var restarted = Start();
+        var link = new Link(restarted);
+        using var rest = await ReceiveAsync(resumed, link);
+        await link.IdleAsync();
+        resumed.Install(rest);
+        Assert.Equal((0, region is null), (link.Opened, rest.Header!.HasKeptRows));
+        Assert.Equal(region is null ? SnapshotRegion.Keys : node == "eu-a" ? SnapshotRegion.OwnedBy(node) : [], SnapshotRegion.ValuesIn(resumed));
+        using View expected = whole.AcquireView(), actual = resumed.AcquireView();
+        StateHashes HashOf(View view) => StateHash.Compute(view, view, view.Position.Revision, only: null, byStubs: true, Stop);
+        Assert.Equal(HashOf(expected), HashOf(actual));
+        Assert.Equal(KeptRows.Since(expected), KeptRows.Since(actual));
+    }
+
+    [Theory]
     [InlineData("session")]
     [InlineData("db/CURRENT")]
     public async Task A_checkpoint_that_is_incomplete_is_deleted_and_its_child_starts_again(string lost)
@@ -212,12 +256,19 @@ public sealed class SnapshotTransferTests : IDisposable
         Assert.Empty(Checkpoints);
     }
 
-    [Fact]
-    public async Task A_checkpoint_from_before_a_restore_is_not_resumed()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_checkpoint_from_before_a_restore_is_not_resumed(bool restarts)
     {
-        await BreakOffAsync(12);
+        var session = (await OpenAsync("eu-0")).Session;
         _hub.Store.Adopt(_hub.Store.Progress.Position.History.Restored(_time.GetUtcNow(), 1));
-        RestartHub();
+        if (restarts)
+        {
+            RestartHub();
+        }
+
+        Assert.Equal(SnapshotStatus.SessionLost, await AskAsync(session));
         Assert.Empty(Checkpoints);
     }
 

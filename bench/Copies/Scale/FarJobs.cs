@@ -94,7 +94,7 @@ internal sealed class FarJobs(ScaleCluster cluster, TcpProxy link, TimeSpan roun
     private async Task CopyAsync(bool kills)
     {
         var before = link.BytesToClients;
-        await CompareAsync("backup", _ => TimeAsync(BackUpAsync));
+        await CompareAsync("backup", _ => TimeAsync(() => BackUpAsync()));
         var backupBytes = (link.BytesToClients - before) / 2;
         Console.WriteLine($"the backup has {BytesOf(Backup) / 1e6:0} MB");
 
@@ -133,31 +133,46 @@ internal sealed class FarJobs(ScaleCluster cluster, TcpProxy link, TimeSpan roun
             await cluster.Nodes.ReadyAsync([Hub], TimeSpan.FromHours(1), stop, isStarted: static _ => true);
             await cluster.QsAsync(["backup", Backup], link.Address);
         });
+        await RepeatedAsync("backup, qs killed", backupBytes, killed: null, async () =>
+        {
+            await BackUpAsync(killAfter: ThreeQuartersAsync(backupBytes, Task.Delay(Timeout.Infinite, stop)));
+            await cluster.QsAsync(["backup", Backup], link.Address);
+            await cluster.QsAsync(["backup", "verify", Backup]);
+        });
     }
 
-    private Task BackUpAsync()
+    private Task BackUpAsync(Task? killAfter = null)
     {
         if (Directory.Exists(Backup))
         {
             Directory.Delete(Backup, recursive: true);
         }
 
-        return cluster.QsAsync(["backup", Backup], link.Address);
+        return cluster.QsAsync(["backup", Backup], link.Address, killAfter: killAfter);
+    }
+
+    private async Task ThreeQuartersAsync(long bytes, Task running)
+    {
+        for (var before = link.BytesToClients; link.BytesToClients - before < bytes * 0.75 && !running.IsCompleted;)
+        {
+            await Task.Delay(5, stop);
+        }
     }
 
     /// <summary>Kills a node when three quarters of the bytes have passed, and starts it again.</summary>
-    private async Task RepeatedAsync(string job, long bytes, string killed, Func<Task> run)
+    /// <param name="killed">Null for a job that kills something itself.</param>
+    private async Task RepeatedAsync(string job, long bytes, string? killed, Func<Task> run)
     {
         Set(isFar: false);
         var before = link.BytesToClients;
         var running = run();
-        while (link.BytesToClients - before < bytes * 0.75 && !running.IsCompleted)
+        if (killed is not null)
         {
-            await Task.Delay(5, stop);
+            await ThreeQuartersAsync(bytes, running);
+            await cluster.Nodes.KillAsync(killed, stop);
+            cluster.Start(killed, killed == Hub ? null : link.Address);
         }
 
-        await cluster.Nodes.KillAsync(killed, stop);
-        cluster.Start(killed, killed == Hub ? null : link.Address);
         await running;
         Console.WriteLine($"{job} at three quarters: {((link.BytesToClients - before) / (double)bytes) - 1:0.00} of the bytes repeated (goal 0.1)");
     }

@@ -77,7 +77,7 @@ internal sealed class ScaleCluster : IAsyncDisposable
     /// <summary>Throws <see cref="InvalidOperationException"/> if it fails.</summary>
     /// <param name="gateway">Null for that of the hub.</param>
     /// <param name="input">Writes its standard input.</param>
-    public async Task QsAsync(string[] arguments, string? gateway = null, Action<Stream>? input = null)
+    public async Task QsAsync(string[] arguments, string? gateway = null, Action<Stream>? input = null, Task? killAfter = null)
     {
         var start = new ProcessStartInfo(_qs, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
         (start.Environment["QUICKSILVER_GATEWAY"], start.Environment["QUICKSILVER_CERTIFICATE"]) = (gateway ?? Gateway, Certificate);
@@ -85,6 +85,13 @@ internal sealed class ScaleCluster : IAsyncDisposable
         using var qs = Process.Start(start)!;
         var said = Task.WhenAll(qs.StandardOutput.ReadToEndAsync(_stop), qs.StandardError.ReadToEndAsync(_stop));
         var writing = Task.Run(() => input?.Invoke(qs.StandardInput.BaseStream), _stop);
+        if (await Task.WhenAny(qs.WaitForExitAsync(_stop), killAfter ?? said) == killAfter)
+        {
+            qs.Kill();
+            await said;
+            return;
+        }
+
         await qs.WaitForExitAsync(_stop);
         await (qs.ExitCode == 0 ? writing : throw new InvalidOperationException($"qs {arguments[0]} failed: {string.Concat(await said)}"));
     }

@@ -143,24 +143,25 @@ internal sealed class AzureBackup(BlobContainerClient container, string prefix, 
         CallAsync("delete", file.Name, token => container.DeleteBlobIfExistsAsync(prefix + file.Name, cancellationToken: token), default, cancellation).GetAwaiter().GetResult();
 
     /// <summary>Blocks belong to no blob before they are committed; the service deletes those that never are.</summary>
-    public async Task WriteAsync(string file, Func<Stream, Task> write, CancellationToken cancellation)
+    public Task<IUpload> UploadAsync(string file, UploadMark? from, CancellationToken cancellation)
     {
         var blob = container.GetBlockBlobClient(prefix + file);
-        var blocks = new List<string>();
 
         // Another run that writes the same file has other blocks.
         var run = Path.GetRandomFileName();
-        await using var parts = new PartStream(MaxBlocks, async (number, content) =>
+        async Task<string> SendAsync(int number, ArraySegment<byte> content)
         {
             var id = Convert.ToBase64String(Encoding.ASCII.GetBytes($"{run}-{number:00000}"));
             await CallAsync(
                 "write", file, token => blob.StageBlockAsync(id, new MemoryStream(content.Array!, content.Offset, content.Count, writable: false), s_checked, token),
                 BlobCalls.TimeFor(content.Count), cancellation);
-            blocks.Add(id);
+            return id;
+        }
+
+        return Task.FromResult<IUpload>(new PartUpload(from ?? new("", 0, [], default), MaxBlocks, SendAsync)
+        {
+            Join = blocks => CallAsync("write", file, token => blob.CommitBlockListAsync(blocks, cancellationToken: token), default, cancellation),
         });
-        await write(parts);
-        await parts.CompleteAsync();
-        await CallAsync("write", file, token => blob.CommitBlockListAsync(blocks, cancellationToken: token), default, cancellation);
     }
 
     /// <summary>Throws <see cref="IOException"/> for every error.</summary>

@@ -18,6 +18,14 @@ internal sealed class PartStream(int maxParts, Func<int, ArraySegment<byte>, Tas
     private int _parts;
     private long _sentBytes;
 
+    /// <summary>How many parts were sent, also by an earlier process.</summary>
+    public int Parts { get => _parts; init => _parts = value; }
+
+    public long SentBytes { get => _sentBytes; init => _sentBytes = value; }
+
+    /// <summary>What was written and not sent. Valid until the next write or flush.</summary>
+    public ReadOnlyMemory<byte> Rest { get => _waiting.GetBuffer().AsMemory(0, (int)_waiting.Length); init => _waiting.Write(value.Span); }
+
     public override bool CanRead => false;
 
     public override bool CanSeek => false;

@@ -143,46 +143,42 @@ internal sealed class S3Backup(IAmazonS3 client, string bucket, string prefix, B
         CallAsync("delete", file.Name, token => client.DeleteObjectAsync(bucket, prefix + file.Name, token), default, cancellation).GetAwaiter().GetResult();
 
     /// <summary>An upload has no object before it is completed.</summary>
-    public async Task WriteAsync(string file, Func<Stream, Task> write, CancellationToken cancellation)
+    public async Task<IUpload> UploadAsync(string file, UploadMark? from, CancellationToken cancellation)
     {
         var key = prefix + file;
-        var upload = (await CallAsync("write", file, token => client.InitiateMultipartUploadAsync(bucket, key, token), default, cancellation)).UploadId;
-        try
+        var upload = from?.Id
+            ?? (await CallAsync("write", file, token => client.InitiateMultipartUploadAsync(bucket, key, token), default, cancellation)).UploadId;
+        async Task<string> SendAsync(int number, ArraySegment<byte> content)
         {
-            var sent = new List<PartETag>();
-            async Task SendAsync(int number, ArraySegment<byte> content)
-            {
-                var digest = IsAmazon ? null : DigestOf(content);
-                var answer = await CallAsync(
-                    "write", file,
-                    token => client.UploadPartAsync(
-                        new UploadPartRequest
-                        {
-                            BucketName = bucket, Key = key, UploadId = upload, PartNumber = number + 1, PartSize = content.Count,
-                            InputStream = new MemoryStream(content.Array!, content.Offset, content.Count, writable: false),
+            var digest = IsAmazon ? null : DigestOf(content);
+            var answer = await CallAsync(
+                "write", file,
+                token => client.UploadPartAsync(
+                    new UploadPartRequest
+                    {
+                        BucketName = bucket, Key = key, UploadId = upload, PartNumber = number + 1, PartSize = content.Count,
+                        InputStream = new MemoryStream(content.Array!, content.Offset, content.Count, writable: false),
 
-                            // Other storages get one signature for the whole part, as not all take signed chunks, and the checksum that Object Lock requires.
-                            UseChunkEncoding = IsAmazon, MD5Digest = digest,
-                        },
-                        token),
-                    BlobCalls.TimeFor(content.Count), cancellation);
-                sent.Add(new(number + 1, answer.ETag));
-            }
-
-            await using var parts = new PartStream(MaxParts, SendAsync, FixedPartBytesAt(client.Config.ServiceURL));
-            await write(parts);
-            await parts.CompleteAsync();
-            await CallAsync(
-                "write", file, token => client.CompleteMultipartUploadAsync(new() { BucketName = bucket, Key = key, UploadId = upload, PartETags = [.. sent] }, token),
-                CompletionPerPart * sent.Count, cancellation);
+                        // Other storages get one signature for the whole part, as not all take signed chunks, and the checksum that Object Lock requires.
+                        UseChunkEncoding = IsAmazon, MD5Digest = digest,
+                    },
+                    token),
+                BlobCalls.TimeFor(content.Count), cancellation);
+            return answer.ETag;
         }
-        catch
+
+        return new PartUpload(from ?? new(upload, 0, [], default), MaxParts, SendAsync, FixedPartBytesAt(client.Config.ServiceURL))
         {
+            Join = tags => CallAsync(
+                "write", file,
+                token => client.CompleteMultipartUploadAsync(
+                    new() { BucketName = bucket, Key = key, UploadId = upload, PartETags = [.. tags.Select((tag, i) => new PartETag(i + 1, tag))] },
+                    token),
+                CompletionPerPart * tags.Count, cancellation),
+
             // What was sent costs until then. One attempt: the storage may be the reason.
-            Task aborted = calls.RunAsync(token => client.AbortMultipartUploadAsync(bucket, key, upload, token), default, _ => false, CancellationToken.None);
-            await aborted.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            throw;
-        }
+            Abort = () => calls.RunAsync(token => client.AbortMultipartUploadAsync(bucket, key, upload, token), default, _ => false, CancellationToken.None),
+        };
     }
 
     [SuppressMessage("Security", "CA5351", Justification = "Content-MD5 is the one checksum that every storage of this protocol knows.")]

@@ -45,6 +45,7 @@ internal static class BackupCommands
                 {
                     Timeout = run.Deadline, Certificate = run.Certificate, FollowsRestore = parsed.GetValue(follow), Relay = run.Relay,
                     FullEvery = parsed.GetValue(fullEvery) is { } period ? Durations.Parse(period) : null, Progress = ProgressOn(line, run),
+                    Alternatives = source is null ? null : [.. run.Gateways.Except(source.Silent)],
                 };
                 var done = await writer.WriteAsync(place, parsed.GetValue(full), null, run.Cancellation);
                 line.Clear();

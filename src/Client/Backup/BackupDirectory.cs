@@ -1,3 +1,4 @@
+using System.IO.Enumeration;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -6,6 +7,9 @@ namespace Quicksilver.Client;
 internal sealed class BackupDirectory(string directory) : IBackupPlace
 {
     private const int BufferBytes = 1 << 20;
+
+    /// <summary>The names that only <see cref="UploadAsync"/> gives.</summary>
+    private const string PartialNames = "????????.???.partial";
 
     /// <summary>A run writes all the time, so a file that has not changed for this long is of none.</summary>
     private static readonly TimeSpan KeepPartial = TimeSpan.FromDays(1);
@@ -16,8 +20,7 @@ internal sealed class BackupDirectory(string directory) : IBackupPlace
 
     public void Prepare(DateTimeOffset now)
     {
-        // With the names that only WriteAsync gives.
-        foreach (var left in PrivateFiles.CreateDirectory(directory).EnumerateFiles("????????.???.partial", new EnumerationOptions()))
+        foreach (var left in PrivateFiles.CreateDirectory(directory).EnumerateFiles(PartialNames, new EnumerationOptions()))
         {
             if (now - left.LastWriteTimeUtc > KeepPartial)
             {
@@ -44,29 +47,58 @@ internal sealed class BackupDirectory(string directory) : IBackupPlace
 
     public void Delete(BackupFile file, CancellationToken cancellation) => File.Delete(NameOf(file.Name));
 
-    public async Task WriteAsync(string file, Func<Stream, Task> write, CancellationToken cancellation)
+    public Task<IUpload> UploadAsync(string file, UploadMark? from, CancellationToken cancellation)
     {
-        var partial = NameOf($"{Path.GetRandomFileName()}.partial");
-        try
+        // On disk before it gets its name.
+        var options = new FileStreamOptions
         {
-            // On disk before it gets its name.
-            var stream = PrivateFiles.Open(
-                partial, new() { Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.None, BufferSize = BufferBytes, Options = FileOptions.WriteThrough });
-            await using (stream.ConfigureAwait(false))
-            {
-                await write(stream).ConfigureAwait(false);
-            }
-
-            LocalDisk.Replace(partial, NameOf(file));
-        }
-        catch
+            Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.None, BufferSize = BufferBytes, Options = FileOptions.WriteThrough,
+        };
+        if (from is null)
         {
-            File.Delete(partial);
-            throw;
+            return Task.FromResult<IUpload>(new Upload(PrivateFiles.Open(NameOf($"{Path.GetRandomFileName()}.partial"), options), NameOf(file)));
         }
 
-        // Before older files are deleted for it. The directory itself may be new.
-        DurableNames.Flush(directory);
-        DurableNames.Flush(NameOf(".."));
+        var partial = new FileInfo(NameOf(Path.GetFileName(from.Id)));
+        if (!FileSystemName.MatchesSimpleExpression(PartialNames, partial.Name) || !partial.Exists || partial.LinkTarget is not null
+            || partial.Length < from.StoredBytes)
+        {
+            throw new IOException($"'{partial.FullName}' is not what an earlier run has written.");
+        }
+
+        options.Mode = FileMode.Open;
+        var stream = new FileStream(partial.FullName, options);
+        stream.SetLength(from.StoredBytes);
+        stream.Position = from.StoredBytes;
+        return Task.FromResult<IUpload>(new Upload(stream, NameOf(file)));
+    }
+
+    private sealed class Upload(FileStream partial, string path) : IUpload
+    {
+        public Stream Content => partial;
+
+        public long StoredBytes => partial.Position;
+
+        public UploadMark Mark() => new(Path.GetFileName(partial.Name), StoredBytes, [], default);
+
+        public async Task CompleteAsync()
+        {
+            await partial.DisposeAsync().ConfigureAwait(false);
+            LocalDisk.Replace(partial.Name, path);
+
+            // Before older files are deleted for it. The directory itself may be new.
+            var directory = Path.GetDirectoryName(partial.Name)!;
+            DurableNames.Flush(directory);
+            DurableNames.Flush(Path.Combine(directory, ".."));
+        }
+
+        public async Task DiscardAsync()
+        {
+            await DisposeAsync().ConfigureAwait(false);
+            File.Delete(partial.Name);
+        }
+
+        /// <summary>What a full disk does not take of the buffer is not needed.</summary>
+        public async ValueTask DisposeAsync() => await partial.DisposeAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -65,6 +65,10 @@ internal static class BackupEnds
     public static InvalidDataException Damaged(IBackupPlace place, BackupFile file, MalformedDataException e, string help = "") =>
         new($"'{place.NameOf(file.Name)}' is damaged: {e.Message} {help}".TrimEnd(), e);
 
+    public static InvalidDataException OtherCluster(IBackupPlace place) => new(
+        $"'{place.Name}' has the backup of another cluster, or of another history of this one. Use another directory. "
+        + "Only if this hub was restored without --copy, 'qs backup --follow-restore' continues in the same one.");
+
     public static InvalidDataException Foreign(IBackupPlace place, BackupFile file, BackupFile other) =>
         new($"'{place.NameOf(file.Name)}' does not go with '{other.Name}': they are of two clusters, or one is from before a restore. Move away what does not belong to this backup.");
 }

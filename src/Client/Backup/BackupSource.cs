@@ -6,8 +6,8 @@ namespace Quicksilver.Client;
 
 /// <summary>The node that a backup is taken from, and the name under which one run asks it.</summary>
 /// <param name="Text">Which node it is, for people.</param>
-/// <param name="Prove">That it may be asked under that name; asked for each time, because a certificate may be replaced during a long run.</param>
-internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain Changes, NodeId Name, string Text, Func<PeerProof?> Prove)
+/// <param name="ProveAs">That it may be asked under a name; asked for each time, because a certificate may be replaced during a long run.</param>
+internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain Changes, NodeId Name, string Text, Func<NodeId, PeerProof?> ProveAs)
 {
     /// <summary>In the refusal of a node that relays one backup at a time. Its error code is that of any other outage.</summary>
     public const string Busy = "is busy with another backup";
@@ -15,6 +15,8 @@ internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain 
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     public NodeId Node { get; init; }
+
+    public string Gateway { get; init; } = "";
 
     /// <summary>Cancelled when the connection to the node is lost.</summary>
     public CancellationToken Lost { get; init; }
@@ -32,8 +34,10 @@ internal sealed record BackupSource(ISnapshotSourceGrain State, ILogSourceGrain 
         var node = session.Hello.Node;
         return new(
             session.Grains.GetGrain<ISnapshotSourceGrain>(node.Value), session.Grains.GetGrain<ILogSourceGrain>(node.Value), name, $"{node} ({session.Gateway})",
-            () => session.Prove(name)) { Node = node, Lost = session.Lost };
+            session.Prove) { Node = node, Gateway = session.Gateway, Lost = session.Lost };
     }
+
+    public PeerProof? Prove() => ProveAs(Name);
 
     public Task<SourceDescription> DescribeAsync(TimeProvider time, CancellationToken cancellation) =>
         AskAsync(Changes.Describe(), time, cancellation);

@@ -13,10 +13,6 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
     /// <summary>So often in a row the node may forget a session before it has sent anything in it.</summary>
     private const int MaxLostSessions = 3;
 
-    private static readonly TimeSpan CallTimeout = BackupSource.CallTimeout;
-
-    private static readonly TimeSpan BusyPause = TimeSpan.FromSeconds(5), BusyPatience = TimeSpan.FromMinutes(3);
-
     /// <summary>The node, over the newest connection.</summary>
     private BackupSource _source = first;
 
@@ -25,8 +21,7 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
 
     public TimeCorrections Corrections { get; init; } = TimeCorrections.None;
 
-    /// <inheritdoc cref="StateCopy.Reconnect"/>
-    public Func<CancellationToken, Task<BackupSource>>? Reconnect { get; init; }
+    public required BackupGateways Gateways { get; init; }
 
     public BackupProgress? Progress { get; init; }
 
@@ -34,7 +29,22 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
     /// <param name="full">Write the state also where there is a backup.</param>
     public async Task<BackupRun> RunAsync(IReadOnlyList<BackupPosition> ends, bool full, CancellationToken cancellation)
     {
-        var run = await WriteMissingAsync(ends, full, cancellation).ConfigureAwait(false);
+        BackupRun run;
+        try
+        {
+            run = await WriteMissingAsync(ends, full, cancellation).ConfigureAwait(false);
+        }
+        catch (IOException e) when (LocalDisk.IsFullOrBroken(e) && UnfinishedState.Find(place, cancellation) is { } note)
+        {
+            // A state that nobody writes any more must not take the space of the changes.
+            if (!await note.TryDiscardAsync(place, time, cancellation).ConfigureAwait(false))
+            {
+                throw;
+            }
+
+            run = await WriteMissingAsync(BackupEnds.Find(place, cancellation), full, cancellation).ConfigureAwait(false);
+        }
+
         await ReportAsync(_written ?? ends[^1], cancellation).ConfigureAwait(false);
         return run with { Corrections = Corrections };
     }
@@ -49,16 +59,32 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
         // The changes first: they are saved also if the state fails, or the run is killed during it.
         var saved = full ? await TryWriteChangesAsync(ends, cancellation).ConfigureAwait(false) : null;
         ends = _written is { } reached ? [reached] : ends;
+        var writer = new StateWriter(_source, place, time, (file, share) => FlushAsync(file, "state", share, cancellation))
+        {
+            Corrections = Corrections, Gateways = Gateways, OnWait = Progress?.OnWait,
+        };
         BackupRun state;
+        BackupPosition at;
         try
         {
-            state = await WriteStateAsync(ends.Count > 0 ? ends[^1] : null, cancellation).ConfigureAwait(false);
+            (at, var bytes) = await writer.WriteAsync(ends.Count > 0 ? ends[^1] : null, cancellation).ConfigureAwait(false);
+            state = Written(BackupFile.StateName(at.Position.Revision), at, bytes, cancellation);
         }
         catch (Exception e) when (saved is not null && e is QuicksilverException or IOException)
         {
+            _source = writer.Source;
             await ReportAsync(ends[^1], cancellation).ConfigureAwait(false);
             var message = $"The changes up to revision {saved.Revision} are saved, but the full backup failed. {e.Message}";
             throw e is QuicksilverException failure ? new QuicksilverException(failure.Code, message, failure.Outcome, e) : new IOException(message, e);
+        }
+
+        _source = writer.Source;
+        if (writer.HasResumed)
+        {
+            // Also those that the backup has: the state and the files written after it have all that was written before the run.
+            _ = await WriteChangesAsync(at, at, cancellation).ConfigureAwait(false)
+                ?? await WriteMissingAsync(BackupEnds.Find(place, cancellation), full: false, cancellation).ConfigureAwait(false);
+            return state;
         }
 
         // And after the state: so the changes reach over it, and no revision before it is missing.
@@ -104,92 +130,7 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
         return null;
     }
 
-    private InvalidDataException OtherCluster() => new(
-        $"'{place.Name}' has the backup of another cluster, or of another history of this one. Use another directory. "
-        + "Only if this hub was restored without --copy, 'qs backup --follow-restore' continues in the same one.");
-
     private Task<T> AskAsync<T>(ValueTask<T> call, CancellationToken cancellation) => _source.AskAsync(call, time, cancellation);
-
-    /// <param name="end">Of the backup; null where there is none.</param>
-    private async Task<BackupRun> WriteStateAsync(BackupPosition? end, CancellationToken cancellation)
-    {
-        var opened = await OpenStateAsync(cancellation).ConfigureAwait(false);
-        if (opened.Status != SnapshotStatus.Ok)
-        {
-            throw opened.Status switch
-            {
-                SnapshotStatus.NotHeld when opened.LacksValues => _source.Refused(StateCopy.LacksValues),
-                SnapshotStatus.NotHeld => _source.Refused("has some keyspaces only. Use a gateway of a node that has all."),
-                // With the certificate of the node that is asked, the backup has its name.
-                SnapshotStatus.Refused or SnapshotStatus.Self => _source.NoCertificate(),
-                SnapshotStatus.Unavailable when opened.IsFenced =>
-                    _source.Refused("is fenced: its data is from before a restore of the hub. Use a gateway of the restored cluster."),
-                SnapshotStatus.SourceDamaged => _source.Refused("has damaged data and sends none. Use another gateway."),
-                _ => _source.Refused("has no data yet, or sends as many snapshots as it may. Try again later, or use another gateway."),
-            };
-        }
-
-        try
-        {
-            // Before anything is written: a state that does not belong here would be restored later.
-            var at = BackupPosition.OfSnapshot(opened.Header.Span);
-            if (end?.MayShareLog(at) == false)
-            {
-                throw OtherCluster();
-            }
-
-            if (at.Position.Revision < end?.Position.Revision)
-            {
-                throw _source.Behind(at.Position.Revision, end.Position.Revision);
-            }
-
-            return await WriteAsync(BackupFile.StateName(at.Position.Revision), at, async file =>
-            {
-                BackupStream.Add(file, opened.Header.Span);
-                var copy = new StateCopy(_source, opened, time) { Reconnect = Reconnect, OnWait = Progress?.OnWait };
-                try
-                {
-                    await copy.RunAsync(file, share => FlushAsync(file, "state", share, cancellation), cancellation).ConfigureAwait(false);
-                }
-                finally
-                {
-                    _source = copy.Source;
-                }
-
-                return at;
-            }, cancellation).ConfigureAwait(false);
-        }
-        finally
-        {
-            // The node sends few at a time, and holds this state until then. It forgets it by itself, too.
-            await CloseAsync(opened.Session).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    /// <summary>Waits while the node is busy with another backup: that may be an earlier run, which was killed.</summary>
-    private async Task<OpenSnapshotAnswer> OpenStateAsync(CancellationToken cancellation)
-    {
-        for (var waited = TimeSpan.Zero; ; waited += BusyPause)
-        {
-            try
-            {
-                var request = new OpenSnapshotRequest(_source.Name, StateCopy.Region, default) { Proof = _source.Prove() };
-                return await AskAsync(_source.State.Open(request), cancellation).ConfigureAwait(false);
-            }
-            catch (QuicksilverException e) when (e.Message.Contains(BackupSource.Busy, StringComparison.Ordinal) && waited < BusyPatience)
-            {
-                if (waited == TimeSpan.Zero)
-                {
-                    Progress?.OnWait?.Invoke($"{_source.Text} {BackupSource.Busy}. Waiting up to {BusyPatience.TotalMinutes:0} minutes.");
-                }
-            }
-
-            await Task.Delay(BusyPause, time, cancellation).ConfigureAwait(false);
-        }
-    }
-
-    private async Task CloseAsync(long session) =>
-        await _source.State.Close(session).AsTask().WaitAsync(CallTimeout, time, _source.Lost).ConfigureAwait(false);
 
     /// <summary>Null where the node has not all the changes any more.</summary>
     /// <param name="end">Of the backup: after <paramref name="from"/>, or the same.</param>
@@ -219,7 +160,7 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
     {
         OpenPullStatus.Open when opened.Source.Revision >= end.Position.Revision => opened.Source.Revision,
         OpenPullStatus.Open or OpenPullStatus.SourceBehind => throw _source.Behind(opened.Source.Revision, end.Position.Revision),
-        OpenPullStatus.OtherCluster or OpenPullStatus.Diverged => throw OtherCluster(),
+        OpenPullStatus.OtherCluster or OpenPullStatus.Diverged => throw BackupEnds.OtherCluster(place),
         OpenPullStatus.Refused or OpenPullStatus.Self => throw _source.NoCertificate(),
         OpenPullStatus.TooOld => throw _source.Refused("deleted changes that it had not sent yet. Run it again: it writes the whole state then."),
         _ => throw _source.Refused($"does not send its changes ({opened.Status}). Use another gateway."),
@@ -296,7 +237,11 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
                 bytes = file.Position;
             },
             cancellation).ConfigureAwait(false);
+        return Written(name, end, bytes, cancellation);
+    }
 
+    private BackupRun Written(string name, BackupPosition end, long bytes, CancellationToken cancellation)
+    {
         _written = _written?.Position.Revision > end.Position.Revision ? _written : end;
 
         // Who may write may not be allowed to read: that is to be known before the backup is needed.

@@ -40,6 +40,9 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
 
     internal BackupProgress? Progress { get; init; }
 
+    /// <summary>Where the node of an unfinished state is looked for; null for the gateways.</summary>
+    internal IReadOnlyList<string>? Alternatives { get; init; }
+
     /// <summary>
     /// Adds what changed since the last run, or, where there is none, the whole state. A file gets its name when it is whole and on disk. Throws
     /// <see cref="QuicksilverException"/> where no node answers or the node refuses, <see cref="InvalidDataException"/> where the directory has the backup of
@@ -73,12 +76,12 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
         var session = await connection.Link.ConnectAsync(Timeout, cancellation).ConfigureAwait(false);
         var source = BackupSource.Of(session, time.GetUtcNow());
         AdminConnection? later = null;
-        async Task<BackupSource> ReconnectAsync(CancellationToken stop)
+        async Task<BackupSource> ReconnectAsync(string gateway, NodeId name, CancellationToken stop)
         {
             // A new one for each try: a gateway may stand for several nodes.
             await CloseAsync(later).ConfigureAwait(false);
-            later = Connect([session.Gateway]);
-            return BackupSource.Of(await later.Link.ConnectAsync(Timeout, stop).ConfigureAwait(false), source.Name);
+            later = Connect([gateway]);
+            return BackupSource.Of(await later.Link.ConnectAsync(Timeout, stop).ConfigureAwait(false), name);
         }
 
         try
@@ -100,8 +103,11 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
                 place.Prepare(time.GetUtcNow());
             }
 
-            var run = await new BackupTransfer(source, place, time, onBytes) { Corrections = corrections, Reconnect = ReconnectAsync, Progress = Progress }
-                .RunAsync(ends, full, cancellation).ConfigureAwait(false);
+            var transfer = new BackupTransfer(source, place, time, onBytes)
+            {
+                Corrections = corrections, Gateways = new(Alternatives ?? gateways, ReconnectAsync), Progress = Progress,
+            };
+            var run = await transfer.RunAsync(ends, full, cancellation).ConfigureAwait(false);
             return run with { Source = node };
         }
         finally

@@ -31,11 +31,9 @@ internal interface IBackupPlace
     /// <summary>Deletes a file, if it exists.</summary>
     void Delete(BackupFile file, CancellationToken cancellation);
 
-    /// <summary>
-    /// Writes a file that nobody sees before <paramref name="write"/> has returned and all of it is durable. Where that fails there is no such file, or the one
-    /// of before. What is written may stay in memory until it is flushed.
-    /// </summary>
-    Task WriteAsync(string file, Func<Stream, Task> write, CancellationToken cancellation);
+    /// <summary>Begins to write a file.</summary>
+    /// <param name="from">Of an earlier upload of the same file, which is then resumed; null for a new one.</param>
+    Task<IUpload> UploadAsync(string file, UploadMark? from, CancellationToken cancellation);
 }
 
 /// <summary>The storage has moved a file to an archive tier, from which it cannot be read.</summary>

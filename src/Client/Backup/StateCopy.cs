@@ -2,7 +2,9 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
-/// <summary>Copies the blocks of one snapshot session into the file of a backup. Resumes after a restart of the node, if the session is durable.</summary>
+/// <summary>
+/// Copies the blocks of one snapshot session into the file of a backup. Resumes after a restart of the node, if the session is durable.
+/// </summary>
 /// <param name="opened">The answer that has opened the session.</param>
 internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, TimeProvider time)
 {
@@ -11,8 +13,8 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
 
     public static readonly RegionName Region = RegionName.Parse("backup");
 
-    /// <summary>A node forgets a state that it was not asked for in 2 minutes.</summary>
-    private static readonly TimeSpan HoldPeriod = TimeSpan.FromSeconds(30);
+    /// <summary>The node is asked at least this often. By that it keeps the state, and another run sees that this one is alive.</summary>
+    public static readonly TimeSpan HoldPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a node that has gone is awaited.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
@@ -22,16 +24,24 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
     /// <summary>The node, over the newest connection.</summary>
     public BackupSource Source { get; private set; } = source;
 
-    /// <summary>Makes a new connection, which may lead to another node. Throws <see cref="QuicksilverException"/>. Null for no resumption.</summary>
-    public Func<CancellationToken, Task<BackupSource>>? Reconnect { get; init; }
+    /// <summary>True while the node is awaited, and after it has not returned.</summary>
+    public bool IsSourceAway { get; private set; }
+
+    public required BackupGateways Gateways { get; init; }
 
     /// <summary>Hears why the node is awaited.</summary>
     public Action<string>? OnWait { get; init; }
 
-    /// <param name="flush">Is awaited after each block. It gets the part of the state that is written, or null from an older node.</param>
-    public async Task RunAsync(Stream file, Func<double?, Task> flush, CancellationToken cancellation)
+    /// <param name="resumes">A session of before; 0 for a new one.</param>
+    public static Task<OpenSnapshotAnswer> OpenAsync(BackupSource node, long resumes, TimeProvider time, CancellationToken cancellation) =>
+        node.AskAsync(node.State.Open(new(node.Name, Region, default) { Proof = node.Prove(), Resumes = resumes }), time, cancellation);
+
+    /// <param name="flush">
+    /// Is awaited after each block. It gets the part of the state that is written, or null from an older node, and where the next block starts.
+    /// </param>
+    public async Task RunAsync(Stream file, BlockStart from, Func<double?, BlockStart, Task> flush, CancellationToken cancellation)
     {
-        var blocks = Fetcher(new(SnapshotSection.Rows, default), cancellation);
+        var blocks = Fetcher(from, cancellation);
         long? lostAt = null;
         while (blocks.Start.Section != SnapshotSection.End)
         {
@@ -40,14 +50,14 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
             {
                 (answer, _) = await blocks.NextAsync().ConfigureAwait(false);
             }
-            catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.Unavailable && opened.IsDurable && Reconnect is not null)
+            catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.Unavailable && opened.IsDurable)
             {
                 await ResumeAsync(e, lostAt ??= time.GetTimestamp(), cancellation).ConfigureAwait(false);
                 blocks = Fetcher(blocks.Start, cancellation);
                 continue;
             }
 
-            if (answer.Status == SnapshotStatus.SessionLost && opened.IsDurable && Reconnect is not null && lostAt is null)
+            if (answer.Status == SnapshotStatus.SessionLost && opened.IsDurable && lostAt is null)
             {
                 // A relay for callers with a token has forgotten the session by its restart, and learns it again when it is opened.
                 await ResumeAsync(Refusal(answer.Status), (lostAt = time.GetTimestamp()).Value, cancellation).ConfigureAwait(false);
@@ -57,7 +67,7 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
 
             lostAt = null;
             BackupStream.Add(file, answer.Status == SnapshotStatus.Ok ? answer.Block.Span : throw Refusal(answer.Status));
-            await HoldDuringAsync(flush(answer.ReadsAhead ? answer.Share : null)).ConfigureAwait(false);
+            await HoldDuringAsync(flush(answer.ReadsAhead ? answer.Share : null, blocks.Start)).ConfigureAwait(false);
         }
     }
 
@@ -83,6 +93,7 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
     /// <summary>Returns when <see cref="Source"/> has the session again. Throws <paramref name="loss"/> if that takes too long.</summary>
     private async Task ResumeAsync(QuicksilverException loss, long lostAt, CancellationToken cancellation)
     {
+        IsSourceAway = true;
         OnWait?.Invoke($"{Source.Text} does not answer. Waiting up to {Patience.TotalMinutes:0} minutes to resume the backup.");
         while (time.GetElapsedTime(lostAt) < Patience)
         {
@@ -90,11 +101,10 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
             var status = SnapshotStatus.Unavailable;
             try
             {
-                if (await Reconnect!(cancellation).ConfigureAwait(false) is var again && again.Node == Source.Node)
+                if (await Gateways.Connect(Source.Gateway, Source.Name, cancellation).ConfigureAwait(false) is var again && again.Node == Source.Node)
                 {
                     Source = again;
-                    var request = new OpenSnapshotRequest(again.Name, Region, default) { Proof = again.Prove(), Resumes = opened.Session };
-                    var answer = await again.AskAsync(again.State.Open(request), time, cancellation).ConfigureAwait(false);
+                    var answer = await OpenAsync(again, opened.Session, time, cancellation).ConfigureAwait(false);
                     status = answer.IsFenced || (answer.Status == SnapshotStatus.Ok && answer.Session != opened.Session)
                         ? SnapshotStatus.SessionLost
                         : answer.Status;
@@ -105,12 +115,13 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
                 // It is not back yet.
             }
 
+            IsSourceAway = status == SnapshotStatus.Unavailable;
             if (status == SnapshotStatus.Ok)
             {
                 return;
             }
 
-            if (status != SnapshotStatus.Unavailable)
+            if (!IsSourceAway)
             {
                 throw Refusal(status);
             }
@@ -120,7 +131,7 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
     }
 
     /// <summary>Blob storage can take longer for a part than the node holds a state that nobody asks for.</summary>
-    private async Task HoldDuringAsync(Task flushed)
+    public async Task HoldDuringAsync(Task flushed)
     {
         while (!flushed.IsCompleted)
         {

@@ -121,6 +121,9 @@ public sealed record OpenSnapshotAnswer(
 
     /// <summary>The session outlives a restart of the source, which knows <see cref="OpenSnapshotRequest.Resumes"/>.</summary>
     [Id(5)] internal bool IsDurable { get; init; }
+
+    /// <summary>How long ago the session was last asked for a block.</summary>
+    [Id(6)] internal TimeSpan UnusedFor { get; init; }
 }
 
 /// <summary>Asks for the rows after a key. The same question has the same answer, however often it is asked.</summary>

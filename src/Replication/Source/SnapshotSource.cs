@@ -76,6 +76,9 @@ public sealed class SnapshotSource(
 
         public long LastSeen { get; set; } = at;
 
+        /// <summary>When the last request for a block arrived.</summary>
+        public long LastAsked { get; set; } = at;
+
         /// <summary>Blocks that are being read; the View goes when the last one is done.</summary>
         public int Reading { get; set; }
 
@@ -220,7 +223,10 @@ public sealed class SnapshotSource(
         var header = new ByteWriter();
         session.Content.Header.Write(header);
         session.LastSeen = time.GetTimestamp();
-        return new(SnapshotStatus.Ok, session.Id, new(header.WrittenMemory)) { IsDurable = session.Checkpoint is not null };
+        return new(SnapshotStatus.Ok, session.Id, new(header.WrittenMemory))
+        {
+            IsDurable = session.Checkpoint is not null, UnusedFor = time.GetElapsedTime(session.LastAsked),
+        };
     }
 
     /// <param name="cluster">That of the child's data.</param>
@@ -301,9 +307,7 @@ public sealed class SnapshotSource(
 
             order ??= SnapshotOrder.Read(checkpoint.ReadSession());
             using var view = checkpoint.Open(store);
-            var (theirs, own) = (view.Progress, store.Progress);
-            if ((theirs.Cluster, theirs.Position.History) == (own.Cluster, own.Position.History) && !store.Fence.IsReplaced
-                && theirs.Subscription.Covers(order.Wanted))
+            if (!IsReplaced(view) && !store.Fence.IsReplaced && view.Progress.Subscription.Covers(order.Wanted))
             {
                 return NewSession(checkpoint.Number, order, view, checkpoint);
             }
@@ -330,7 +334,7 @@ public sealed class SnapshotSource(
             }
 
             session = found;
-            session.LastSeen = time.GetTimestamp();
+            session.LastAsked = session.LastSeen = time.GetTimestamp();
             session.Reading++;
         }
 
@@ -404,7 +408,14 @@ public sealed class SnapshotSource(
 
     private bool IsIdle(Session session, TimeSpan limit) => session.Reading == 0 && time.GetElapsedTime(session.LastSeen) > limit;
 
-    private void ForgetIdle() => Forget(session => IsIdle(session, session.Checkpoint is null ? options.SessionIdle : options.CheckpointIdle));
+    /// <summary>True if the store has followed a restore or installed a snapshot since, so that its change log does not continue the View.</summary>
+    private bool IsReplaced(View view) =>
+        (view.Progress, store.Progress) is var (theirs, own)
+        && (theirs.Cluster, theirs.Position.History, theirs.FullCopies) != (own.Cluster, own.Position.History, own.FullCopies);
+
+    private void ForgetIdle() => Forget(session => session.Checkpoint is null
+        ? IsIdle(session, options.SessionIdle)
+        : IsIdle(session, options.CheckpointIdle) || IsReplaced(session.Content.View));
 
     private void Forget(Predicate<Session> isOver)
     {

@@ -74,6 +74,29 @@ public sealed class BlobFaultTests : IAsyncLifetime
     [Theory]
     [InlineData("S3")]
     [InlineData("Azure")]
+    public async Task Another_process_resumes_an_upload_from_its_mark(string kind)
+    {
+        const int Marked = 17 << 20;
+        var content = new byte[Marked + 1_000];
+        new Random(1).NextBytes(content);
+        UploadMark mark;
+        await using (var first = await Place(kind).UploadAsync(State, null, Stop))
+        {
+            first.Content.Write(content, 0, Marked);
+            await first.Content.FlushAsync(Stop);
+            mark = first.Mark();
+        }
+
+        Assert.Equal((16 << 20, 1 << 20), (mark.StoredBytes, mark.Rest.Length));
+        await using var second = await Place(kind).UploadAsync(State, mark, Stop);
+        second.Content.Write(content.AsSpan((int)second.Content.Position));
+        await second.CompleteAsync();
+        Assert.True(content.AsSpan().SequenceEqual(_storage.Blobs[$"prod/{State}"]));
+    }
+
+    [Theory]
+    [InlineData("S3")]
+    [InlineData("Azure")]
     public void Lasting_fault_of_a_download_is_named_after_a_limited_number_of_attempts(string kind)
     {
         _storage.Blobs[$"prod/{State}"] = new byte[1_000];

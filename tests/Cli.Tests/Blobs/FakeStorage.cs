@@ -76,6 +76,8 @@ internal sealed class FakeStorage : IAsyncDisposable
             Fault.Denied => RefuseAsync(response, 403, "AccessDenied"),
             Fault.WrongStyle => RefuseAsync(response, 403, "SecondLevelDomainForbidden"),
             Fault.Archived => isAzure ? RefuseAsync(response, 409, "BlobArchived") : RefuseAsync(response, 403, "InvalidObjectState"),
+            _ when request.Method == "HEAD" && fault == Fault.None && !Blobs.ContainsKey(key) =>
+                RefuseAsync(response, 404, isAzure ? "BlobNotFound" : "NoSuchKey"),
             _ when isDownload => DownloadAsync(context, Blobs[key], fault),
             Fault.Stall or Fault.Cut => BreakAsync(context, fault),
             _ when request.Path == "/" && request.Method == "POST" => AssumeRoleAsync(response, body.ToArray()),
@@ -183,12 +185,12 @@ internal sealed class FakeStorage : IAsyncDisposable
                 return RefuseAsync(response, 400, "InvalidRequest");
             }
 
-            _parts[part] = body;
+            _parts[$"{key} {part}"] = body;
         }
         else
         {
             var listed = XDocument.Load(new MemoryStream(body)).Descendants().Where(element => element.Name.LocalName is "PartNumber" or "Latest");
-            Blobs[key] = [.. listed.SelectMany(element => _parts[element.Value])];
+            Blobs[key] = [.. listed.SelectMany(element => _parts[$"{key} {element.Value}"])];
             return isAzure ? Task.CompletedTask : XmlAsync(response, "<CompleteMultipartUploadResult><ETag>1</ETag></CompleteMultipartUploadResult>");
         }
 

@@ -51,18 +51,30 @@ internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDispo
         IBackupPlace place, TimeProvider time, bool full, Action<long>? onBytes, CancellationToken cancellation, string name = "backup-1")
     {
         place.Prepare(time.GetUtcNow());
-        var source = new BackupSource(this, this, NodeId.Parse(name), "hub-0", () => null);
-        Task<BackupSource> ReconnectAsync(CancellationToken stop)
+        var source = new BackupSource(this, this, NodeId.Parse(name), "hub-0", _ => null) { Node = NodeId.Parse("hub-0") };
+        Task<BackupSource> ReconnectAsync(string gateway, NodeId again, CancellationToken stop)
         {
-            _state.Dispose();
-            (_state, RestartsAtBlock) = (new(NodeId.Parse("hub-0"), _store, null, _options, _time), null);
-            _state.Resume();
-            return Task.FromResult(source);
+            Restart();
+            return Task.FromResult(source with { Name = again });
         }
 
-        return new BackupTransfer(source, place, time, onBytes) { Reconnect = ReconnectAsync }
+        var first = FirstReached is { } other ? source with { Node = other } : source;
+        return new BackupTransfer(first, place, time, onBytes) { Gateways = new(["hub-0"], ReconnectAsync) }
             .RunAsync(BackupEnds.Find(place, cancellation), full, cancellation);
     }
+
+    /// <summary>The name of the node that a run finds at its first gateway, if it is not this one.</summary>
+    public NodeId? FirstReached { get; set; }
+
+    public void Restart()
+    {
+        _state.Dispose();
+        (_state, RestartsAtBlock) = (new(NodeId.Parse("hub-0"), _store, null, _options, _time), null);
+        _state.Resume();
+    }
+
+    /// <summary>Those that it sends a state to.</summary>
+    public IReadOnlyList<NodeId> Receivers => _state.Children;
 
     /// <summary>So many requests for its state are refused, as a relay does during another backup.</summary>
     public int BusyTimes { get; set; }

@@ -98,8 +98,8 @@ public sealed class BackupTransferTests : IDisposable
         var time = new PausedTime();
         var place = new SlowPlace(new(_hub.Backup), () =>
         {
-            // Both clocks go on together, from one pause of the tool to the next: 5 questions are more than the 2 minutes that a node waits.
-            var enough = _hub.Node.Blocks + 5;
+            // Both clocks go on together, from one pause of the tool to the next: 25 questions are more than the 2 minutes that a node waits.
+            var enough = _hub.Node.Blocks + 25;
             return Eventually.TrueAsync(
                 () =>
                 {
@@ -267,11 +267,26 @@ public sealed class BackupTransferTests : IDisposable
 
         public void Delete(BackupFile file, CancellationToken cancellation) => directory.Delete(file, cancellation);
 
-        public async Task WriteAsync(string file, Func<Stream, Task> write, CancellationToken cancellation)
+        public async Task<IUpload> UploadAsync(string file, UploadMark? from, CancellationToken cancellation) =>
+            new SlowUpload(await directory.UploadAsync(file, from, cancellation), new(flush));
+
+        private sealed class SlowUpload(IUpload real, SlowStream slow) : IUpload
         {
-            using var slow = new SlowStream(flush);
-            await write(slow);
-            await directory.WriteAsync(file, to => to.WriteAsync(slow.ToArray(), cancellation).AsTask(), cancellation);
+            public Stream Content => slow;
+
+            public long StoredBytes => 0;
+
+            public UploadMark Mark() => real.Mark();
+
+            public Task CompleteAsync()
+            {
+                slow.WriteTo(real.Content);
+                return real.CompleteAsync();
+            }
+
+            public Task DiscardAsync() => real.DiscardAsync();
+
+            public ValueTask DisposeAsync() => real.DisposeAsync();
         }
     }
 

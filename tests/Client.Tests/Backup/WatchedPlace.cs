@@ -28,7 +28,7 @@ internal sealed class WatchedPlace(string path) : IBackupPlace
 
     public void Delete(BackupFile file, CancellationToken cancellation) => _directory.Delete(file, cancellation);
 
-    public Task WriteAsync(string file, Func<Stream, Task> write, CancellationToken cancellation) => _directory.WriteAsync(file, write, cancellation);
+    public Task<IUpload> UploadAsync(string file, UploadMark? from, CancellationToken cancellation) => _directory.UploadAsync(file, from, cancellation);
 
     public Stream Open(BackupFile file, CancellationToken cancellation)
     {

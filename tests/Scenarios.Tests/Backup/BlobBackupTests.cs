@@ -63,19 +63,22 @@ public sealed class BlobBackupTests : IDisposable
             server.Other, full: true,
             bytes =>
             {
-                if ((sent = bytes) > 20 << 20)
+                if ((sent = bytes) > 22 << 20)
                 {
                     interrupt.Cancel();
                 }
             },
             interrupt.Token));
         Assert.InRange(sent, 20 << 20, 30 << 20);
-        Assert.Equal(before, server.Other.List(Stop));
+        Assert.Equal(before.Where(file => file.IsState), server.Other.List(Stop).Where(file => file.IsState));
 
-        // It goes on from there, and the state is written again beside it.
+        // It goes on from there, and the next full backup resumes the state.
         Assert.Contains("/prod/changes-", await BackUpAsync(cluster, server), StringComparison.Ordinal);
         var (later, laterState) = await BackupTests.HashAsync(link);
-        Assert.Contains("/prod/state-", await BackUpAsync(cluster, server, "--full"), StringComparison.Ordinal);
+        var resumed = await QsAsync(server, "backup", server.Place, "--gateway", cluster.Gateway("hub"), "--timeout", "60", "--full");
+        Assert.Equal(0, resumed.ExitCode);
+        Assert.Contains("Resuming the state", resumed.Errors, StringComparison.Ordinal);
+        Assert.Contains("/prod/state-", resumed.Output, StringComparison.Ordinal);
         await enough.CancelAsync();
         await writing;
         await BackUpAsync(cluster, server);
