@@ -59,13 +59,22 @@ internal static class BackupCommands
                         json.WriteString("time", Text(done.Time));
                         json.WriteNumber("bytes", done.Bytes);
                         json.WriteNumber("deleted", deleted);
+                        if (done.Later is { } later)
+                        {
+                            json.WriteString("laterFile", later.File);
+                            json.WriteNumber("laterRevision", later.Revision.Value);
+                        }
                     });
                 }
                 else
                 {
-                    run.WriteLine(done.File is null
-                        ? $"nothing has changed since revision {done.Revision}"
-                        : $"backed up to revision {done.Revision} ({Text(done.Time)}): {done.File}, {Size(done.Bytes)}");
+                    foreach (var one in new[] { done, done.Later }.OfType<BackupRun>())
+                    {
+                        run.WriteLine(one.File is null
+                            ? $"nothing has changed since revision {one.Revision}"
+                            : $"backed up to revision {one.Revision} ({Text(one.Time)}): {one.File}, {Size(one.Bytes)}");
+                    }
+
                     if (deleted > 0)
                     {
                         run.WriteLine($"deleted {deleted} old {(deleted == 1 ? "file" : "files")}");

@@ -82,9 +82,9 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
         if (writer.HasResumed)
         {
             // Also those that the backup has: the state and the files written after it have all that was written before the run.
-            _ = await WriteChangesAsync(at, at, cancellation).ConfigureAwait(false)
+            var later = await WriteChangesAsync(at, at, cancellation).ConfigureAwait(false)
                 ?? await WriteMissingAsync(BackupEnds.Find(place, cancellation), full: false, cancellation).ConfigureAwait(false);
-            return state;
+            return state with { Later = later.File is null ? null : later };
         }
 
         // And after the state: so the changes reach over it, and no revision before it is missing.

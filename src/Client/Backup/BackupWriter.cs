@@ -13,6 +13,9 @@ public sealed record BackupRun(string? File, Revision Revision, DateTimeOffset T
 {
     internal TimeCorrections Corrections { get; init; } = TimeCorrections.None;
 
+    /// <summary>After a state that was resumed: the file with what has changed since it, if anything has.</summary>
+    internal BackupRun? Later { get; init; }
+
     /// <summary>The node that was read, as it was at the start of the run.</summary>
     internal SourceDescription? Source { get; init; }
 }

@@ -45,6 +45,7 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
         long? lostAt = null;
         while (blocks.Start.Section != SnapshotSection.End)
         {
+            cancellation.ThrowIfCancellationRequested();
             NextBlockAnswer answer;
             try
             {

@@ -51,6 +51,11 @@ internal sealed class StateWriter(BackupSource first, IBackupPlace place, TimePr
             return await CopyAsync(node, again, note.Next, _ => Task.FromResult(resumed), cancellation).ConfigureAwait(false);
         }
 
+        if (!_writesNotes)
+        {
+            OnWait?.Invoke($"Another run is still writing a state to '{place.Name}'. This one writes its own: start backups less often.");
+        }
+
         var opened = await OpenAsync(resumes: 0, Source, cancellation).ConfigureAwait(false);
         if (opened.Status != SnapshotStatus.Ok)
         {
@@ -207,6 +212,11 @@ internal sealed class StateWriter(BackupSource first, IBackupPlace place, TimePr
             // A failure that the next run would meet again ends the upload. Whether the storage will, only that run can tell.
             isKept = _ownsNote
                 && (cancellation.IsCancellationRequested || copy.IsSourceAway || (hasAdvanced && e is IOException lost && !LocalDisk.IsFullOrBroken(lost)));
+            if (isKept)
+            {
+                OnWait?.Invoke("The state is not finished. Run the same command within 30 minutes to resume it.");
+            }
+
             await (isKept ? upload.DisposeAsync().AsTask() : upload.DiscardAsync()).ConfigureAwait(false);
             throw;
         }

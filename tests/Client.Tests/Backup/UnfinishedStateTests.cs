@@ -76,7 +76,7 @@ public sealed class UnfinishedStateTests : IDisposable
                 return run.IsCompleted;
             },
             "the end of the backup", Stop);
-        await run;
+        Assert.Equal(Newest, ((await run).Later ?? await run).Revision.Value);
         Assert.Equal(_hub.Hub.Hashes().State, _hub.Install(new(Newest)).State);
         Assert.Empty(_hub.Unusable());
         return parts;

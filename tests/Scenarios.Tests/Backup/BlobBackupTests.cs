@@ -78,7 +78,7 @@ public sealed class BlobBackupTests : IDisposable
         var resumed = await QsAsync(server, "backup", server.Place, "--gateway", cluster.Gateway("hub"), "--timeout", "60", "--full");
         Assert.Equal(0, resumed.ExitCode);
         Assert.Contains("Resuming the state", resumed.Errors, StringComparison.Ordinal);
-        Assert.Contains("/prod/state-", resumed.Output, StringComparison.Ordinal);
+        Assert.Matches("/prod/state-.*\n.*/prod/changes-", resumed.Output);
         await enough.CancelAsync();
         await writing;
         await BackUpAsync(cluster, server);
