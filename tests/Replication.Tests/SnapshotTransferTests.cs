@@ -142,6 +142,25 @@ public sealed class SnapshotTransferTests : IDisposable
         Assert.Empty(Checkpoints);
     }
 
+    [Theory]
+    [InlineData(100_000)]
+    [InlineData(300_000)]
+    public async Task On_a_thin_link_the_blocks_are_small_enough_for_heartbeats_to_pass(int bytesPerSecond)
+    {
+        var link = new Link(_source)
+        {
+            OnRequest = request =>
+            {
+                _time.Advance(TimeSpan.FromSeconds(request.MaxBytes / (double)bytesPerSecond));
+                return Task.FromResult(request);
+            },
+        };
+        await CopyAsync(link);
+        await link.IdleAsync();
+        Assert.Equal(_hub.Hashes(), _replica.Hashes());
+        Assert.All(link.Requests.Skip(2), request => Assert.InRange(request.MaxBytes, 1, bytesPerSecond * 4 / 5));
+    }
+
     [Fact]
     public async Task An_older_source_is_asked_for_one_block_at_a_time_and_an_older_child_gets_no_compressed_one()
     {

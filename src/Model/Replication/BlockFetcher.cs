@@ -25,10 +25,18 @@ internal sealed class BlockFetcher(
     /// <summary>Most requests in flight: 32 MiB of rows, which fill a link of 200 MB/s before compression at 150 ms.</summary>
     public const int MaxWindow = 16;
 
-    private const int BlockBytes = 2 << 20;
+    /// <summary>Heartbeats wait behind a block, so on a thin link a large one would end the connection every time.</summary>
+    private const int MinBlockBytes = 64 << 10, FirstBlockBytes = 256 << 10, MaxBlockBytes = 2 << 20;
+
+    /// <summary>
+    /// Blocks grow while they arrive within this time, and shrink if one alone takes twice as long. So two of them delay a heartbeat by less
+    /// than its timeout.
+    /// </summary>
+    private static readonly TimeSpan BlockTime = TimeSpan.FromMilliseconds(400);
 
     private readonly Queue<Task<Arrival>> _asked = new();
     private readonly TransferWindow _window = new(MaxWindow);
+    private int _blockBytes = FirstBlockBytes, _nextBlockBytes = FirstBlockBytes;
 
     private readonly record struct Arrival(NextBlockAnswer Answer, ReadOnlyMemory<byte> Block, TimeSpan Took);
 
@@ -49,7 +57,8 @@ internal sealed class BlockFetcher(
         if (answer.Status == SnapshotStatus.Ok)
         {
             Start = Start.Behind(block.Span, sectionAfter);
-            if (answer.ReadsAhead)
+            Resize(took);
+            if (answer.ReadsAhead && _nextBlockBytes == _blockBytes)
             {
                 _window.OnAnswer(took);
             }
@@ -61,11 +70,30 @@ internal sealed class BlockFetcher(
         return (answer, block);
     }
 
+    private void Resize(TimeSpan took)
+    {
+        if (took < BlockTime)
+        {
+            _nextBlockBytes = Math.Min(2 * _blockBytes, MaxBlockBytes);
+        }
+        else if (took >= 2 * BlockTime && _asked.Count == 0 && _window.Size == 1)
+        {
+            _nextBlockBytes = Math.Max(_blockBytes / 2, MinBlockBytes);
+        }
+    }
+
+    /// <summary>Invariant: all requests in flight have one size, because each counts the blocks before it in its own.</summary>
     private void Fill()
     {
-        while (Start.Section != SnapshotSection.End && _asked.Count < _window.Size)
+        if (_nextBlockBytes != _blockBytes && _asked.Count == 0)
         {
-            var asked = AskAsync(new(session, Start.Section, new(Start.After), BlockBytes)
+            _blockBytes = _nextBlockBytes;
+            _window.ForgetTimes();
+        }
+
+        while (Start.Section != SnapshotSection.End && _asked.Count < _window.Size && _nextBlockBytes == _blockBytes)
+        {
+            var asked = AskAsync(new(session, Start.Section, new(Start.After), _blockBytes)
             {
                 Skip = _asked.Count, AcceptsCompressed = true, Last = Last,
             });

@@ -17,6 +17,9 @@ internal sealed class TransferWindow(int max)
 
     public int Size => (int)_size;
 
+    /// <summary>The answers from now on have another size, and cannot be compared with the earlier ones.</summary>
+    public void ForgetTimes() => _quickest = TimeSpan.MaxValue;
+
     /// <param name="took">From the request to the arrival of its answer.</param>
     public void OnAnswer(TimeSpan took)
     {

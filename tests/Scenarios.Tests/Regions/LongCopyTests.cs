@@ -13,7 +13,10 @@ public sealed class LongCopyTests : IAsyncLifetime
     /// <summary>So many records that a new node takes a snapshot.</summary>
     private const int Rows = 12_000;
 
-    private const int ValueBytes = 1_000, SnapshotBytes = Rows * ValueBytes;
+    private const int ValueBytes = 1_000;
+
+    /// <summary>Each value is in a row and in the change log.</summary>
+    private const int SnapshotBytes = 2 * Rows * ValueBytes;
 
     private readonly LiveCluster _cluster = LiveCluster.Create(hubs: 1, proxied: true, settings => settings);
 
@@ -62,7 +65,7 @@ public sealed class LongCopyTests : IAsyncLifetime
         await using var second = new TcpProxy(_cluster.SettingsOf("us").Ports.Gateway);
         var first = _cluster.Network("eu");
         first.BlackHole();
-        second.Set(ProxyMode.Open, ProxyMode.Open, bytesPerSecond: SnapshotBytes / 60);
+        second.Set(ProxyMode.Open, ProxyMode.Open, bytesPerSecond: SnapshotBytes / 80);
         _cluster.Change("eu", settings => settings with { Upstreams = [first.Address, second.Address] });
         await _cluster.StartAsync("eu", Stop);
         await Eventually.TrueAsync(() => second.BytesToClients > SnapshotBytes / 20, "the start of the copy", Stop);
