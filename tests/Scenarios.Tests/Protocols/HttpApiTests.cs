@@ -141,9 +141,10 @@ public sealed class HttpApiTests(SharedCluster shared) : IDisposable
     public async Task Transactions_and_pages_have_what_the_SDK_has()
     {
         await CreateAsync("http-pages");
+        var created = Cluster["hub"].Status.Position.Revision.Value;
         var mutations = string.Join(',', Enumerable.Range(0, 30).Select(i => $$"""{"put":"k{{i:00}}","value":"<b>{{i}}</b>","metadata":"m"}"""));
         var (committed, _) = await SendAsync(
-            HttpMethod.Post, "eu", "/v1/http-pages", Encoding.UTF8.GetBytes($$"""{"conditions":[{"key":"k00","absent":true},{"prefix":"k","unchangedSince":0}],"mutations":[{{mutations}}]}"""));
+            HttpMethod.Post, "eu", "/v1/http-pages", Encoding.UTF8.GetBytes($$"""{"conditions":[{"key":"k00","absent":true},{"prefix":"k","unchangedSince":{{created}} }],"mutations":[{{mutations}}]}"""));
         Assert.Equal(HttpStatusCode.OK, committed.StatusCode);
         var found = new List<string>();
         for (string? cursor = ""; cursor is not null;)
