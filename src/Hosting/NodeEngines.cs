@@ -45,6 +45,9 @@ internal sealed class NodeEngines : IAsyncDisposable
 
     public NodeContext Node => _runtime.Node;
 
+    /// <summary>Other nodes of the process have meters of the same name.</summary>
+    public System.Diagnostics.Metrics.Meter Meter => _runtime.Meter;
+
     /// <inheritdoc cref="INodeRole.Fault"/>
     public Task<Exception> Fault => _runtime.Role.Fault;
 

@@ -194,7 +194,7 @@ public sealed partial class NodeHost : IAsyncDisposable
                 .AddMeter(NodeInstruments.MeterName)
                 .AddMeter(s_libraryMeters)
                 .AddView(instrument => instrument.Meter.Name != NodeInstruments.MeterName ? null
-                    : !NodeInstruments.BelongsTo(instrument, settings.NodeId.Value) ? MetricStreamConfiguration.Drop
+                    : instrument.Meter != engines.Meter ? MetricStreamConfiguration.Drop
                     : new() { CardinalityLimit = NodeInstruments.MaxSeriesOf(instrument) })
                 .AddPrometheusExporter();
             Telemetry.AddMetrics(metrics, builder.Configuration, settings.NodeId.Value);

@@ -78,10 +78,6 @@ internal sealed class NodeInstruments : IDisposable
         }
     }
 
-    /// <summary>True for instruments of the node of this exporter.</summary>
-    public static bool BelongsTo(Instrument instrument, string node) =>
-        instrument.Meter.Tags is { } tags && tags.Any(tag => tag.Key == "node" && Equals(tag.Value, node));
-
     /// <summary>
     /// OpenTelemetry allocates room for all series of an instrument at the start, 200 KB for its default of 2,000. Only the lag has a
     /// label whose values are not a short, fixed list.
