@@ -156,7 +156,7 @@ public sealed class CommitTests(SharedCluster shared)
         await keyspace.CommitAsync([], [.. Enumerable.Range(0, 10_000).Select(i => Mutation.Put($"many{i}", "v"u8.ToArray()))], cancellation: Stop);
 
         var read = await keyspace.GetManyAsync(["k0", "k1", "k2"], cancellation: Stop);
-        Assert.Equal(values, read.Select(entry => entry!.Value.ToArray()));
+        Assert.Equal(values, read.Select(entry => entry!.Value.ToArray()), SameBytes.Comparer);
         Assert.Equal(10_011, await keyspace.ScanAsync(cancellation: Stop).CountAsync(Stop));
     }
 

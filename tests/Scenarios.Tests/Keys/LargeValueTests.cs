@@ -120,7 +120,7 @@ public sealed class LargeValueTests(SharedCluster shared) : IDisposable
             heard.AddRange(watch.Current is WatchEvent.Changed changed ? changed.Changes.Cast<Change.Put>() : []);
         }
 
-        Assert.Equal([first, second], heard.Select(change => change.Entry.Value.ToArray()));
+        Assert.Equal([first, second], heard.Select(change => change.Entry.Value.ToArray()), SameBytes.Comparer);
 
         // Nobody hears of the parts.
         Assert.Equal(["c", "b", "a"], (await eu.Catalog.ReadAuditPageAsync(new() { Keyspace = "large-all" }, Stop)).Entries.Select(made => Assert.Single(made.Changes).Key.ToString()));
@@ -138,7 +138,7 @@ public sealed class LargeValueTests(SharedCluster shared) : IDisposable
 
         var done = await keyspace.CommitAsync([Condition.Absent("a")], [Mutation.Put("a", first), Mutation.Put("b", second), Mutation.Put("c", "small"u8.ToArray())], cancellation: Stop);
         var found = await keyspace.GetManyAsync(["a", "b", "c"], cancellation: Stop);
-        Assert.Equal([first, second, "small"u8.ToArray()], found.Select(entry => entry!.Value.ToArray()));
+        Assert.Equal([first, second, "small"u8.ToArray()], found.Select(entry => entry!.Value.ToArray()), SameBytes.Comparer);
         Assert.All(found, entry => Assert.Equal(done.Revision, entry!.Revision));
 
         // Another process that has only the operation id, and the value as a stream.

@@ -42,10 +42,10 @@ public sealed class ScanTests(SharedCluster shared)
         foreach (var size in new[] { 1, 7, 100, 10_000 })
         {
             var rows = await keyspace.ScanAsync(new() { PageSize = size }, Stop).ToListAsync(Stop);
-            Assert.Equal(expected, rows.Select(row => row.Key.Span.ToArray()));
+            Assert.Equal(expected, rows.Select(row => row.Key.Span.ToArray()), SameBytes.Comparer);
             Assert.All(rows, row => Assert.Equal(row.Key.Span, row.Entry.Value.Span));
             var reversed = await keyspace.ScanAsync(new() { PageSize = size, Reverse = true }, Stop).ToListAsync(Stop);
-            Assert.Equal(expected.AsEnumerable().Reverse(), reversed.Select(row => row.Key.Span.ToArray()));
+            Assert.Equal(expected.AsEnumerable().Reverse(), reversed.Select(row => row.Key.Span.ToArray()), SameBytes.Comparer);
             foreach (var isReverse in new[] { false, true })
             {
                 var heads = await keyspace.ScanKeysAsync(new() { PageSize = size, Reverse = isReverse }, Stop).ToListAsync(Stop);
