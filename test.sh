@@ -6,6 +6,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 
 # The lines of the table of areas, without its comments.
 area_lines() { grep '^[a-z]' tests/areas.txt; }
+slow_lines() { grep '^[A-Z]' tests/slow.txt; }
 
 areas=($(area_lines | awk '!seen[$1]++ { print $1 }'))
 projects=($(cd tests && echo *.Tests Simulation))
@@ -16,7 +17,8 @@ help() {
     cat <<END
 usage: ./test.sh                                  all fast tests
        ./test.sh --unit                           those that need no other program and no cluster
-       ./test.sh PROJECT [CLASS]                  those of one project or class, such as: Storage ViewTests
+       ./test.sh --slow                           the tests of tests/slow.txt, for which the fast tests have no time
+       ./test.sh PROJECT [CLASS]                  the fast and slow tests of one project or class, such as: Storage ViewTests
        ./test.sh --soak [AREA] [N|full]           the long tests, with one round each, with N, or in their full size
        ./test.sh --soak PROJECT [CLASS] [N|full]
 
@@ -52,8 +54,12 @@ if [[ ${1:-} =~ ^(-h|--help)$ ]]; then
     exit
 elif [ "$explicit $*" = "off --unit" ]; then
     scope=unit projects=("${unit_projects[@]}")
+elif [ "$explicit $*" = "off --slow" ]; then
+    scope=slow projects=($(slow_lines | awk '!seen[$1]++ { print $1 }'))
 elif [[ $explicit == only && $# -eq 1 && " ${areas[*]} " == *" $1 "* ]]; then
     scope=some area=$1 projects=($(area_lines | awk -v area="$1" '$1 == area && !seen[$2]++ { print $2 }'))
+elif [ "$explicit $*" = "off " ]; then
+    scope=fast projects=($(printf '%s\n' "${projects[@]}" | grep -vxFf <(slow_lines | awk 'NF == 1')))
 elif [ $# -gt 0 ]; then
     [ $# -le 2 ] || usage "There are too many arguments."
     name=$(basename -- "$1" .Tests)
@@ -144,7 +150,7 @@ export DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=400 DOTNET_EnableDiagnost
 echo "Building ..."
 start=$SECONDS
 solution=Quicksilver.Orleans.sln
-if [ "$scope" != all ]; then
+if [[ $scope != all && $scope != fast ]]; then
     list=$(for name in "${projects[@]}"; do echo "\"tests/$name/$name.csproj\""; done | paste -sd,)
     echo "{ \"solution\": { \"path\": \"$PWD/$solution\", \"projects\": [$list] } }" >"$work/selected.slnf"
     solution=$work/selected.slnf
@@ -157,8 +163,10 @@ dotnet build "$solution" -c Release --nologo -v quiet -clp:ErrorsOnly -p:CreateH
 wait "$installing"
 echo "Built in $((SECONDS - start)) s."
 
-# The arguments of a project's runner that select the class or the area, one on each line.
+# The arguments of a project's runner that select the class, the area, or the fast or slow tests, one on each line.
 filters_of() {
+    [[ $scope != fast && $scope != slow ]] || slow_lines | awk -v scope="$scope" -v project="$1" '
+        $1 == project { for (i = 2; i <= NF; i++) print (scope == "fast" ? "-method-" : "-method") "\n*." $i "*" }'
     [ -z "$class" ] || printf -- '-method\n*.%s*\n' "$class"
     [ -z "$area" ] || area_lines | awk -v area="$area" -v project="$1" '
         $2 == project { rest = rest || ($1 == area && NF == 2); for (i = 3; i <= NF; i++) own[$i] = $1 == area }
@@ -223,8 +231,8 @@ run_project() {
     echo "$((total - bad - skip - notrun)) $((bad + errors)) $skip" >"$work/$name"
     printf '%-22s %4d run, %d failed, %d skipped, %d s\n' "$name" $((total - notrun)) $((bad + errors)) "$skip" $((SECONDS - start))
 }
-export -f run_project filters_of area_lines
-export area class
+export -f run_project filters_of area_lines slow_lines
+export area class scope
 
 # run_projects LANES PRIORITY NAME...
 run_projects() {
@@ -232,7 +240,7 @@ run_projects() {
 }
 
 # Two projects at a time: beside the longest at first those that wait most, and the short ones last.
-foreground=(Scenarios.Tests Sequencing.Tests Upgrade.Tests Replication.Tests Cluster.Tests Storage.Tests Install.Tests Dashboard.Tests)
+foreground=(Scenarios.Tests Sequencing.Tests Upgrade.Tests Replication.Tests Cluster.Tests Storage.Tests Dashboard.Tests)
 # These only compute and have no deadlines. They get the processor time that the others leave.
 background=(Simulation Model.Tests Architecture.Tests Testing.Tests)
 for name in "${projects[@]}"; do
@@ -241,7 +249,7 @@ done
 if [ "$explicit" = only ]; then
     # Long tests measure, and have the machine for themselves.
     run_projects 1 0 "${projects[@]}"
-elif [ "$scope" != all ]; then
+elif [ "$scope" != fast ]; then
     run_projects 2 0 "${projects[@]}"
 else
     # A pipe, because a job that is started with & ignores an interrupt.
@@ -260,6 +268,7 @@ if [ "$skipped" -gt 0 ]; then
     echo
     is_ci && echo "With CI=true a skipped test is a failure."
 fi
+[ "$scope" != fast ] || echo "The tests of tests/slow.txt were left out: ./test.sh --slow runs them."
 [ $((passed + failed + skipped)) -gt 0 ] || echo "No test matches. Check the name, and whether it is a fast test or needs --soak."
 echo "$passed passed, $failed failed, $skipped skipped"
 [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ] && { [ "$skipped" -eq 0 ] || ! is_ci; }

@@ -1,4 +1,5 @@
-# The fast tests for every change. Every night, each area of the soak tests in a job of its own, and the fast tests on a busy machine.
+# The fast and the slow tests for every change. Every night, each area of the soak tests in a job of its own, and the fast tests on a
+# busy machine.
 # test.sh installs what they need, and fails if one is skipped.
 name: Tests
 
@@ -37,9 +38,9 @@ jobs:
         env:
           SOAK: ${{ github.event_name == 'schedule' || inputs.soak }}
         run: |
-          runs='["fast"]'
+          runs='["fast", "slow"]'
           if [ "$SOAK" = true ]; then
-            runs=$(grep -o '^[a-z][a-z-]*' tests/areas.txt | jq -Rnc '["fast-under-load"] + ([inputs] | unique)')
+            runs=$(grep -o '^[a-z][a-z-]*' tests/areas.txt | jq -Rnc '["fast-under-load", "slow"] + ([inputs] | unique)')
           fi
           echo "runs=$runs" >>"$GITHUB_OUTPUT"
 
@@ -82,6 +83,9 @@ jobs:
       - name: Fast tests
         if: matrix.run == 'fast'
         run: .ci/run
+      - name: Slow tests
+        if: matrix.run == 'slow'
+        run: ./test.sh --slow
       - name: Fast tests beside a busy loop on each processor
         if: matrix.run == 'fast-under-load'
         run: |
@@ -90,7 +94,7 @@ jobs:
           done
           .ci/run
       - name: Soak tests
-        if: ${{ !startsWith(matrix.run, 'fast') }}
+        if: ${{ !startsWith(matrix.run, 'fast') && matrix.run != 'slow' }}
         env:
           AREA: ${{ matrix.run }}
         run: ./test.sh --soak "$AREA"

@@ -14,14 +14,25 @@ public sealed class NodeTableTests
     [Fact]
     public Task Every_pair_of_values_is_answered_by_the_rules() => RunAsync(Cell.Covering(axes: 2));
 
+    /// <summary>To enter a state costs more than its cells, so the fast tests have only three.</summary>
     [Fact]
-    public void The_fast_cells_have_every_pair_and_every_rule()
+    public Task Every_caller_is_answered_by_the_rules_at_healthy_paused_and_cut_off_nodes()
     {
-        var fast = Cell.Covering(axes: 2);
+        var cells = Cell.Covering(axes: 2).FindAll(cell => cell.State is State.Healthy or State.Paused or State.CutOff);
+        Assert.All(
+            Enumerable.Range(0, 4),
+            axis => Assert.Equal(Cell.All.Select(cell => cell.Project(1 << axis)).ToHashSet(), [.. cells.Select(cell => cell.Project(1 << axis))]));
+        return RunAsync(cells);
+    }
+
+    [Fact]
+    public void The_chosen_cells_have_every_pair_and_every_rule()
+    {
+        var chosen = Cell.Covering(axes: 2);
         Assert.All(
             Enumerable.Range(0, 1 << 5).Where(mask => int.PopCount(mask) == 2),
-            mask => Assert.Equal(Cell.All.Select(cell => cell.Project(mask)).ToHashSet(), fast.Select(cell => cell.Project(mask)).ToHashSet()));
-        Assert.Equal(Rules.All.ToHashSet(), fast.Select(Rules.Of).ToHashSet());
+            mask => Assert.Equal(Cell.All.Select(cell => cell.Project(mask)).ToHashSet(), chosen.Select(cell => cell.Project(mask)).ToHashSet()));
+        Assert.Equal(Rules.All.ToHashSet(), chosen.Select(Rules.Of).ToHashSet());
     }
 
     [Fact]
