@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Globalization;
 using Quicksilver.Client;
 using Quicksilver.Scenarios.Tests.Table.Callers;
@@ -64,10 +65,13 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
 
             var checking = StatusCheck.RunAsync(cluster, state, cells, _rightful, fail);
 
-            // What the hub answers moves the caller's session past a node that does not apply, so that comes last.
-            await RunAsync(cell => !cell.NeedsLeader, cell => cell, Rules.Flows(state));
-            await RunAsync(cell => cell.NeedsLeader, cell => cell, follows: false);
+            // What the hub answers moves the caller's session past a node that does not apply, so that comes later.
+            await RunAsync(cell => !cell.IsRevoked && !cell.NeedsLeader, cell => cell, Rules.Flows(state));
+            await RunAsync(cell => !cell.IsRevoked && cell.NeedsLeader, cell => cell, follows: false);
             await checking;
+
+            // Clients that were refused connect again and again until the round ends. Beside dozens, other calls would miss their deadline.
+            await RunAsync(cell => cell.IsRevoked, cell => cell, follows: false);
         }
         finally
         {
@@ -176,7 +180,7 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
 
             if (await ProblemOfAsync(cell, Rules.Of(judgedAs(cell)), follows) is { } problem)
             {
-                fail(cell, problem);
+                fail(cell, judgedAs(cell) == cell ? problem : $"before the state: {problem}");
             }
         });
 
@@ -205,13 +209,19 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
                 var got = e switch
                 {
                     QuicksilverException refusal => $"{refusal.Code} ({refusal.Message})",
-                    _ when limit.IsCancellationRequested => "no answer",
+                    _ when limit.IsCancellationRequested => $"no answer ({WhereOf(e)})",
                     _ => $"{e.GetType().Name} ({e.GetBaseException().Message})",
                 };
                 return $"got {got}; expected {rule.Answer}";
             }
         }
     }
+
+    /// <summary>The lines of the callers at which a call has waited.</summary>
+    private static string WhereOf(Exception e) => string.Join(
+        ", ", new StackTrace(e, fNeedFileInfo: true).GetFrames()
+            .Where(frame => frame.GetFileName()?.EndsWith("Caller.cs", StringComparison.Ordinal) == true)
+            .Select(frame => $"{Path.GetFileName(frame.GetFileName())}:{frame.GetFileLineNumber()}"));
 
     /// <summary>Returns what is wrong with the answer, or null.</summary>
     private async Task<string?> CallAsync(Cell cell, bool follows, CancellationToken stop)
