@@ -1,6 +1,6 @@
 namespace Quicksilver.Testing;
 
-/// <summary>For lists of arrays. Without it, xunit compares them byte by byte, which takes a second for each megabyte.</summary>
+/// <summary>For lists of arrays. Without it, xunit compares them byte by byte, which takes seconds for a few megabytes.</summary>
 public static class SameBytes
 {
     public static IEqualityComparer<byte[]> Comparer { get; } =
