@@ -31,7 +31,7 @@ internal static class RevocationCommands
                 var (access, key) = (run.Client.Keyspace(AccessPolicy.Keyspace.Value), RevocationRows.Prefix + id);
                 try
                 {
-                    await run.Client.Catalog.CreateAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation);
+                    await AccessKeyspace.EnsureAsync(run.Client.Catalog, run.Cancellation);
                     result = await access.PutAsync(key, name.ToString(), new() { SkipUnchanged = true }, run.Cancellation);
                 }
                 catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied && e.Message.Contains(AccessPolicy.RolePrefix + "NAME", StringComparison.Ordinal))
