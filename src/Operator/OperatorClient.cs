@@ -17,14 +17,4 @@ internal static class OperatorClient
 
         return new(options, time, NullLoggerFactory.Instance);
     }
-
-    public static async Task<IKeyspace> EnsureKeyspaceAsync(this IQuicksilverClient client, string name, CancellationToken cancellation)
-    {
-        if (await client.Catalog.FindAsync(name, ReadOptions.Linearizable, cancellation) is null)
-        {
-            await client.Catalog.CreateAsync(name, cancellation: cancellation);
-        }
-
-        return client.Keyspace(name);
-    }
 }

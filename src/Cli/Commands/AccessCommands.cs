@@ -132,7 +132,7 @@ internal static class AccessCommands
         {
             var name = Check(parsed.GetRequiredValue(principal));
             var rule = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)), Expires = Expiry(parsed.GetValue(expires)) });
-            await AccessKeyspace.EnsureAsync(run.Client.Catalog, run.Cancellation);
+            await run.Client.EnsureKeyspaceAsync(AccessPolicy.Keyspace.Value, run.Cancellation);
             await WarnOfMissingAsync(run, rule);
             var rows = run.Client.Keyspace(AccessPolicy.Keyspace.Value);
             Key[] keys = [AccessPolicy.PrincipalPrefix + name, AccessRows.TrustPrefix + name];
@@ -243,7 +243,7 @@ internal static class AccessCommands
         {
             var role = Check(parsed.GetRequiredValue(name));
             var rule = new AccessRule { Grants = rights.Read(parsed) };
-            await AccessKeyspace.EnsureAsync(run.Client.Catalog, run.Cancellation);
+            await run.Client.EnsureKeyspaceAsync(AccessPolicy.Keyspace.Value, run.Cancellation);
             await WarnOfMissingAsync(run, rule);
             return run.Report(await PutAsync(run, AccessPolicy.RolePrefix + role, rule, new()), $"set role {role}");
         });

@@ -61,13 +61,8 @@ internal static class GuardCommands
                     return await PreviewAsync(run, name, rule);
                 }
 
-                // To create it takes a right that a change of its rows does not.
-                if (await run.Client.Catalog.FindAsync(GuardPolicy.Keyspace.Value, ReadOptions.Linearizable, run.Cancellation) is null)
-                {
-                    await run.Client.Catalog.CreateAsync(GuardPolicy.Keyspace.Value, cancellation: run.Cancellation);
-                }
-
-                return run.Report(await run.Client.Keyspace(GuardPolicy.Keyspace.Value).PutAsync(name.Value, rule.ToString(), null, run.Cancellation), $"set the guards of {name}");
+                var guards = await run.Client.EnsureKeyspaceAsync(GuardPolicy.Keyspace.Value, run.Cancellation);
+                return run.Report(await guards.PutAsync(name.Value, rule.ToString(), null, run.Cancellation), $"set the guards of {name}");
             });
     }
 

@@ -31,7 +31,7 @@ internal static class RevocationCommands
                 var (access, key) = (run.Client.Keyspace(AccessPolicy.Keyspace.Value), RevocationRows.Prefix + id);
                 try
                 {
-                    await AccessKeyspace.EnsureAsync(run.Client.Catalog, run.Cancellation);
+                    await run.Client.EnsureKeyspaceAsync(AccessPolicy.Keyspace.Value, run.Cancellation);
                     result = await access.PutAsync(key, name.ToString(), new() { SkipUnchanged = true }, run.Cancellation);
                 }
                 catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied && e.Message.Contains(AccessPolicy.RolePrefix + "NAME", StringComparison.Ordinal))

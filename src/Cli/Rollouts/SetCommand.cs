@@ -72,12 +72,7 @@ internal static class SetCommand
     private static async Task<int> SetAsync(Invocation run, RolloutClient rollouts, string name, RolloutPlan plan)
     {
         var nodes = await StagingCheck.RequireAsync(run, name, plan);
-
-        // To create it takes a right that a change of its rows does not.
-        if (!await rollouts.HasRowsAsync(ReadOptions.Linearizable, run.Cancellation))
-        {
-            await run.Client.Catalog.CreateAsync(RolloutNames.Keyspace.Value, cancellation: run.Cancellation);
-        }
+        await run.Client.EnsureKeyspaceAsync(RolloutNames.Keyspace.Value, run.Cancellation);
 
         var order = new RolloutOrder(OrderKind.Set) { Plan = plan, Space = FindFullest(nodes) };
         var code = await RolloutCommands.OrderAsync(run, name, order, $"staged {name}; write to {RolloutNames.Next(name)}");

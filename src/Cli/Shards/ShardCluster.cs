@@ -86,9 +86,9 @@ internal sealed class ShardCluster(RegionName region, IQuicksilverClient client,
     public async Task WriteAsync(ShardRow expected, ShardTable? table, CancellationToken cancellation)
     {
         var name = ShardTable.Keyspace.Value;
-        if (expected.Revision == Revision.None && await client.Catalog.FindAsync(name, ReadOptions.Linearizable, cancellation).ConfigureAwait(false) is null)
+        if (expected.Revision == Revision.None)
         {
-            await client.Catalog.CreateAsync(name, cancellation: cancellation).ConfigureAwait(false);
+            await client.EnsureKeyspaceAsync(name, cancellation).ConfigureAwait(false);
         }
 
         var (rows, options) = (client.Keyspace(name), new WriteOptions { IfRevision = expected.Revision, IfHistory = expected.History });

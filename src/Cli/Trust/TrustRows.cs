@@ -47,7 +47,7 @@ internal sealed class TrustRows(Invocation run, List<Row> rows)
     {
         if (rows.Count == 0)
         {
-            await AccessKeyspace.EnsureAsync(run.Client.Catalog, run.Cancellation);
+            await run.Client.EnsureKeyspaceAsync(AccessRows.Keyspace.Value, run.Cancellation);
         }
 
         var revisions = rows.ToDictionary(row => row.Key, row => row.Entry.Revision);

@@ -19,7 +19,7 @@ internal sealed class RolloutClient(IQuicksilverClient client)
     private IKeyspace Rows => client.Keyspace(RolloutNames.Keyspace.Value);
 
     /// <summary>False if no keyspace was ever staged, or the caller has no right to know.</summary>
-    public async Task<bool> HasRowsAsync(ReadOptions options, CancellationToken cancellation) =>
+    private async Task<bool> HasRowsAsync(ReadOptions options, CancellationToken cancellation) =>
         await client.Catalog.FindAsync(RolloutNames.Keyspace.Value, options, cancellation).ConfigureAwait(false) is not null;
 
     /// <summary>The staged keyspaces, by name.</summary>
