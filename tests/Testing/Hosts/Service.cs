@@ -24,6 +24,9 @@ public sealed partial class Service(
     /// <summary>Whether it was started and not stopped since. The process may have ended by itself.</summary>
     public bool IsStarted => _wanted is not null;
 
+    /// <summary>Whether it has a process. That is not so while the supervisor waits to restart it.</summary>
+    public bool IsRunning => _pid != 0;
+
     public bool IsPaused { get; private set; }
 
     /// <summary>Codes of the exits that no caller asked for, oldest first.</summary>

@@ -35,8 +35,8 @@ public abstract class RestoreScenarios(bool withStore) : HostTest(withStore)
         // They cannot archive data that they serve. As after every restore, the time to be in sync counts from their start.
         first.Service.Start();
         await Poll.UntilAsync(
-            () => Task.FromResult(old.TrueForAll(hub => hub.Service.Exits.Contains(15))), "the old members to exit with 15", Limits.Sync,
-            () => null, Stop);
+            () => Task.FromResult(old.TrueForAll(hub => hub.Service.Exits.Contains(15) && hub.Service.IsRunning)),
+            "the old members to exit with 15 and start again", Limits.Sync, () => null, Stop);
         await run.SettleAsync();
     });
 
