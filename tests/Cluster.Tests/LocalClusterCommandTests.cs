@@ -7,6 +7,7 @@ namespace Quicksilver.Cluster.Tests;
 /// Goal: the script that the manual tells people to run does what it says. Method: its commands as they stand there, on whatever page, without the build
 /// that the script begins with, and with directory and ports of the test's own.
 /// </summary>
+[Collection(Alone.Name)]
 public sealed class LocalClusterCommandTests
 {
     private const string Script = "infra/local/cluster.sh ";
