@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Testing;
@@ -31,6 +32,23 @@ public sealed class LinkStartTests
         await Eventually.TrueAsync(() => gateway.Connections >= 2 && gateway.Hellos >= 2, "a second try", Stop);
         Assert.Null(link.Current);
         await link.DisposeAsync().AsTask().WaitAsync(Patience, Stop);
+    }
+
+    [Fact]
+    public async Task A_connection_that_fails_is_not_logged_as_a_host_that_failed_to_start()
+    {
+        await using var gateway = new HalfOpenGateway(resets: true);
+        using var warnings = new LogLines();
+        using var shown = LoggerFactory.Create(logging => logging.AddProvider(warnings).SetMinimumLevel(LogLevel.Warning));
+        var options = new GatewayLinkOptions { Gateways = [gateway.Address], ConnectTimeout = TimeSpan.FromHours(1) };
+        await using (var link = new GatewayLink(options, TimeProvider.System, shown))
+        {
+            link.Start();
+            await Eventually.TrueAsync(() => gateway.Connections >= 3, "a third try", Stop);
+        }
+
+        Assert.True(warnings.Has($"Connecting to gateway {gateway.Address} failed"));
+        Assert.False(warnings.Has("Hosting failed"), string.Join('\n', warnings.Lines));
     }
 
     /// <summary>Where packets were lost a question stays lost, and the way may be open again for the next.</summary>

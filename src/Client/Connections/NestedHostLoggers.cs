@@ -4,11 +4,13 @@ namespace Quicksilver.Client;
 
 /// <summary>
 /// The application's loggers for the host of an Orleans client, with <c>Information</c> lowered to <c>Debug</c>: Orleans logs all
-/// its options for each connection, about 100 lines.
+/// its options for each connection, about 100 lines. All that the host itself logs is lowered too. Its "Hosting failed to start" would
+/// read as the failure of the application, and the link logs why a connection failed.
 /// </summary>
 internal sealed class NestedHostLoggers(ILoggerFactory loggers) : ILoggerFactory
 {
-    public ILogger CreateLogger(string categoryName) => new Lowered(loggers.CreateLogger(categoryName));
+    public ILogger CreateLogger(string categoryName) => new Lowered(
+        loggers.CreateLogger(categoryName), isOfHost: categoryName.StartsWith("Microsoft.Extensions.Hosting.", StringComparison.Ordinal));
 
     public void AddProvider(ILoggerProvider provider) => loggers.AddProvider(provider);
 
@@ -17,7 +19,7 @@ internal sealed class NestedHostLoggers(ILoggerFactory loggers) : ILoggerFactory
         // The application owns the inner factory.
     }
 
-    private sealed class Lowered(ILogger logger) : ILogger
+    private sealed class Lowered(ILogger logger, bool isOfHost) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => logger.BeginScope(state);
@@ -28,6 +30,7 @@ internal sealed class NestedHostLoggers(ILoggerFactory loggers) : ILoggerFactory
             LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
             logger.Log(Lower(logLevel), eventId, state, exception, formatter);
 
-        private static LogLevel Lower(LogLevel level) => level == LogLevel.Information ? LogLevel.Debug : level;
+        private LogLevel Lower(LogLevel level) =>
+            level == LogLevel.Information || (isOfHost && level is > LogLevel.Information and < LogLevel.None) ? LogLevel.Debug : level;
     }
 }
