@@ -114,14 +114,13 @@ public sealed class BackupAccessTests : IAsyncDisposable
         Assert.Equal(ExitCodes.Error, partly.ExitCode);
 
         await _live.StartAsync("eu-1", Stop);
-        var stale = await RunInPodAsync(secret, "backup", _directory.Sub("other"), "--newest", "--timeout", "60");
-        Assert.True(stale.ExitCode == ExitCodes.Ok && stale.Errors.Contains("eu-1 is not in sync", StringComparison.Ordinal), stale.Errors);
+        const string Stale = "qs: warning: eu-1 is not in sync with a leader of the hub, so the hub may have later writes than the backup.";
         Assert.True((await SettleAsync(secret)).Secret.IsSameAs(secret));
-        Assert.Equal(last, await BackUpAsync(secret));
+        Assert.Equal(last, await BackUpAsync(secret, errors: Stale));
         Assert.True(_live["eu"].Status.Position.Revision.Value < last);
         var fallback = await SettleAsync(Deleted);
         Assert.NotNull(fallback.Warning);
-        Assert.Equal(last, await BackUpAsync(fallback.Secret));
+        Assert.Equal(last, await BackUpAsync(fallback.Secret, errors: Stale));
 
         // This backup is from before the principal existed.
         await AdministerAsync("replication resume --node eu", "eu");
@@ -151,10 +150,11 @@ public sealed class BackupAccessTests : IAsyncDisposable
         return plan;
     }
 
-    private async Task<long> BackUpAsync(BackupSecret secret, string place = "backup")
+    private async Task<long> BackUpAsync(BackupSecret secret, string place = "backup", string errors = "")
     {
         var run = await RunInPodAsync(secret, "backup", _directory.Sub(place), "--follow-restore", "--newest", "--json", "--timeout", "60");
-        Assert.Equal(("", ExitCodes.Ok), (run.Errors, run.ExitCode));
+        Assert.Equal(errors, run.Errors.TrimEnd());
+        Assert.Equal(ExitCodes.Ok, run.ExitCode);
         return JsonElement.Parse(run.Output).GetProperty("revision").GetInt64();
     }
 
