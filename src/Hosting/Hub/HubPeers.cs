@@ -13,7 +13,8 @@ namespace Quicksilver.Hosting;
 /// The other nodes of the hub, for <see cref="MemberDriver"/>: finds their gateways and calls them over a link, as a client would. Each call is a single attempt, and
 /// logs why it failed. One call at a time.
 /// </summary>
-internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator, TimeProvider time, ILoggerFactory loggers) : IHubPeers
+/// <param name="link">Opens links by <see cref="StartLink"/>.</param>
+internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator, KeptLink link, TimeProvider time, ILoggerFactory loggers) : IHubPeers
 {
     /// <summary>This process has just begun, and what it needs to connect is compiled meanwhile: on a busy machine that takes more than a few seconds.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
@@ -209,7 +210,7 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         }
     }
 
-    /// <summary>Each question has a link of its own: they are few, and which gateways there are changes.</summary>
+    /// <summary>The gateways are found anew for each call, because they change.</summary>
     /// <param name="turn">Another number prefers another gateway.</param>
     private async Task<TAnswer> CallAsync<TAnswer>(Func<LinkSession, Task<TAnswer>> ask, int turn, NodeId? only, CancellationToken cancellation)
     {
@@ -220,12 +221,16 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         }
 
         var first = turn % gateways.Count;
-        gateways = [.. gateways.Skip(first), .. gateways.Take(first)];
+        return await link.CallAsync(
+            [.. gateways.Skip(first), .. gateways.Take(first)], async open => await ask(await open.ConnectAsync(ConnectTimeout, cancellation)));
+    }
 
+    public static GatewayLink StartLink(IReadOnlyList<string> gateways, PeerTransport? transport, TimeProvider time)
+    {
         // What fails is told once, by Complain. A node may ask every second, and its log is to show what it waits for.
-        await using var link = new GatewayLink(new() { Gateways = gateways, ConnectTimeout = ConnectTimeout, Transport = settings.Transport }, time, NullLoggerFactory.Instance);
-        link.Start();
-        return await ask(await link.ConnectAsync(ConnectTimeout, cancellation));
+        var started = new GatewayLink(new() { Gateways = gateways, ConnectTimeout = ConnectTimeout, Transport = transport }, time, NullLoggerFactory.Instance);
+        started.Start();
+        return started;
     }
 
     [LoggerMessage(2, LogLevel.Warning, "No usable response from other hub members: {Why}")]
