@@ -25,7 +25,7 @@ public sealed class WindowsTests(Wine wine) : IClassFixture<Wine>
         await using (var second = new DevelopmentProcess { Wine = wine })
         {
             var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => second.StartAsync(Stop));
-            Assert.Contains("is in use by another process. Stop that process", failure.Message, StringComparison.Ordinal);
+            Assert.Contains("is in use by another process. Use or stop the development cluster that runs there", failure.Message, StringComparison.Ordinal);
         }
 
         await cluster.Process.KillAsync(Stop);
