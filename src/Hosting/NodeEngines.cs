@@ -119,10 +119,7 @@ internal sealed class NodeEngines : IAsyncDisposable
         CancellationToken cancellation)
     {
         var home = new HubHome(settings, directory, locator, report, time, loggers.CreateLogger<NodeEngines>());
-
-        // A join is five calls or more in a row. A member that runs asks rarely, so the link is kept only until then.
-        await using var link = new KeptLink(gateways => HubPeers.StartLink(gateways, settings.Transport, time));
-        var peers = new HubPeers(settings, locator, link, time, loggers);
+        var peers = new HubPeers(settings, locator, time, loggers);
         var raft = new RaftNodeOptions
         {
             Self = settings.NodeId, Members = settings.HubMembers, LogDirectory = directory.RaftPath,

@@ -13,8 +13,7 @@ namespace Quicksilver.Hosting;
 /// The other nodes of the hub, for <see cref="MemberDriver"/>: finds their gateways and calls them over a link, as a client would. Each call is a single attempt, and
 /// logs why it failed. One call at a time.
 /// </summary>
-/// <param name="link">Opens links by <see cref="StartLink"/>.</param>
-internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator, KeptLink link, TimeProvider time, ILoggerFactory loggers) : IHubPeers
+internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator, TimeProvider time, ILoggerFactory loggers) : IHubPeers
 {
     /// <summary>This process has just begun, and what it needs to connect is compiled meanwhile: on a busy machine that takes more than a few seconds.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
@@ -210,7 +209,7 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         }
     }
 
-    /// <summary>The gateways are found anew for each call, because they change.</summary>
+    /// <summary>Each question has a link of its own: they are few, and which gateways there are changes.</summary>
     /// <param name="turn">Another number prefers another gateway.</param>
     private async Task<TAnswer> CallAsync<TAnswer>(Func<LinkSession, Task<TAnswer>> ask, int turn, NodeId? only, CancellationToken cancellation)
     {
@@ -221,16 +220,12 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         }
 
         var first = turn % gateways.Count;
-        return await link.CallAsync(
-            [.. gateways.Skip(first), .. gateways.Take(first)], async open => await ask(await open.ConnectAsync(ConnectTimeout, cancellation)));
-    }
+        gateways = [.. gateways.Skip(first), .. gateways.Take(first)];
 
-    public static GatewayLink StartLink(IReadOnlyList<string> gateways, PeerTransport? transport, TimeProvider time)
-    {
         // What fails is told once, by Complain. A node may ask every second, and its log is to show what it waits for.
-        var started = new GatewayLink(new() { Gateways = gateways, ConnectTimeout = ConnectTimeout, Transport = transport }, time, NullLoggerFactory.Instance);
-        started.Start();
-        return started;
+        await using var link = new GatewayLink(new() { Gateways = gateways, ConnectTimeout = ConnectTimeout, Transport = settings.Transport }, time, NullLoggerFactory.Instance);
+        link.Start();
+        return await ask(await link.ConnectAsync(ConnectTimeout, cancellation));
     }
 
     [LoggerMessage(2, LogLevel.Warning, "No usable response from other hub members: {Why}")]
