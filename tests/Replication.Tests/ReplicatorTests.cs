@@ -465,7 +465,7 @@ public sealed class ReplicatorTests : IDisposable
         }
     }
 
-    private sealed class Upstream(ILogSource source, ISnapshotSource? snapshots = null) : IUpstream, IDisposable
+    internal sealed class Upstream(ILogSource source, ISnapshotSource? snapshots = null) : IUpstream, IDisposable
     {
         private readonly SemaphoreSlim _free = new(1);
         private CancellationTokenSource _lost = new();

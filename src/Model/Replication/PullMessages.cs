@@ -134,6 +134,9 @@ public sealed record SourceDescription(
 
     /// <summary><see cref="TimeCorrections.Text"/>, for backups.</summary>
     [Id(21)] internal string? Corrections { get; init; }
+
+    /// <summary>The hub's time, for a paused replica, which gets no pages. None if it is not known, and from older builds.</summary>
+    [Id(22)] internal LogTime LogTime { get; init; }
 }
 
 /// <summary>Asks for the next page of a session. Requests are numbered from 0 and answered in the order of their numbers.</summary>

@@ -187,7 +187,9 @@ internal sealed partial class Puller
     /// <summary>To be called as soon as a description arrives. Returns its event.</summary>
     public PullEvent OnDescribed(PullAction.Describe describe, SourceDescription seen, IPullLink link)
     {
-        _clock.Hear(_clock.Now, seen.Position.Revision, _time.GetTimestamp());
+        // No session has checked the cluster of this source.
+        var hasTime = seen.LogTime != LogTime.None && seen.Cluster == _fence.Cluster;
+        _clock.Hear(hasTime ? seen.LogTime : _clock.Now, seen.Position.Revision, _time.GetTimestamp());
         link.Heard(seen.Age, seen.Position, isPaused: false);
         return new PullEvent.Described(describe.Attempt, seen);
     }

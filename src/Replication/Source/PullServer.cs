@@ -85,7 +85,7 @@ internal sealed class PullServer(
     public SourceDescription Describe(StoreProgress progress) =>
         new(self, progress.Cluster, progress.Position, progress.Oldest, fence.IsReplaced ? null : clock.Age, Path)
         {
-            Dismissed = Dismissed,
+            Dismissed = Dismissed, LogTime = clock.Now,
         };
 
     private HistoryId[]? Dismissed => fence.Dismissed is { Length: > 0 } dismissed ? dismissed : null;
