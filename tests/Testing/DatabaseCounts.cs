@@ -1,4 +1,4 @@
-using RocksDbSharp;
+using Quicksilver.Storage.Native;
 
 namespace Quicksilver.Testing;
 
@@ -11,7 +11,7 @@ internal static class DatabaseCounts
     /// <summary>The sum of some counts that <paramref name="act"/> added to on this thread.</summary>
     public static long During(Action act, params ReadOnlySpan<int> counts)
     {
-        var api = Native.Instance;
+        var api = NativeCall.Api;
         api.rocksdb_set_perf_level(CountsOnly);
         var context = api.rocksdb_perfcontext_create();
         try

@@ -347,14 +347,17 @@ internal sealed class Database
     /// <summary>For a test: nothing is written to table files or merged, as on a disk that hangs, until it is called with false.</summary>
     internal void Pause(bool pauses)
     {
+        IntPtr error;
         if (pauses)
         {
-            NativeCall.Api.rocksdb_pause_background_work(_handle);
+            NativeCall.Api.rocksdb_pause_background_work(_handle, out error);
         }
         else
         {
-            NativeCall.Api.rocksdb_continue_background_work(_handle);
+            NativeCall.Api.rocksdb_continue_background_work(_handle, out error);
         }
+
+        NativeCall.Check(error, "Pausing or continuing background work");
     }
 
     public void AddReference() => Interlocked.Increment(ref _references);

@@ -1,15 +1,14 @@
 using System.Runtime.InteropServices;
-using RocksDbSharp;
 
 namespace Quicksilver.Storage.Native;
 
 /// <summary>The one gate for errors of native calls: none is ever ignored.</summary>
 internal static class NativeCall
 {
-    public static RocksDbSharp.Native Api => RocksDbSharp.Native.Instance;
+    public static RocksDbApi Api => Library.Api;
 
     /// <summary>The first use of <see cref="Api"/>. Throws <see cref="StorageException"/> (Io) if there is no native library that this system can load.</summary>
-    public static RocksDbSharp.Native Load()
+    public static RocksDbApi Load()
     {
         try
         {
@@ -64,5 +63,15 @@ internal static class NativeCall
             : text.Contains("lock", StringComparison.OrdinalIgnoreCase) && text.Contains("LOCK", StringComparison.Ordinal) ? StorageFault.InUse
             : StorageFault.Io;
         return new StorageException(fault, $"{doing}: {text}");
+    }
+
+    private static class Library
+    {
+        public static readonly RocksDbApi Api;
+
+        // Explicit, so that it runs at the first use and not before, inside of the handler in Load. The version is that of the package.
+        static Library() => Api = NativeImport.Auto.Import<RocksDbApi>("rocksdb", Version, suppressUnload: true);
+
+        private static string Version => typeof(RocksDbSharp.Native).Assembly.GetName().Version!.ToString(3);
     }
 }
