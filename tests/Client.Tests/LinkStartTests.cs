@@ -48,7 +48,7 @@ public sealed class LinkStartTests
         }
 
         Assert.True(warnings.Has($"Connecting to gateway {gateway.Address} failed"));
-        Assert.False(warnings.Has("Hosting failed"), string.Join('\n', warnings.Lines));
+        Assert.False(warnings.Has("Hosting failed") || warnings.Has("manifest provider"), string.Join('\n', warnings.Lines));
     }
 
     /// <summary>Where packets were lost a question stays lost, and the way may be open again for the next.</summary>
