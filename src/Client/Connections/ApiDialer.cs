@@ -92,7 +92,11 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         var probes = await Task.WhenAll(asked).ConfigureAwait(false);
         var isRefused = Array.TrueForAll(probes, probe => probe.Result == ProbeResult.Closed);
         var problem = string.Join("; ", probes.Select((probe, i) => $"{gateways[i]} {probe.Detail.TrimEnd('.')}"));
-        return new(null, null, problem, isRefused, isRefused) { Failure = isRefused ? $"The client is not admitted: {problem}." : null };
+        return new(null, null, problem, isRefused, isRefused)
+        {
+            Failure = isRefused ? $"The client is not admitted: {problem}." : null,
+            IsStarting = Array.Exists(probes, probe => probe.Starting is not null),
+        };
     }
 
     /// <summary>
@@ -132,7 +136,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         }
         catch (RpcException e) when (e.Status is { StatusCode: StatusCode.Unavailable, DebugException: null })
         {
-            return new(ProbeResult.Refused, null, $"answers that it is unavailable: {e.Status.Detail}");
+            return new(ProbeResult.Refused, null, $"answers that it is unavailable: {e.Status.Detail}") { Starting = e.Status.Detail };
         }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {

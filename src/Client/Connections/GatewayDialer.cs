@@ -7,6 +7,9 @@ namespace Quicksilver.Client;
 /// </summary>
 internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider time, ILoggerFactory loggers) : IGatewayDialer
 {
+    /// <summary>A gateway that has accepted so many questions and answered none is busy, and each further one costs it a handshake.</summary>
+    private const int MaxUnanswered = 2;
+
     // Invariant: only this makes Orleans clients, so that the trimmer can remove them. It fails before any loop would retry.
     private readonly Func<FoundGateway, IGatewayConnection> _create = OrleansTransport.IsSupported
         ? found => new GatewayConnection(
@@ -47,7 +50,10 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
         return new(
             null, null, string.Join("; ", problems),
             IsWrongCounterpart: Array.TrueForAll(probes, probe => probe.Result is ProbeResult.SomethingElse or ProbeResult.Closed),
-            IsRefused: Array.TrueForAll(probes, probe => probe.Result == ProbeResult.Closed));
+            IsRefused: Array.TrueForAll(probes, probe => probe.Result == ProbeResult.Closed))
+        {
+            IsStarting = Array.Exists(probes, probe => probe.Starting is not null),
+        };
     }
 
     /// <summary>
@@ -95,13 +101,16 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
         // Chosen by what was read, not by what is pending: a question may end before anything waits for it.
         var read = new List<Task<Probe>>();
         var start = time.GetTimestamp();
+        var accepted = 0;
         try
         {
             while (true)
             {
-                if (options.ProbeTimeout - time.GetElapsedTime(start) is var left && (left > TimeSpan.Zero || asked.Count == 0))
+                if (options.ProbeTimeout - time.GetElapsedTime(start) is var left && (left > TimeSpan.Zero || asked.Count == 0)
+                    && Volatile.Read(ref accepted) < MaxUnanswered)
                 {
-                    asked.Add(AskAsync(address, left > TimeSpan.Zero ? left : TimeSpan.Zero, done.Token));
+                    var timeout = left > TimeSpan.Zero ? left : TimeSpan.Zero;
+                    asked.Add(AskAsync(address, timeout, () => Interlocked.Increment(ref accepted), done.Token));
                 }
 
                 var pause = Task.Delay(options.ProbeAgainPeriod, time, done.Token);
@@ -132,11 +141,12 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
     }
 
     /// <summary>An unexpected error counts as no answer: the other gateways are tried.</summary>
-    private async Task<Probe> AskAsync(GatewayAddress address, TimeSpan timeout, CancellationToken stop)
+    private async Task<Probe> AskAsync(GatewayAddress address, TimeSpan timeout, Action accepted, CancellationToken stop)
     {
         try
         {
-            return await GatewayProbe.AskAsync(address.Host, address.Port, timeout, time, options.Transport, stop).ConfigureAwait(false);
+            return await GatewayProbe.AskAsync(address.Host, address.Port, timeout, time, options.Transport, stop, accepted)
+                .ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException && !stop.IsCancellationRequested)
         {

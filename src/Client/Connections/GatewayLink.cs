@@ -25,6 +25,11 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
     /// <summary>Pause after an unexpected error.</summary>
     private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// A node that is starting is asked this many times less often. With TLS each question costs it a handshake, and all its clients ask.
+    /// </summary>
+    private const int StartingFactor = 4;
+
     private readonly GatewayPolicy _policy;
     private readonly IGatewayDialer _dialer;
     private readonly IReadOnlyList<string> _gateways;
@@ -88,7 +93,7 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
     /// <summary>Why there is no session.</summary>
     /// <param name="Trouble">For people.</param>
     /// <param name="Failure">What a caller hears whose time is over; null: that no gateway is reachable.</param>
-    private sealed record Status(string Trouble, string? Failure = null, bool IsWrongCounterpart = false);
+    private sealed record Status(string Trouble, string? Failure = null, bool IsWrongCounterpart = false, bool IsStarting = false);
 
     /// <summary>The session, or null while there is none.</summary>
     public LinkSession? Current => _slot.Current;
@@ -191,9 +196,10 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
             }
 
             // A gateway that answers and hangs up at once must not be asked without a pause.
-            if (_current is null && _time.GetElapsedTime(began) < _retryPeriod)
+            var period = _status.IsStarting ? _retryPeriod * StartingFactor : _retryPeriod;
+            if (_current is null && _time.GetElapsedTime(began) < period)
             {
-                await DelayAsync(Backoff.Jittered(_retryPeriod), _stop.Token).ConfigureAwait(false);
+                await DelayAsync(Backoff.Jittered(period), _stop.Token).ConfigureAwait(false);
             }
         }
     }
@@ -217,7 +223,7 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
         var found = await finding.ConfigureAwait(false);
         if (found.Gateway is not { } gateway)
         {
-            _status = new(found.Problem, found.Failure, found.IsWrongCounterpart);
+            _status = new(found.Problem, found.Failure, found.IsWrongCounterpart, found.IsStarting);
             if (_logged.Add(""))
             {
                 LogNobody(found.Problem);

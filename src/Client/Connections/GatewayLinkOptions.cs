@@ -32,7 +32,10 @@ public sealed record GatewayLinkOptions
     /// <summary>How long a gateway that said who it is may take until calls can be made. Default 5 s.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Pause between two rounds over the gateways when none answers; up to half of it is left out at random. Default 250 ms.</summary>
+    /// <summary>
+    /// Pause between two rounds over the gateways when none answers; up to half of it is left out at random. It is four times as long while
+    /// a node is starting. Default 250 ms.
+    /// </summary>
     public TimeSpan RetryPeriod { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Time-out of calls that do not name their own. Default 5 s.</summary>

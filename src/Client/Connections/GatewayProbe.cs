@@ -57,7 +57,10 @@ public static class GatewayProbe
     /// <summary>Only nodes answer at gateways.</summary>
     internal static string? JudgeGateway(PeerName peer) => peer.IsNode ? null : $"{peer} is not a node";
 
-    internal static async Task<Probe> AskAsync(string host, int port, TimeSpan timeout, TimeProvider time, PeerTransport? transport, CancellationToken cancellation)
+    /// <param name="accepted">Is called for each connection that the other side accepts.</param>
+    internal static async Task<Probe> AskAsync(
+        string host, int port, TimeSpan timeout, TimeProvider time, PeerTransport? transport, CancellationToken cancellation,
+        Action? accepted = null)
     {
         using var limit = new CancellationTokenSource(timeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
@@ -68,11 +71,12 @@ public static class GatewayProbe
             {
                 // Resolving cannot be stopped everywhere; waiting for it can.
                 var addresses = await Dns.GetHostAddressesAsync(host, linked.Token).WaitAsync(linked.Token).ConfigureAwait(false);
-                probe = await AskAnyAsync([.. addresses.Take(MaxAddresses).Select(address => new IPEndPoint(address, port))], timeout, linked.Token, transport).ConfigureAwait(false);
+                IPEndPoint[] endpoints = [.. addresses.Take(MaxAddresses).Select(address => new IPEndPoint(address, port))];
+                probe = await AskAnyAsync(endpoints, timeout, linked.Token, transport, accepted).ConfigureAwait(false);
             }
             else
             {
-                probe = await AskOneAsync(new(literal, port), timeout, transport, linked.Token).ConfigureAwait(false);
+                probe = await AskOneAsync(new(literal, port), timeout, transport, accepted, linked.Token).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException)
@@ -89,10 +93,11 @@ public static class GatewayProbe
     }
 
     /// <summary>The first gateway that answers; where none does, the failure that says most.</summary>
-    internal static async Task<Probe> AskAnyAsync(IPEndPoint[] endpoints, TimeSpan timeout, CancellationToken stop, PeerTransport? transport = null)
+    internal static async Task<Probe> AskAnyAsync(
+        IPEndPoint[] endpoints, TimeSpan timeout, CancellationToken stop, PeerTransport? transport = null, Action? accepted = null)
     {
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var asked = endpoints.Select(endpoint => AskOneAsync(endpoint, timeout, transport, enough.Token)).ToList();
+        var asked = endpoints.Select(endpoint => AskOneAsync(endpoint, timeout, transport, accepted, enough.Token)).ToList();
         var found = new Probe(ProbeResult.Refused, null, "the host name has no address");
         for (var isFirst = true; asked.Count > 0; isFirst = false)
         {
@@ -114,7 +119,8 @@ public static class GatewayProbe
     }
 
     /// <summary>Never throws for what the other side does; stopped, it says so as a time-out.</summary>
-    private static async Task<Probe> AskOneAsync(IPEndPoint endpoint, TimeSpan timeout, PeerTransport? transport, CancellationToken stop)
+    private static async Task<Probe> AskOneAsync(
+        IPEndPoint endpoint, TimeSpan timeout, PeerTransport? transport, Action? accepted, CancellationToken stop)
     {
         var connected = false;
         try
@@ -122,6 +128,7 @@ public static class GatewayProbe
             using var client = new TcpClient(endpoint.AddressFamily) { NoDelay = true };
             await client.ConnectAsync(endpoint, stop).ConfigureAwait(false);
             connected = true;
+            accepted?.Invoke();
             PeerName? name = null;
             var stream = await PeerStream.ConnectAsync(client.Client, transport, peer => JudgeGateway(name = peer), stop).ConfigureAwait(false);
             await using var closing = stream.ConfigureAwait(false);
@@ -137,7 +144,7 @@ public static class GatewayProbe
         }
         catch (NoTlsException) when (transport is { AllowsPlain: true })
         {
-            return await AskOneAsync(endpoint, timeout, transport: null, stop).ConfigureAwait(false);
+            return await AskOneAsync(endpoint, timeout, transport: null, accepted: null, stop).ConfigureAwait(false);
         }
         catch (PeerRefusedException e)
         {

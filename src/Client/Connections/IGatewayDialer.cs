@@ -20,6 +20,9 @@ internal sealed record FoundGateway(string? Gateway, Probe? Probe = null, string
 {
     /// <summary>What a caller is told; null for "no gateway is reachable".</summary>
     public string? Failure { get; init; }
+
+    /// <summary>True if a node runs at one of the addresses, and does not serve yet.</summary>
+    public bool IsStarting { get; init; }
 }
 
 /// <summary>How a link gets to gateways: a port, so that a test can own how they come and go.</summary>

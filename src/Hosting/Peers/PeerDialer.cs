@@ -57,7 +57,8 @@ internal sealed class PeerDialer(
         {
             var probe = await LocateAsync(stop);
             (_startingStep, _hasAnswered) = (probe.Starting, probe.Result == ProbeResult.Quicksilver);
-            return _hasAnswered ? new(probe.Endpoint!.ToString(), probe) : new(null, Problem: probe.Detail);
+            return _hasAnswered ? new(probe.Endpoint!.ToString(), probe)
+                : new(null, Problem: probe.Detail) { IsStarting = probe.Starting is not null };
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
