@@ -21,6 +21,7 @@ public sealed class HostCluster : IAsyncDisposable
 
     private static readonly string[] DefaultNames = ["hub-0", "hub-1", "hub-2", "eu-0", "eu-1", "us-0"];
 
+    private readonly string _program;
     private readonly IReadOnlyList<string> _names;
     private readonly TempDirectory _directory = new();
     private readonly ServiceRules _rules = ServiceRules.OfUnit();
@@ -30,7 +31,8 @@ public sealed class HostCluster : IAsyncDisposable
     private HostHttp? _http;
 
     /// <param name="say">Gets a line for each exit of a process that no caller asked for.</param>
-    private HostCluster(HostNetwork network, IReadOnlyList<string> names, Action<string> say) => (Network, _names, _say) = (network, names, say);
+    private HostCluster(HostNetwork network, string program, IReadOnlyList<string> names, Action<string> say) =>
+        (Network, _program, _names, _say) = (network, program, names, say);
 
     private int StorePlace => _names.Count;
 
@@ -73,7 +75,8 @@ public sealed class HostCluster : IAsyncDisposable
     public static async Task<HostCluster> CreateAsync(bool withStore, Action<string> say, CancellationToken stop, IReadOnlyList<string>? names = null)
     {
         names ??= DefaultNames;
-        var cluster = new HostCluster(new(await MemberNetwork.CreateAsync(names.Count + 1 + SparePlaces, stop)), names, say);
+        var program = await HostPrograms.NodeAsync().WaitAsync(stop);
+        var cluster = new HostCluster(new(await MemberNetwork.CreateAsync(names.Count + 1 + SparePlaces, stop)), program, names, say);
         try
         {
             await cluster.MakeCertificatesAsync(stop);
@@ -240,7 +243,7 @@ public sealed class HostCluster : IAsyncDisposable
             ["Quicksilver__Address"] = Network.AddressOf(place),
             ["Quicksilver__Security__Certificate"] = CertificateOf(name),
         };
-        var node = Add(name, place, data, settings, [HostPrograms.Node]);
+        var node = Add(name, place, data, settings, [_program]);
         settings["Quicksilver__Role"] = node.IsHub ? "hub" : "replica";
         settings["Quicksilver__Region"] = node.Region;
         if (Store is not null && node.Region != "us")
