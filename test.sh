@@ -155,8 +155,14 @@ if [[ $scope != all && $scope != fast ]]; then
     echo "{ \"solution\": { \"path\": \"$PWD/$solution\", \"projects\": [$list] } }" >"$work/selected.slnf"
     solution=$work/selected.slnf
 fi
-# Copies of the libraries would be more than a gigabyte, which the disk writes while the first tests wait for their flushes.
-dotnet build "$solution" -c Release --nologo -v quiet -clp:ErrorsOnly -p:CreateHardLinksForCopyLocalIfPossible=true || {
+build() {
+    # By itself, so that the time for downloads can be told from that of the compiler.
+    dotnet restore "$solution" -p:Configuration=Release --nologo -v quiet -clp:ErrorsOnly || return
+    echo "Restored packages in $((SECONDS - start)) s."
+    # Copies of the libraries would be more than a gigabyte, which the disk writes while the first tests wait for their flushes.
+    dotnet build "$solution" -c Release --no-restore --nologo -v quiet -clp:ErrorsOnly -p:CreateHardLinksForCopyLocalIfPossible=true
+}
+build || {
     echo "0 passed, 1 failed, 0 skipped"
     exit 1
 }
