@@ -57,7 +57,8 @@ internal sealed class HostRun(HostCluster cluster, Journal journal, int seed, Ca
         return Sharded;
     }
 
-    public void StartLoad() => _load = HostLoad.Start(cluster, Log, seed);
+    /// <param name="deadline">Of each call; null for <see cref="Limits.Call"/>.</param>
+    public void StartLoad(TimeSpan? deadline = null) => _load = HostLoad.Start(cluster, Log, seed, deadline ?? Limits.Call);
 
     public async Task StopLoadAsync()
     {

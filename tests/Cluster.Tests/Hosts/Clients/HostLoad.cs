@@ -24,17 +24,17 @@ internal sealed class HostLoad : IAsyncDisposable
 
     public IEnumerable<HostClient> At(IEnumerable<Host> nodes) => _clients.Where(client => nodes.Contains(client.Node));
 
-    public static HostLoad Start(HostCluster cluster, CallLog log, int seed)
+    public static HostLoad Start(HostCluster cluster, CallLog log, int seed, TimeSpan deadline)
     {
         var load = new HostLoad();
         foreach (var node in cluster.Nodes)
         {
-            Add($"{node} by SDK with certificate", node, SdkProtocol.WithCertificate(cluster, node));
-            Add($"{node} by SDK with credentials", node, SdkProtocol.WithCredentials(cluster, node));
-            Add($"{node} by HTTP", node, new HttpProtocol(cluster.Http, node));
+            Add($"{node} by SDK with certificate", node, SdkProtocol.WithCertificate(cluster, [node], deadline));
+            Add($"{node} by SDK with credentials", node, SdkProtocol.WithCredentials(cluster, node, deadline));
+            Add($"{node} by HTTP", node, new HttpProtocol(cluster.Http, node, deadline));
         }
 
-        Add("any hub member by SDK with certificate", null, SdkProtocol.WithCertificate(cluster, cluster.Hubs));
+        Add("any hub member by SDK with certificate", null, SdkProtocol.WithCertificate(cluster, cluster.Hubs, deadline));
         return load;
 
         void Add(string name, Host? node, IProtocol protocol)

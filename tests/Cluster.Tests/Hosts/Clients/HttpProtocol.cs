@@ -3,7 +3,7 @@ using Quicksilver.Testing.Hosts;
 namespace Quicksilver.Cluster.Tests.Hosts;
 
 /// <summary>The HTTP API of one node. Each request but a local read carries the session token of the last response.</summary>
-internal sealed class HttpProtocol(HostHttp http, Host node) : IProtocol
+internal sealed class HttpProtocol(HostHttp http, Host node, TimeSpan deadline) : IProtocol
 {
     private const string Root = $"/v1/{HostCluster.Keyspace}";
 
@@ -11,7 +11,7 @@ internal sealed class HttpProtocol(HostHttp http, Host node) : IProtocol
 
     public async Task<Reply> WriteAsync(string key, string value)
     {
-        var answer = await http.PutAsync(node, $"{Root}/{key}", value, Limits.Call, _session);
+        var answer = await http.PutAsync(node, $"{Root}/{key}", value, deadline, _session);
         if (!answer.IsOk)
         {
             var isRejected = answer.Body.Contains("\"outcome\":\"NotCommitted\"", StringComparison.Ordinal);
@@ -26,7 +26,7 @@ internal sealed class HttpProtocol(HostHttp http, Host node) : IProtocol
     {
         var isLocal = kind == CallKind.LocalRead;
         var consistency = isLocal ? "eventual" : kind == CallKind.SessionRead ? "session" : "linearizable";
-        var answer = await http.GetAsync(node, $"{Root}?key={key}&consistency={consistency}", Limits.Call, isLocal ? null : _session);
+        var answer = await http.GetAsync(node, $"{Root}?key={key}&consistency={consistency}", deadline, isLocal ? null : _session);
         if (!answer.IsOk)
         {
             return new(CallOutcome.Failed, Error: answer.ToString());

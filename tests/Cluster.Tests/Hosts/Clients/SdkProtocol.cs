@@ -13,15 +13,15 @@ internal sealed class SdkProtocol : IProtocol
     private SdkProtocol(QuicksilverClient client) => _client = client;
 
     /// <summary>With one gateway it uses that node only, also if another one leads.</summary>
-    public static SdkProtocol WithCertificate(HostCluster cluster, params IReadOnlyList<Host> nodes) =>
-        Connect(new() { Certificate = cluster.Certificate, FollowLeader = nodes.Count > 1 }, nodes.Select(node => node.Gateway));
+    public static SdkProtocol WithCertificate(HostCluster cluster, IReadOnlyList<Host> nodes, TimeSpan deadline) => Connect(
+        new() { Certificate = cluster.Certificate, FollowLeader = nodes.Count > 1 }, nodes.Select(node => node.Gateway), deadline);
 
-    public static SdkProtocol WithCredentials(HostCluster cluster, Host node) =>
-        Connect(new() { Credentials = cluster.Credentials }, [node.Http]);
+    public static SdkProtocol WithCredentials(HostCluster cluster, Host node, TimeSpan deadline) =>
+        Connect(new() { Credentials = cluster.Credentials }, [node.Http], deadline);
 
-    public static SdkProtocol Connect(QuicksilverClientOptions options, IEnumerable<string> gateways)
+    public static SdkProtocol Connect(QuicksilverClientOptions options, IEnumerable<string> gateways, TimeSpan? deadline = null)
     {
-        options.Deadline = Limits.Call;
+        options.Deadline = deadline ?? Limits.Call;
         foreach (var gateway in gateways)
         {
             options.Gateways.Add(gateway);

@@ -1,3 +1,4 @@
+using Quicksilver.Client;
 using Quicksilver.Testing.Hosts;
 
 namespace Quicksilver.Cluster.Tests.Hosts;
@@ -17,6 +18,10 @@ public sealed class RotationScenarios() : HostTest(withStore: false)
     [Fact(Explicit = true)]
     public Task Key_certificates_and_authority_are_replaced_under_load_and_no_call_fails() => RunAsync(async run =>
     {
+        // The promise is for clients as they come. The short deadline of the other scenarios is for calls that cannot succeed.
+        await run.StopLoadAsync();
+        run.StartLoad(QuicksilverClientOptions.DefaultDeadline);
+        await Availability.WritesAsync(run.Load.Clients, Limits.Write, Stop);
         var start = Now;
         await ReplaceKeyAsync(run);
         await ReplaceCertificatesAsync(run);
@@ -25,9 +30,11 @@ public sealed class RotationScenarios() : HostTest(withStore: false)
 
         // New connections work, too.
         await run.StopLoadAsync();
-        var failed = run.Log.Calls.Where(call => call.Called > start && !call.Reply.IsDone).ToList();
+        var calls = run.Log.Calls.Where(call => call.Called > start).ToList();
+        var failed = calls.FindAll(call => !call.Reply.IsDone);
         run.Expect(failed.Count == 0, "No call of a rightful client fails", string.Join('\n', failed.Select(call => $"{call.Where}: {call.Reply.Error}")));
-        run.Journal.Say($"{failed.Count} of {run.Log.Calls.Count(call => call.Called > start)} calls of rightful clients failed");
+        var longest = calls.Max(call => TimeProvider.System.GetElapsedTime(call.Called, call.Returned));
+        run.Journal.Say($"{failed.Count} of {calls.Count} calls of rightful clients failed; the longest took {Journal.Text(longest)}");
         run.StartLoad();
         await Availability.WritesAsync(run.Load.Clients, Limits.Write, Stop);
     });
@@ -102,7 +109,7 @@ public sealed class RotationScenarios() : HostTest(withStore: false)
     [
         .. cluster.Nodes.Select(node => new Thief(
             $"{node} by SDK", SdkProtocol.Connect(new() { Certificate = certificate, FollowLeader = false }, [node.Gateway]), "does not accept the certificate")),
-        .. cluster.Nodes.Select(node => new Thief($"{node} by HTTP", new HttpProtocol(http, node), "")),
+        .. cluster.Nodes.Select(node => new Thief($"{node} by HTTP", new HttpProtocol(http, node, Limits.Call), "")),
     ];
 
     private static async Task<string> QsAsync(HostRun run, params string[] args) => (await run.Cluster.QsAsync(run.Cluster.Hubs, [.. args, "--timeout", "60"], Stop)).Success();
