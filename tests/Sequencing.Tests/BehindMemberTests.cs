@@ -28,6 +28,9 @@ public sealed class BehindMemberTests : IAsyncLifetime
         _commands = new(_hub.LogTime);
         await _hub.CommitAsync([_commands.Create("flags")], Stop);
         _behind = _hub.Members.First(member => member != _hub.Leader);
+
+        // A member that has applied nothing would begin with a snapshot, and not with the change log.
+        await Eventually.TrueAsync(() => _behind.Store!.Progress.Position.Revision == _last, "a member that has the keyspace", Stop);
         await _hub.StopAsync(_behind, Stop);
         await WriteAsync(5);
     }
