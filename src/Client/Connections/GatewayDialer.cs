@@ -7,7 +7,7 @@ namespace Quicksilver.Client;
 /// </summary>
 internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider time, ILoggerFactory loggers) : IGatewayDialer
 {
-    /// <summary>A gateway that has accepted so many questions and answered none is busy, and each further one costs it a handshake.</summary>
+    /// <summary>A gateway that has accepted so many probes and answered none is busy. Each further one costs it a handshake.</summary>
     private const int MaxUnanswered = 2;
 
     // Invariant: only this makes Orleans clients, so that the trimmer can remove them. It fails before any loop would retry.

@@ -21,7 +21,7 @@ internal sealed record FoundGateway(string? Gateway, Probe? Probe = null, string
     /// <summary>What a caller is told; null for "no gateway is reachable".</summary>
     public string? Failure { get; init; }
 
-    /// <summary>True if a node runs at one of the addresses, and does not serve yet.</summary>
+    /// <summary>True if one of the addresses answers that it is starting or, at an HTTP port or a proxy, that it is unavailable.</summary>
     public bool IsStarting { get; init; }
 }
 
