@@ -18,7 +18,7 @@ public sealed record AppliedEntry(ProposalId Proposal, CommitOutcome[] Outcomes,
 public sealed class EntryApplier
 {
     /// <summary>Highest feature level this build can apply.</summary>
-    public const int SupportedFeatureLevel = 6;
+    public const int SupportedFeatureLevel = 7;
 
     /// <summary>From this level on, apply judges what principals may do.</summary>
     public const int AccessFeatureLevel = 2;

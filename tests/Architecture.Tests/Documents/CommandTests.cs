@@ -163,7 +163,7 @@ public sealed class CommandTests
         ["dotnet run --project samples/Shop --no-build -- --urls http://127.0.0.1:5001 "
             + "--ConnectionStrings:quicksilver=http://127.0.0.1:8082"] =
             "A_bad_price_stops_at_the_canary_and_its_correction_reaches_both_regions",
-        ["infra/image/build.sh registry.example.com/quicksilver:0.4.0"] = "Needs buildah, and takes a minute.",
+        ["infra/image/build.sh registry.example.com/quicksilver:0.5.0"] = "Needs buildah, and takes a minute.",
         ["kubectl apply -k infra/kubernetes/namespace"] =
             "Nodes_have_known_settings_and_certificates_for_all_pods_and_their_names",
         ["kubectl apply -f infra/kubernetes/namespace/namespace.yaml -f infra/kubernetes/namespace/network.yaml"] =
@@ -184,7 +184,7 @@ public sealed class CommandTests
         ["az deployment sub create --name quicksilver --location westeurope --template-file infra/azure/main.bicep "
             + "--parameters administrators=GROUP spread=true"] = "Spreading_a_released_deployment_changes_only_the_tier_of_its_registry",
         ["helm install NAME infra/chart --set image.repository=R --set image.tag=T"] = "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
-        ["helm install store infra/chart --set image.repository=registry.example.com/quicksilver --set image.tag=0.4.0 --wait"] =
+        ["helm install store infra/chart --set image.repository=registry.example.com/quicksilver --set image.tag=0.5.0 --wait"] =
             "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
         ["helm upgrade store infra/chart --reset-then-reuse-values --set image.tag=TAG --wait --timeout 30m"] =
             "A_release_is_scaled_and_upgraded_and_its_hub_grows_and_shrinks",
@@ -210,7 +210,7 @@ public sealed class CommandTests
         ["docker compose -f infra/compose/compose.yaml up -d"] = "Needs a container engine, and fixed ports.",
         ["docker compose -f infra/compose/compose.yaml logs dashboard"] = "Needs a container engine, and fixed ports.",
         ["infra/release/build.sh --trial --platforms linux-x64"] = "Archives_work_without_an_installed_runtime",
-        ["infra/release/check.sh v0.4.0"] = "Release_is_accepted_only_with_the_newest_runtime_and_on_the_commit_of_its_tag",
+        ["infra/release/check.sh v0.5.0"] = "Release_is_accepted_only_with_the_newest_runtime_and_on_the_commit_of_its_tag",
         ["dotnet pack src/Cli -c Release -o packages -p:Precompile=true -p:ToolPlatforms=linux-x64"] =
             "Precompiled_tools_install_and_work_and_so_does_their_fallback",
         ["QS_WRITE_GOLDEN=1 dotnet run --project tests/Architecture.Tests"] = "The_contract_is_the_one_in_the_manifest",
