@@ -1,26 +1,26 @@
 #!/usr/bin/env bash
-# Builds everything in Release and runs the tests. As root on Debian, it installs what they need. Otherwise it skips the tests
-# that lack something, and lists them. With CI=true it installs through sudo if necessary, and a skipped test is a failure.
+# Builds everything in Release and runs one tier of the tests. The quick tier needs only the SDK. For the other tiers, the script installs
+# what the tests need if it runs as root on Debian, or with CI=true through sudo. It lists the tests that were skipped.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
 # The lines of the table of areas, without its comments.
 area_lines() { grep '^[a-z]' tests/areas.txt; }
-slow_lines() { grep '^[A-Z]' tests/slow.txt; }
 
 areas=($(area_lines | awk '!seen[$1]++ { print $1 }'))
-projects=($(cd tests && echo *.Tests Simulation))
-# These install nothing and start no cluster.
-unit_projects=(Replica.Tests Replication.Tests Storage.Tests Client.Tests Simulation Model.Tests Testing.Tests)
+# The tests of these projects are quick, and those of all others are integration tests. A trait overrides that (tests/Testing/Tier.cs).
+export quick_projects="Sequencing.Tests Replication.Tests Storage.Tests Replica.Tests Client.Tests Simulation Model.Tests Architecture.Tests Testing.Tests"
+# The longest project starts first.
+projects=($(cd tests && printf '%s\n' Scenarios.Tests Cluster.Tests $quick_projects *.Tests | awk '!seen[$1]++'))
 
 help() {
     cat <<END
-usage: ./test.sh                                  all fast tests
-       ./test.sh --unit                           those that need no other program and no cluster
-       ./test.sh --slow                           the tests of tests/slow.txt, for which the fast tests have no time
-       ./test.sh PROJECT [CLASS]                  the fast and slow tests of one project or class, such as: Storage ViewTests
+usage: ./test.sh                                  the quick tests, which need only the SDK
+       ./test.sh --integration                    clusters, browsers, packages, upgrades, and one round of the proof of each guarantee
+       ./test.sh PROJECT [CLASS]                  the quick and integration tests of one project or class, such as: Storage ViewTests
        ./test.sh --soak [AREA] [N|full]           the long tests, with one round each, with N, or in their full size
        ./test.sh --soak PROJECT [CLASS] [N|full]
+       ./test.sh --soak --changed REVISION        lists the areas whose sources have changed since a git revision
 
 CLASS can also be the start of CLASS.METHOD. Results, and the logs of nodes after a failure, are in artifacts/test-results.
 
@@ -34,13 +34,23 @@ usage() {
     exit 2
 }
 
-explicit=off area='' class='' scope=all
+if [ "${1:-} ${2:-}" = "--soak --changed" ]; then
+    [ $# -eq 3 ] || usage "--changed needs one revision, such as origin/main."
+    changed=$(git diff --name-only "$3" --) || exit 2
+    grep '^[a-z]' tests/area-sources.txt | while read -r folder names; do
+        ! grep -q "^$folder/" <<<"$changed" || printf '%s\n' $names
+    done | sort -u
+    exit
+fi
+
+# The tier is quick, integration or soak; short stands for the first two together.
+tier=short area='' class=''
 # What the tests run against, as Debian packages.
-packages=(publicsuffix strace curl nginx chromium-headless-shell fonts-liberation
+packages=(publicsuffix strace curl nginx chromium-headless-shell fonts-liberation nftables iproute2 libfaketime e2fsprogs
     protobuf-compiler protobuf-compiler-grpc libprotobuf-dev python3-grpcio python3-protobuf)
 if [ "${1:-}" = --soak ]; then
-    explicit=only
-    packages+=(nftables iproute2 libfaketime redis-server postgresql buildah podman runc file jq unzip zip wine wine64)
+    tier=soak
+    packages+=(redis-server postgresql buildah podman runc file jq unzip zip wine wine64)
     shift
     export QS_SOAK=1
     if [[ ${!#} =~ ^([1-9][0-9]*|full)$ ]]; then
@@ -49,23 +59,23 @@ if [ "${1:-}" = --soak ]; then
     fi
 fi
 
+# Prints the projects that have a test with a trait of that tier.
+projects_with() { grep -rlF --include='*.cs' "Tier.$1)]" "${projects[@]/#/tests/}" | cut -d/ -f2 | sort -u; }
+
 if [[ ${1:-} =~ ^(-h|--help)$ ]]; then
     help
     exit
-elif [ "$explicit $*" = "off --unit" ]; then
-    scope=unit projects=("${unit_projects[@]}")
-elif [ "$explicit $*" = "off --slow" ]; then
-    scope=slow projects=($(slow_lines | awk '!seen[$1]++ { print $1 }'))
-elif [[ $explicit == only && $# -eq 1 && " ${areas[*]} " == *" $1 "* ]]; then
-    scope=some area=$1 projects=($(area_lines | awk -v area="$1" '$1 == area && !seen[$2]++ { print $2 }'))
-elif [ "$explicit $*" = "off " ]; then
-    scope=fast projects=($(printf '%s\n' "${projects[@]}" | grep -vxFf <(slow_lines | awk 'NF == 1')))
+elif [[ "$tier $*" =~ ^short\ (--unit)?$ ]]; then
+    tier=quick projects=($(projects_with Quick) $quick_projects)
+elif [[ "$tier $*" =~ ^short\ (--integration|--slow)$ ]]; then
+    tier=integration projects=($(printf '%s\n' "${projects[@]}" | grep -vxF "${quick_projects// /$'\n'}") $(projects_with Integration))
+elif [[ $tier == soak && $# -eq 1 && " ${areas[*]} " == *" $1 "* ]]; then
+    area=$1 projects=($(area_lines | awk -v area="$1" '$1 == area && !seen[$2]++ { print $2 }'))
 elif [ $# -gt 0 ]; then
     [ $# -le 2 ] || usage "There are too many arguments."
     name=$(basename -- "$1" .Tests)
     name=$(printf '%s\n' "${projects[@]}" | grep -ixF -e "$name" -e "$name.Tests") || usage "'$1' is not a project, or an area after --soak."
-    scope=some projects=("$name") class=${2:-}
-    [[ $explicit == only || " ${unit_projects[*]} " != *" $name "* ]] || scope=unit
+    projects=("$name") class=${2:-}
 fi
 
 work=$(mktemp -d)
@@ -87,7 +97,7 @@ install_promtool() {
 install_debian() {
     local install=(as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq) code=0 package
     # With what Chromium recommends, there would be three times as many packages.
-    [ "$explicit" = off ] && install+=(--no-install-recommends)
+    [ "$tier" = soak ] || install+=(--no-install-recommends)
     as_root apt-get update -qq || return
     command -v promtool >/dev/null || install_promtool || code=1
     "${install[@]}" "$@" && return $code
@@ -135,22 +145,20 @@ install_programs() {
 }
 
 # The build does not need the packages, so both go on at the same time. A test that still lacks one says so.
-[ "$scope" = unit ] || { install_packages; install_programs; } &
+needs_programs() { [[ $tier != quick && ($tier != short || " $quick_projects " != *" $projects "* || -n $(projects_with Integration)) ]]; }
+! needs_programs || { install_packages; install_programs; } &
 installing=$!
 export PATH="$work/programs/bin:$PATH"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 QUICKSILVER_LOGIN=off
 
-# The compiler and the processes of tests live for seconds: profiles for a better second compilation would cost them a quarter of the time and
-# give nothing, as would compiling again what was called 30 times: 0x400 calls it is.
-export DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=400 DOTNET_EnableDiagnostics=0
+# The compiler and the processes of tests live for seconds, so profiles for a better second compilation cost them time and give nothing.
+export DOTNET_TieredPGO=0
 # Code that is never writable and executable at once costs system calls for each method that is compiled. The soak tests keep it, as nodes do.
-[ "$explicit" = off ] && export DOTNET_EnableWriteXorExecute=0
-# Memory that is returned to the system and taken again costs a fault for each page, which is slow in a virtual machine.
-[ "$explicit" = off ] && export DOTNET_GCRetainVM=1 MALLOC_TRIM_THRESHOLD_=268435456 MALLOC_MMAP_THRESHOLD_=33554432
+[ "$tier" = soak ] || export DOTNET_EnableWriteXorExecute=0
 echo "Building ..."
 start=$SECONDS
 solution=Quicksilver.Orleans.sln
-if [[ $scope != all && $scope != fast ]]; then
+if [[ $tier == short || $tier == soak ]]; then
     list=$(for name in "${projects[@]}"; do echo "\"tests/$name/$name.csproj\""; done | paste -sd,)
     echo "{ \"solution\": { \"path\": \"$PWD/$solution\", \"projects\": [$list] } }" >"$work/selected.slnf"
     solution=$work/selected.slnf
@@ -169,10 +177,17 @@ build || {
 wait "$installing"
 echo "Built in $((SECONDS - start)) s."
 
-# The arguments of a project's runner that select the class, the area, or the fast or slow tests, one on each line.
+# The arguments of a project's runner that select the tier, the class or the area, one on each line.
 filters_of() {
-    [[ $scope != fast && $scope != slow ]] || slow_lines | awk -v scope="$scope" -v project="$1" '
-        $1 == project { for (i = 2; i <= NF; i++) print (scope == "fast" ? "-method-" : "-method") "\n*." $i "*" }'
+    local kind=integration
+    [[ " $quick_projects " != *" $1 "* ]] || kind=quick
+    case "$tier $kind" in
+        "quick quick") printf '%s\n' -trait- Tier=Integration ;;
+        "quick integration") printf '%s\n' -trait Tier=Quick ;;
+        "integration quick") printf '%s\n' -trait Tier=Integration ;;
+        "integration integration") printf '%s\n' -trait- Tier=Quick ;;
+        proof*) printf '%s\n' -trait Tier=Proof ;;
+    esac
     [ -z "$class" ] || printf -- '-method\n*.%s*\n' "$class"
     [ -z "$area" ] || area_lines | awk -v area="$area" -v project="$1" '
         $2 == project { rest = rest || ($1 == area && NF == 2); for (i = 3; i <= NF; i++) own[$i] = $1 == area }
@@ -181,28 +196,30 @@ filters_of() {
 
 # Runs one project and leaves "passed failed skipped" in a file of its name, and beside it a line "reason<tab>test" for each skipped test.
 run_project() {
-    local name=$1 explicit=$2 work=$3 runner start=$SECONDS limit threads="" output code line options
+    local name=$1 explicit=off runner start=$SECONDS limit threads="" output code line options
     runner="artifacts/bin/$name/release/$name"
+    mapfile -t options < <(filters_of "$name")
+    [[ $tier != soak && $tier != proof ]] || explicit=only
+    [ "$tier" != proof ] || name=$name.proofs
     [ -x "$runner" ] || { echo "$name was not built: add it to the solution." >&2; echo "0 1 0" >"$work/$name"; return; }
 
     local results=$PWD/artifacts/test-results/$name
     rm -rf "$results"
     mkdir -p "$results"
     export QS_LOGS=$results/logs
-    mapfile -t options < <(filters_of "$name")
     options+=(-noColor -explicit "$explicit" -result-xml "$results/results.xml")
 
     # Tests with several processes each: more than two at a time would measure the machine.
     [ "$name" = Cluster.Tests ] && threads="-maxThreads 2"
-    # Their processes end before a second compilation would pay.
-    [[ "$explicit $name" =~ ^off\ (Cluster|Upgrade)\.Tests$ ]] && export DOTNET_TC_CallCounting=0
+    # Proofs have deadlines, and get the machine for themselves.
+    [ "$tier" = proof ] && threads="-maxThreads 1"
     # These wait for networks and timers most of the time.
     [ "$name" = Scenarios.Tests ] && threads="-maxThreads 4"
     # Their many nodes share one large heap. With the default sizes, a sixth of the time would go to collecting it.
-    [ "$explicit $name" = "off Scenarios.Tests" ] && export DOTNET_GCgen0size=0x10000000 DOTNET_GCLOHThreshold=0x200000
+    [ "$explicit $name" = "off Scenarios.Tests" ] && export DOTNET_GCgen0size=0x10000000
     # Far above what any takes: one that hangs must not hang everything in silence. At an interrupt it ends its nodes, which would go on without it.
     limit="timeout --foreground -s INT -k 60 2400 env --default-signal=INT"
-    if [ "$explicit" = only ]; then
+    if [ "$tier" = soak ]; then
         # A project takes many minutes, so each test is shown when it ends, and a failure at once.
         "$runner" "${options[@]}" -reporter verbose $threads 2>&1 | tee "$work/$name.log" |
             grep --line-buffered -E '\[FAIL\]$|\[FINISHED\] Time: ([1-9]|0\.)'
@@ -235,31 +252,28 @@ run_project() {
     awk -v project="$name" '/ \[SKIP\]$/ { test = $1; sub(/\(.*/, "", test); n = split(test, part, "."); getline; sub(/^ +/, "")
         print $0 "\t" project ": " part[n - 1] "." part[n] }' <<<"$output" >"$work/$name.skipped"
     echo "$((total - bad - skip - notrun)) $((bad + errors)) $skip" >"$work/$name"
-    printf '%-22s %4d run, %d failed, %d skipped, %d s\n' "$name" $((total - notrun)) $((bad + errors)) "$skip" $((SECONDS - start))
+    printf '%-24s %4d run, %d failed, %d skipped, %d s\n' "$name" $((total - notrun)) $((bad + errors)) "$skip" $((SECONDS - start))
 }
-export -f run_project filters_of area_lines slow_lines
-export area class scope
+export -f run_project filters_of area_lines
+export area class tier work
 
-# run_projects LANES PRIORITY NAME...
+# run_projects LANES NAME...
 run_projects() {
-    printf '%s\n' "${@:3}" | nice -n "$2" xargs -P "$1" -I{} bash -c 'run_project "$@"' _ {} "$explicit" "$work"
+    printf '%s\n' "${@:2}" | xargs -P "$1" -I{} bash -c 'run_project "$@"' _ {}
 }
 
-# Two projects at a time: beside the longest at first those that wait most, and the short ones last.
-foreground=(Scenarios.Tests Sequencing.Tests Upgrade.Tests Replication.Tests Cluster.Tests Storage.Tests Dashboard.Tests)
-# These only compute and have no deadlines. They get the processor time that the others leave.
-background=(Simulation Model.Tests Architecture.Tests Testing.Tests)
-for name in "${projects[@]}"; do
-    [[ " ${foreground[*]} ${background[*]} " == *" $name "* ]] || foreground+=("$name")
-done
-if [ "$explicit" = only ]; then
+if [ "$tier" = soak ]; then
     # Long tests measure, and have the machine for themselves.
-    run_projects 1 0 "${projects[@]}"
-elif [ "$scope" != fast ]; then
-    run_projects 2 0 "${projects[@]}"
+    run_projects 1 "${projects[@]}"
 else
-    # A pipe, because a job that is started with & ignores an interrupt.
-    { run_projects 1 5 "${background[@]}" >&3 | run_projects 2 0 "${foreground[@]}"; } 3>&1
+    run_projects 2 "${projects[@]}"
+fi
+
+if [ "$tier" = integration ]; then
+    proofs=($(projects_with Proof))
+    # A time limit must not block an unrelated change on a slow machine. The checks of the data stay as they are.
+    tier=proof QS_SOAK=1 QS_HOSTS_SLOW=${QS_HOSTS_SLOW:-3} run_projects 1 "${proofs[@]}"
+    projects+=("${proofs[@]/%/.proofs}")
 fi
 
 passed=0 failed=0 skipped=0
@@ -274,7 +288,7 @@ if [ "$skipped" -gt 0 ]; then
     echo
     is_ci && echo "With CI=true a skipped test is a failure."
 fi
-[ "$scope" != fast ] || echo "The tests of tests/slow.txt were left out: ./test.sh --slow runs them."
-[ $((passed + failed + skipped)) -gt 0 ] || echo "No test matches. Check the name, and whether it is a fast test or needs --soak."
+[ $((passed + failed + skipped)) -gt 0 ] || echo "No test matches. Check the name, and whether the test needs --soak."
+echo "Done in $SECONDS s."
 echo "$passed passed, $failed failed, $skipped skipped"
 [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ] && { [ "$skipped" -eq 0 ] || ! is_ci; }

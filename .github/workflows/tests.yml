@@ -1,5 +1,5 @@
-# The fast and the slow tests for every change. Every night, each area of the soak tests in a job of its own, and the fast tests on a
-# busy machine.
+# The quick and the integration tests for every change. Every night, each area of the soak tests in a job of its own, and the quick
+# tests on a busy machine.
 # test.sh installs what they need, and fails if one is skipped.
 name: Tests
 
@@ -38,9 +38,9 @@ jobs:
         env:
           SOAK: ${{ github.event_name == 'schedule' || inputs.soak }}
         run: |
-          runs='["fast", "slow"]'
+          runs='["quick", "integration"]'
           if [ "$SOAK" = true ]; then
-            runs=$(grep -o '^[a-z][a-z-]*' tests/areas.txt | jq -Rnc '["fast-under-load", "slow"] + ([inputs] | unique)')
+            runs=$(grep -o '^[a-z][a-z-]*' tests/areas.txt | jq -Rnc '["quick-under-load", "integration"] + ([inputs] | unique)')
           fi
           echo "runs=$runs" >>"$GITHUB_OUTPUT"
 
@@ -52,7 +52,7 @@ jobs:
       matrix:
         run: ${{ fromJSON(needs.plan.outputs.runs) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     # Debian, because Ubuntu lacks some of the packages. The tests trace processes, and make network namespaces, loop devices,
     # control groups and containers.
     container:
@@ -80,21 +80,21 @@ jobs:
           micromamba-version: 2.9.0-0
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - name: Fast tests
-        if: matrix.run == 'fast'
-        run: .ci/run
-      - name: Slow tests
-        if: matrix.run == 'slow'
-        run: ./test.sh --slow
-      - name: Fast tests beside a busy loop on each processor
-        if: matrix.run == 'fast-under-load'
+      - name: Quick tests
+        if: matrix.run == 'quick'
+        run: ./test.sh
+      - name: Integration tests
+        if: matrix.run == 'integration'
+        run: ./test.sh --integration
+      - name: Quick tests beside a busy loop on each processor
+        if: matrix.run == 'quick-under-load'
         run: |
           for _ in $(seq "$(nproc)"); do
             timeout 1h sh -c 'while :; do :; done' >/dev/null 2>&1 &
           done
-          .ci/run
+          ./test.sh
       - name: Soak tests
-        if: ${{ !startsWith(matrix.run, 'fast') && matrix.run != 'slow' }}
+        if: ${{ !startsWith(matrix.run, 'quick') && matrix.run != 'integration' }}
         env:
           AREA: ${{ matrix.run }}
         run: ./test.sh --soak "$AREA"

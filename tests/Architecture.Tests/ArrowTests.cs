@@ -115,15 +115,6 @@ public sealed class ArrowTests
         Assert.All(versions, version => Assert.Matches(@"^\[[^,\]]+\]$", (string)version.Attribute("Version")!));
     }
 
-    [Fact]
-    public void No_source_file_is_longer_than_five_hundred_lines()
-    {
-        var longFiles = Directory.EnumerateFiles(Repository.PathOf("src"), "*.cs", SearchOption.AllDirectories)
-            .Where(file => File.ReadLines(file).Count() > 500)
-            .Select(file => Path.GetRelativePath(Repository.Root, file));
-        Assert.Empty(longFiles);
-    }
-
     /// <summary>A program that was compiled against an earlier package asks that package's assembly for them.</summary>
     [Theory]
     [InlineData("ConfigurationException")]

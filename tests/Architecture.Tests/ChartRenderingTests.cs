@@ -9,6 +9,7 @@ namespace Quicksilver.Architecture.Tests;
 /// Goal: the chart makes what Kubernetes, the nodes and the operator accept, and refuses wrong values with the reason. Method: Helm renders
 /// it; the result is read with the strict models of the API and of the operator.
 /// </summary>
+[Trait(Tier.Name, Tier.Integration)]
 public sealed class ChartRenderingTests
 {
     private const string Everything = "regions.ap.owners=3,regions.ap.edges=2,regions.ap.edge.storage=4Gi,dashboard.enabled=true,"

@@ -10,6 +10,7 @@ namespace Quicksilver.Architecture.Tests;
 /// Goal: the parts of infra/kubernetes and infra/azure/values that no test runs on kubelets fit together. Method: kubectl builds all
 /// directories in two runs, and Helm the values; what they print is read with the models of the API, which know every field.
 /// </summary>
+[Trait(Tier.Name, Tier.Integration)]
 public sealed class ManifestTests
 {
     private const string Component = "app.kubernetes.io/component";

@@ -8,6 +8,7 @@ namespace Quicksilver.Architecture.Tests;
 /// Goal: each alert of infra/prometheus comes when it should, with what it should say, and only then; Prometheus can answer what the dashboard asks.
 /// Method: Prometheus' own tool, on the series of quicksilver.rules.test.yml.
 /// </summary>
+[Trait(Tier.Name, Tier.Integration)]
 public sealed partial class RuleTests
 {
     private static readonly string Rules = Repository.PathOf("infra", "prometheus", "quicksilver.rules.yml");

@@ -19,6 +19,16 @@ public sealed class SoakAreaTests
     }
 
     [Fact]
+    public void Every_project_of_the_product_names_the_areas_that_it_can_break()
+    {
+        var lines = File.ReadLines(Repository.PathOf("tests", "area-sources.txt")).Where(line => line is [not '#', ..])
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)).ToList();
+        var projects = Directory.GetDirectories(Repository.PathOf("src")).Select(path => $"src/{Path.GetFileName(path)}");
+        Assert.Empty(projects.Except(lines.Select(line => line[0])));
+        Assert.Equal(s_lines.Select(line => line[0]).Distinct().Order(), lines.SelectMany(line => line[1..]).Distinct().Order());
+    }
+
+    [Fact]
     public void Every_name_selects_soak_tests_that_no_other_name_selects()
     {
         var names = s_lines.SelectMany(line => line[2..].Select(name => (Project: line[1], Name: name))).ToList();

@@ -29,6 +29,7 @@ public sealed class SystemdUnitTests
     }
 
     [Fact]
+    [Trait(Tier.Name, Tier.Integration)]
     public async Task Unit_passes_the_check_of_systemd()
     {
         var analyze = Needs.Program("systemd-analyze", "systemd");

@@ -13,6 +13,7 @@ namespace Quicksilver.Cluster.Tests;
 /// that ask for everything again; monotonic time goes on as it does.
 /// </summary>
 [Collection(Alone.Name)]
+[Trait(Tier.Name, Tier.Proof)]
 public sealed class ClockTests
 {
     private const int Remembered = 200;

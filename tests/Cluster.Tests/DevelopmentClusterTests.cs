@@ -40,6 +40,15 @@ public sealed class DevelopmentClusterTests(DevelopmentProcess cluster) : IClass
     }
 
     [Fact]
+    [Trait(Tier.Name, Tier.Quick)]
+    public async Task The_quick_start_of_the_readme_prints_what_it_shows()
+    {
+        await using var empty = new DevelopmentProcess();
+        await empty.StartAsync(Stop);
+        await new ReadmeTour(empty) { Skips = "samples/" }.RunAsync(Document.Read("README.md"), Stop);
+    }
+
+    [Fact]
     public async Task The_tour_works_ctrl_c_ends_with_zero_and_the_data_is_there_again()
     {
         Needs.PublicSuffixList();

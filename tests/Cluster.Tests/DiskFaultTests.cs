@@ -13,6 +13,7 @@ namespace Quicksilver.Cluster.Tests;
 /// member under load get the errors of a disk, one kind after the other.
 /// </summary>
 [Collection(Alone.Name)]
+[Trait(Tier.Name, Tier.Proof)]
 public sealed class DiskFaultTests
 {
     private const int Old = 3_000;

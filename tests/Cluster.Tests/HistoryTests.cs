@@ -13,6 +13,7 @@ namespace Quicksilver.Cluster.Tests;
 /// history and the logs are checked.
 /// </summary>
 [Collection(Alone.Name)]
+[Trait(Tier.Name, Tier.Proof)]
 public sealed class HistoryTests
 {
     private const int Clients = 32;

@@ -15,6 +15,10 @@ public sealed class KillTests
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
+    [Fact]
+    [Trait(Tier.Name, Tier.Quick)]
+    public Task A_hub_that_is_killed_under_load_loses_nothing_and_doubles_nothing() => KillAsync(rounds: 1);
+
     [Fact(Explicit = true)]
     public Task Many_kills_under_load_lose_nothing_and_double_nothing() =>
         KillAsync(Soak.Rounds(200));

@@ -8,6 +8,7 @@ namespace Quicksilver.Cluster.Tests;
 /// Goal: a large value is there as a whole or not at all, whoever dies while it is written. Method: <c>qs</c> as a process of its own, which is killed, or the
 /// leader of the hub, after some of the parts have arrived.
 /// </summary>
+[Trait(Tier.Name, Tier.Proof)]
 public sealed class LargeValueTests
 {
     private const int Bytes = 25 * 1024 * 1024;

@@ -18,7 +18,7 @@ public sealed class MembershipStoreTests
     [Fact(Explicit = true)]
     public async Task A_region_reads_and_pulls_on_while_its_membership_store_is_away_or_empty_and_restarts_when_it_is_back()
     {
-        await using var cluster = await ProcessCluster.StartAsync(Stop, hubs: 1);
+        await using var cluster = await ProcessCluster.StartAsync(Stop, hubs: 1, prepare: nodes => Task.Run(nodes.AddMembershipStore, Stop));
         await using var hub = cluster.Connect(TimeSpan.FromSeconds(10));
         await using var eu = cluster.Connect(TimeSpan.FromSeconds(10), "eu-0");
         await using var us = cluster.Connect(TimeSpan.FromSeconds(10), "us-0");

@@ -12,6 +12,7 @@ namespace Quicksilver.Cluster.Tests;
 /// Goal: acknowledged means on a majority of disks: any two of three members have it. Method: kill -9 of all hub nodes under load;
 /// the crashed directories are copied, and each pair of members is started from its own copies.
 /// </summary>
+[Trait(Tier.Name, Tier.Proof)]
 public sealed class PairTests
 {
     private const int Writers = 16;

@@ -12,6 +12,7 @@ namespace Quicksilver.Cluster.Tests;
 /// again, round after round.
 /// </summary>
 [Collection(Alone.Name)]
+[Trait(Tier.Name, Tier.Proof)]
 public sealed class PowerLossTests
 {
     private const int DiskMebibytes = 4_096;

@@ -9,6 +9,7 @@ namespace Quicksilver.Cluster.Tests;
 /// Goal: in a region of several nodes one pulls from the hub and the others from it, whoever dies; a region far from the hub pulls from
 /// another; and an orphan serves its children. Method: processes, killed with -9, while a reader watches and a writer goes on.
 /// </summary>
+[Trait(Tier.Name, Tier.Proof)]
 public sealed class RelayTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;

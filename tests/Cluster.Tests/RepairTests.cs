@@ -9,6 +9,7 @@ namespace Quicksilver.Cluster.Tests;
 /// Goal: a hub member that lost its disk, or is to be rebuilt, comes back by one command while writes go on, and nothing is lost.
 /// Method: five processes, a disk deleted after SIGKILL, a supervisor that starts again what has ended, as in production.
 /// </summary>
+[Trait(Tier.Name, Tier.Proof)]
 public sealed class RepairTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;

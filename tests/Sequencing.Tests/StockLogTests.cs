@@ -11,6 +11,7 @@ namespace Quicksilver.Sequencing.Tests;
 /// memory, under the same audit that our log must pass (DurableBeforeAnswerTests).
 /// </summary>
 [Collection(Alone.Name)]
+[Trait(Tier.Name, Tier.Integration)]
 public sealed class StockLogTests : IDisposable
 {
     private readonly TempDirectory _directory = new();

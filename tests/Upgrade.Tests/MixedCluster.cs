@@ -17,14 +17,16 @@ internal sealed class MixedCluster : IAsyncDisposable
     public ProcessCluster Cluster { get; }
 
     /// <summary>Starts all nodes as a released build.</summary>
-    /// <param name="store">The server with the membership tables; null for directories.</param>
+    /// <param name="store">The server with the membership tables; null for directories, if the build needs a store.</param>
     public static async Task<MixedCluster> StartAsync(
         ReleasedBuild build, int replicas, CancellationToken stop, MembershipServer? store = null)
     {
         var builds = new ConcurrentDictionary<string, ReleasedBuild?>();
         var cluster = await ProcessCluster.StartAsync(
             stop, regions: ["eu"], replicasPerRegion: replicas, under: node => builds.GetOrAdd(node, build)?.InPlaceOfNode ?? [],
-            prepare: store is null ? null : nodes => UseAsync(store, nodes));
+            prepare: store is not null ? nodes => UseAsync(store, nodes)
+                : ReleasedBuild.NeedsMembershipStore(build.Name) ? nodes => Task.Run(nodes.AddMembershipStore, stop)
+                : null);
         Assert.Equal(cluster.Nodes.Layout.Nodes.Count, builds.Count);
         return new(cluster, builds);
     }

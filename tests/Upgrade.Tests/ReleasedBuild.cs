@@ -41,7 +41,7 @@ public sealed class ReleasedBuild : IDisposable
     /// <summary>All there are, the oldest first.</summary>
     public static IReadOnlyList<string> Names { get; } = [.. Directory.GetDirectories(s_folder).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
 
-    /// <summary>For a theory: the newest build in the fast tests, and the older ones in the soak.</summary>
+    /// <summary>For a theory: the newest build in the integration tests, and the older ones in the soak.</summary>
     public static IEnumerable<TheoryDataRow<string>> Rows(IEnumerable<string> names) =>
         names.Select(name => new TheoryDataRow<string>(name) { Explicit = name != Names[^1] });
 
@@ -69,6 +69,9 @@ public sealed class ReleasedBuild : IDisposable
 
     /// <summary>Whether its data also has a sharded region, replaced values, and the static secret <c>checkout.secret</c>.</summary>
     public static bool HasShards(string name) => string.CompareOrdinal(name, Version01) > 0;
+
+    /// <summary>Whether its nodes find each other, or choose their relays, by a membership store.</summary>
+    public static bool NeedsMembershipStore(string name) => string.CompareOrdinal(name, "04") < 0;
 
     /// <summary>Whether it has the packages for settings and flags, and OFREP.</summary>
     public static bool HasFlags(string name) => HasShards(name);

@@ -20,7 +20,7 @@ public sealed record ClusterOptions
     /// <summary>The region that is to be sharded, or null. It has at least four nodes: three owners and an edge.</summary>
     public string? Sharded { get; init; }
 
-    /// <summary>Directory of everything the cluster writes: data, membership, logs, cluster.json.</summary>
+    /// <summary>Directory of everything the cluster writes: data, logs, cluster.json.</summary>
     public required string Data { get; init; }
 
     /// <summary>Addresses of the nodes, hub nodes first; the loopback address where there are none.</summary>

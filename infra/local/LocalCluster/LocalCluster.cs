@@ -5,7 +5,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Local;
 
 /// <summary>
-/// A cluster of separate processes on this machine, one per node, as in production: hub nodes that share a membership file, and
+/// A cluster of separate processes on this machine, one per node, as in production: hub nodes, and
 /// regions that pull from them. The processes go on when this object is gone; <see cref="Open"/> finds them again.
 /// </summary>
 public sealed class LocalCluster
@@ -103,6 +103,18 @@ public sealed class LocalCluster
         }
     }
 
+    /// <summary>Gives all nodes a membership store from their next start on. Nodes before version 0.3 need one.</summary>
+    public void AddMembershipStore()
+    {
+        Directory.CreateDirectory(Membership);
+        foreach (var node in Layout.Nodes)
+        {
+            WriteConfiguration(node);
+        }
+    }
+
+    private string Membership => Path.Combine(Data, "membership");
+
     private string ConfigurationOf(string node) => Path.Combine(Data, "config", $"{node}.json");
 
     private void WriteConfiguration(ClusterNode node, string plain = "refuse")
@@ -117,8 +129,12 @@ public sealed class LocalCluster
             {
                 ["Gateway"] = ClusterLayout.Port(node.Gateway), ["Silo"] = ClusterLayout.SiloPort(node), ["Http"] = ClusterLayout.Port(node.Http),
             },
-            ["Membership"] = new Dictionary<string, string> { ["Directory"] = Path.Combine(Data, "membership", node.Region) },
         };
+        if (Directory.Exists(Membership))
+        {
+            settings["Membership"] = new Dictionary<string, string> { ["Directory"] = Path.Combine(Membership, node.Region) };
+        }
+
         if (ClusterLayout.Address(node.Gateway) is var address and not ClusterLayout.Loopback)
         {
             settings["Address"] = address;

@@ -36,6 +36,20 @@ public sealed partial class TestNameTests
             row.Count == table.Header.Count && row[^1].Split('`').Any(TestNames.IsName), $"{table.Place}: '{row[0]}' names no test")));
     }
 
+    [Fact]
+    public void Every_class_that_proves_a_guarantee_has_a_test_outside_the_soak()
+    {
+        var classes = Document.All.SelectMany(document => document.Tables()).Where(table => table.Header[^1] == "proved by")
+            .SelectMany(table => table.Rows).SelectMany(row => row[^1].Split('`')).Where(TestNames.IsName).ToHashSet();
+        var files = TestNames.Sources.Where(file => classes.Contains(Path.GetFileNameWithoutExtension(file))).ToList();
+        Assert.NotEmpty(files);
+        Assert.All(files, file => Assert.True(
+            ShortTest().IsMatch(File.ReadAllText(file)), $"{file} has only soak tests. Give one the trait Tier.Proof."));
+    }
+
+    [GeneratedRegex(@"\[(Fact|Theory)\]|Tier\.Proof\)\]")]
+    private static partial Regex ShortTest();
+
     [GeneratedRegex(@"^\*\*([^*]+)\.\*\* ")]
     private static partial Regex Guarantee();
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 using Xunit.Sdk;
 
@@ -64,7 +65,7 @@ public abstract class HostTest(bool withStore)
             report.Append($"\n--- {host} at {host.Address}\n").AppendJoin('\n', tail).Append('\n');
         }
 
-        var variables = ((string[])["QS_SOAK", HostPrograms.Variable, Limits.Variable])
+        var variables = ((string[])["QS_SOAK", HostPrograms.Variable, Soak.SlownessVariable])
             .Select(name => Environment.GetEnvironmentVariable(name) is { } value ? $"{name}={value} " : "");
         return report
             .Append($"\nTo replay it, and keep the logs: {string.Concat(variables)}{SeedVariable}={run.Seed} QS_KEEP=1 ")

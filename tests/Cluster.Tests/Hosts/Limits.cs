@@ -1,14 +1,10 @@
-using System.Globalization;
+using Quicksilver.Testing;
 
 namespace Quicksilver.Cluster.Tests.Hosts;
 
 /// <summary>How long a cluster of hosts may take. <c>QS_HOSTS_SLOW=2</c> doubles the limits, for a machine that has other work.</summary>
 internal static class Limits
 {
-    public const string Variable = "QS_HOSTS_SLOW";
-
-    private static readonly double Factor = double.Parse(Environment.GetEnvironmentVariable(Variable) ?? "1", CultureInfo.InvariantCulture);
-
     /// <summary>The deadline of one call.</summary>
     public static TimeSpan Call => Seconds(2);
 
@@ -33,5 +29,5 @@ internal static class Limits
     /// <summary>After this time a run stops waiting for what is late.</summary>
     public static TimeSpan GiveUp => Seconds(90);
 
-    private static TimeSpan Seconds(int seconds) => TimeSpan.FromSeconds(seconds * Factor);
+    private static TimeSpan Seconds(int seconds) => TimeSpan.FromSeconds(seconds * Soak.Slowness);
 }

@@ -11,6 +11,7 @@ namespace Quicksilver.Scenarios.Tests;
 /// whose hub is stopped and started again.
 /// </summary>
 [Collection(Faults.Name)]
+[Trait(Tier.Name, Tier.Proof)]
 public sealed class CutOffTests(CuttableCluster cuttable)
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;

@@ -18,6 +18,7 @@ public sealed class LongCutTests(CuttableCluster cuttable)
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact(Explicit = true)]
+    [Trait(Tier.Name, Tier.Proof)]
     public Task A_region_cut_off_under_a_writer_answers_all_the_time_and_is_level_soon_after_the_heal() => CutAsync("cut", CuttableCluster.Silence, TimeSpan.FromSeconds(10));
 
     [Fact(Explicit = true)]
@@ -92,7 +93,7 @@ public sealed class LongCutTests(CuttableCluster cuttable)
         Assert.True(await reading > 100);
 
         // On a machine that needs more than is reckoned with here, three times what it needs for a link.
-        var allowed = heldUp + TimeSpan.FromSeconds(Math.Max(soon.TotalSeconds, 3 * relink.TotalSeconds) + ((backlog - stood) / CatchUpRate));
+        var allowed = heldUp + TimeSpan.FromSeconds(Math.Max(Soak.Slowness * soon.TotalSeconds, 3 * relink.TotalSeconds) + ((backlog - stood) / CatchUpRate));
         Assert.True(took < allowed, $"{backlog - stood} records took {took}, {heldUp} held up; a link took {relink}.");
         await cluster.LevelAsync("eu", Stop);
         await cluster.EqualAsync("eu", Stop);
