@@ -12,7 +12,8 @@ internal sealed record Pin(string Newest, string? Oldest, string? OldestOnNet8)
         .ToDictionary(
             pin => pin.Attribute("Include")!.Value,
             pin => new Pin(
-                pin.Attribute("Version")!.Value.Trim('[', ']'), pin.Attribute("Oldest")?.Value, pin.Attribute("OldestOnNet8")?.Value));
+                pin.Attribute("Version")!.Value.Trim('[', ']'), pin.Attribute("Oldest")?.Value.Trim('[', ']'),
+                pin.Attribute("OldestOnNet8")?.Value));
 
     public static Pin Orleans => All["Microsoft.Orleans.Client"];
 }

@@ -70,7 +70,7 @@ internal static class NativeCall
         public static readonly RocksDbApi Api;
 
         // Explicit, so that it runs at the first use and not before, inside of the handler in Load. The version is that of the package.
-        static Library() => Api = NativeImport.Auto.Import<RocksDbApi>("rocksdb", Version, suppressUnload: true);
+        static Library() => Api = NativeImport.Importers.Import<RocksDbApi>(new ShippedLibrary(), "rocksdb", Version, suppressUnload: true);
 
         private static string Version => typeof(RocksDbSharp.Native).Assembly.GetName().Version!.ToString(3);
     }
