@@ -10,7 +10,7 @@ public enum DiskRoom
     /// <summary>Nothing that adds data. Deletes, compactions and a recovery need what is left.</summary>
     DeletesOnly = 1,
 
-    /// <summary>No client's write, except a change of access rights.</summary>
+    /// <summary>No client's write, except a small delete or a change of access rights.</summary>
     None = 2,
 }
 

@@ -35,11 +35,11 @@ public sealed class DiskSpaceTests : IDisposable
         var outcomes = await engine.Sequencer.CommitAsync([commands.Put(Flags, "c", "1"), commands.Delete(Flags, "a"), commands.DeletePrefix(Flags, "x")], Stop);
         Assert.Equal([CommitKind.Unavailable, CommitKind.Committed, CommitKind.Committed], outcomes.Select(outcome => outcome.Kind));
 
-        // Access can be revoked until the disk is all but full.
+        // Access can be revoked, and space can be freed, until the disk is all but full.
         await SetAsync(DiskGate.MinFreeBytesForAccess, DiskRoom.None);
         ReadOnlyMemory<byte> Revocation() => commands.Put(new(2), "principal/app", "read flags\n");
-        outcomes = await engine.Sequencer.CommitAsync([commands.Create("quicksilver.access"), commands.Delete(Flags, "b")], Stop);
-        Assert.Equal([CommitKind.Committed, CommitKind.Unavailable], outcomes.Select(outcome => outcome.Kind));
+        outcomes = await engine.Sequencer.CommitAsync([commands.Create("quicksilver.access"), commands.Delete(Flags, "b"), commands.Put(Flags, "c", "1")], Stop);
+        Assert.Equal([CommitKind.Committed, CommitKind.Committed, CommitKind.Unavailable], outcomes.Select(outcome => outcome.Kind));
         Assert.Equal(CommitKind.Committed, Assert.Single(await engine.Sequencer.CommitAsync([Revocation()], Stop)).Kind);
 
         await SetAsync(0, DiskRoom.None);

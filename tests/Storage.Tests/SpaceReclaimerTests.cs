@@ -139,6 +139,34 @@ public sealed class SpaceReclaimerTests : IDisposable
     }
 
     [Fact]
+    public void A_deleted_range_is_freed_on_a_disk_that_has_no_space_for_a_copy_of_the_tables()
+    {
+        const int RowBytes = 4_000, Rows = 16_000, Live = Rows / 2;
+        foreach (var rows in Enumerable.Range(0, Rows).Chunk(1_000))
+        {
+            Write(ColumnFamily.Data, (batch, id) => Array.ForEach(rows, i => batch.Put(id, KeyOf(i), ValueOf(i, RowBytes))));
+        }
+
+        Store.Flush();
+        Store.Database.CompactAll(ColumnFamily.Data, blobShare: 0, Stop);
+        var first = Store.Database.Tables(ColumnFamily.Data).MinBy(table => Convert.ToHexString(table.FirstKey), StringComparer.Ordinal).Name;
+        _freeBytes = 32 * MiB;
+        using (Store.AcquireView())
+        {
+            // A compaction would copy the rows that this View can read.
+            Write(ColumnFamily.Data, (batch, id) => batch.DeleteRange(id, KeyOf(Live), KeyOf(Rows)));
+            Reclaim();
+            Assert.InRange(Bytes(ColumnFamily.Data), Rows * RowBytes, 1.1 * Rows * RowBytes);
+        }
+
+        Reclaim();
+        Assert.InRange(Bytes(ColumnFamily.Data), Live * RowBytes, 1.1 * Live * RowBytes);
+        Assert.Contains(first, Store.Database.Tables(ColumnFamily.Data).Select(table => table.Name));
+        using var view = Store.AcquireView();
+        AssertRow(view, ColumnFamily.Data, Live - 1, RowBytes);
+    }
+
+    [Fact]
     public void Live_values_are_not_moved_without_free_space_or_after_a_cancellation()
     {
         var count = Fill(ColumnFamily.Data, PartBytes);
@@ -159,9 +187,9 @@ public sealed class SpaceReclaimerTests : IDisposable
     public void A_store_without_changes_is_not_rewritten()
     {
         Fill(ColumnFamily.Data, PartBytes);
-        var tables = Store.Database.Tables(ColumnFamily.Data);
+        var tables = Store.Database.Tables(ColumnFamily.Data).ConvertAll(table => table.Name);
         Reclaim();
-        Assert.Equal(tables, Store.Database.Tables(ColumnFamily.Data));
+        Assert.Equal(tables, Store.Database.Tables(ColumnFamily.Data).Select(table => table.Name));
     }
 
     [Fact]
@@ -222,7 +250,8 @@ public sealed class SpaceReclaimerTests : IDisposable
             var tables = Store.Database.Tables(ColumnFamily.Raft);
             Reclaim();
             Assert.InRange(Bytes(ColumnFamily.Raft), 4 * MiB, (4 * MiB) + (MiB / 4));
-            Assert.Equal(tables[1..], Store.Database.Tables(ColumnFamily.Raft)[^3..]);
+            Assert.Equal(
+                tables[1..].Select(table => table.Name), Store.Database.Tables(ColumnFamily.Raft)[^3..].Select(table => table.Name));
         }
 
         _hub.Reopen();

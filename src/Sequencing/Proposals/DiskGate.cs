@@ -7,7 +7,7 @@ namespace Quicksilver.Sequencing;
 /// <summary>Keeps out of the log what the leader's disk has no space for.</summary>
 internal static class DiskGate
 {
-    /// <summary>A leaked credential must be revocable on a low disk too, so small changes of rights may use the reserve down to this.</summary>
+    /// <summary>Small deletes, which free the disk, and small changes of rights, which revoke a leaked credential, may use the reserve down to this.</summary>
     internal const long MinFreeBytesForAccess = 16L << 20;
 
     private const int MaxAccessCommandBytes = 4 * AccessRule.MaxBytes;
@@ -37,7 +37,7 @@ internal static class DiskGate
 
             var isSmall = bytes.Length <= MaxAccessCommandBytes;
             return store.Disk.LastFreeBytes >= MinFreeBytesForAccess
-                && ((isSmall && ChangesAccess(command, store)) || SteersRollout(command, isSmall, store));
+                && ((isSmall && (!command.AddsData || ChangesAccess(command, store))) || SteersRollout(command, isSmall, store));
         }
         catch (MalformedDataException)
         {

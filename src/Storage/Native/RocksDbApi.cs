@@ -3,7 +3,7 @@ using RocksDbSharp;
 namespace Quicksilver.Storage.Native;
 
 /// <summary>
-/// The functions of RocksDB's C API that we call. The importer of the binding implements this class, and finds the native library.
+/// The functions of RocksDB's C API that we call. The importer of the binding implements this class.
 /// The binding's own class has all of RocksDB's functions, and implementing those takes five times as long, at every start.
 /// Invariant: each method has the name and the parameter types of one of <see cref="RocksDbSharp.Native"/>.
 /// </summary>
@@ -105,6 +105,7 @@ internal abstract unsafe class RocksDbApi
     public abstract int rocksdb_livefiles_level(IntPtr livefiles, int index);
     public abstract IntPtr rocksdb_livefiles_name(IntPtr livefiles, int index);
     public abstract UIntPtr rocksdb_livefiles_size(IntPtr livefiles, int index);
+    public abstract IntPtr rocksdb_livefiles_smallestkey(IntPtr livefiles, int index, out UIntPtr size);
     public abstract IntPtr rocksdb_open_column_families(
         IntPtr options, IntPtr name, int num_column_families, string[] column_family_names, IntPtr[] column_family_options,
         IntPtr[] column_family_handles, out IntPtr errptr);

@@ -158,9 +158,10 @@ internal sealed class SpaceReclaimer(NodeStore store, TimeProvider time)
     /// <summary>Brings deletions and new versions together with what they replace. That frees rows, and blob files that have nothing else.</summary>
     private void FindGarbage(Database database, ColumnFamily family, CancellationToken cancellation)
     {
-        // Four flushes make RocksDB rewrite its base level.
+        // Four flushes make RocksDB rewrite its base level. A low disk is worth that, because a deletion frees nothing before its flush.
+        var isLow = store.Disk.Room != DiskRoom.Enough;
         if (database.Property(family, "rocksdb.num-entries-active-mem-table") > 0 && Fits(MemtableBytes(database, family))
-            && IsDue(_flushedAt, family, Math.Min(TableBytes(database, family), BaseLevelBytes) / 4))
+            && (isLow || IsDue(_flushedAt, family, Math.Min(TableBytes(database, family), BaseLevelBytes) / 4)))
         {
             database.Flush(family);
             _flushedAt[family] = time.GetTimestamp();
@@ -171,6 +172,38 @@ internal sealed class SpaceReclaimer(NodeStore store, TimeProvider time)
         {
             database.CompactAll(family, blobShare: 0, cancellation);
             _searchedAt[family] = time.GetTimestamp();
+        }
+        else if ((isLow || !Fits(bytes)) && database.CountEntries(family).Deletions > 0)
+        {
+            CompactDeadRanges(database, family, cancellation);
+        }
+    }
+
+    /// <summary>Frees deleted keyspaces and prefixes without a copy of the live rows, for which the disk may have no space.</summary>
+    private void CompactDeadRanges(Database database, ColumnFamily family, CancellationToken cancellation)
+    {
+        if (!Fits(Math.Max(MinBytes, MemtableBytes(database, family))))
+        {
+            return;
+        }
+
+        List<(byte[] First, byte[] Last)> ranges;
+        using (var view = store.AcquireView())
+        {
+            ranges = view.Database == database ? DeadRanges.Find(view, family) : [];
+        }
+
+        if (ranges.Count == 0)
+        {
+            return;
+        }
+
+        // Invariant: the compaction drops the rows. It would copy them, and fill the disk, if their deletion were not in the tables or if
+        // an older View could still read them.
+        database.Flush(family);
+        if (database.Tables(family).Max(table => table.Sequence) <= database.Property(family, "rocksdb.oldest-snapshot-sequence"))
+        {
+            ranges.ForEach(range => database.CompactRange(family, range.First, range.Last, blobShare: 0, cancellation));
         }
     }
 
