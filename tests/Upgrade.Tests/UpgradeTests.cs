@@ -48,6 +48,49 @@ public sealed class UpgradeTests
         await mixed.EndAsync(load, Stop);
     }
 
+    /// <summary>Version 0.3 is the last one that cannot read compressed states.</summary>
+    [Theory(Explicit = true)]
+    [InlineData("04-afb51be3")]
+    [InlineData("05-a72a8c43")]
+    public async Task A_cluster_that_goes_back_restores_the_backup_that_was_made_in_between(string build)
+    {
+        using var old = new ReleasedBuild(build);
+        await using var mixed = await MixedCluster.StartAsync(old, replicas: 1, Stop);
+        var (nodes, backup) = (mixed.Cluster.Nodes, mixed.Cluster.Sub("backup"));
+        await using var load = await mixed.LoadAsync(Stop);
+        string[] order = ["eu-0", .. nodes.Hubs];
+        foreach (var node in order)
+        {
+            await mixed.ReplaceAsync(node, null, load, Stop);
+        }
+
+        await RunAsync(mixed.StartQs(null, "eu-0", "backup", backup, "--timeout", "60"));
+        foreach (var node in order)
+        {
+            await mixed.ReplaceAsync(node, old, load, Stop);
+        }
+
+        await mixed.EndAsync(load, Stop);
+        await RunAsync(mixed.StartQs(old, "hub-0", "backup", backup, "--timeout", "60"));
+
+        // All disks are lost, and only the programs of the old version are left.
+        await Task.WhenAll(order.Select(node => nodes.KillAsync(node, Stop)));
+        Array.ForEach(order, node => Directory.Delete(nodes.DataOf(node), recursive: true));
+        await RunAsync(old.Start("qs", "restore", backup, nodes.DataOf("hub-0")));
+        mixed.Start("hub-0", old);
+        await nodes.ReadyAsync(["hub-0"], ChildProcess.Limit, Stop);
+        await using var client = mixed.Cluster.Connect(ChildProcess.Limit, "hub-0");
+        await load.IsThereAsync(client, Stop);
+
+        static async Task RunAsync(ChildProcess qs)
+        {
+            await using (qs)
+            {
+                Assert.True(await qs.WaitAsync(Stop) == 0, qs.Errors);
+            }
+        }
+    }
+
     /// <summary>The load reads at the edge eu-0 first, which fetches from owners of either build.</summary>
     [Theory(Explicit = true)]
     [InlineData("eu-1 eu-0 eu-2 hub-0 hub-1 hub-2")]

@@ -39,6 +39,11 @@ internal static class BackupCommands
             { directory, full, fullEvery, keep, follow, newest },
             BackupPlaces.With(directory, async (parsed, run, place) =>
             {
+                if (parsed.GetValue(keep) is { } age && Durations.Parse(age) == TimeSpan.Zero)
+                {
+                    run.Warn($"--keep {age} deletes every file before the newest state. To keep all files, leave --keep out.");
+                }
+
                 var source = parsed.GetValue(newest) ? await NewestSource.FindAsync(run) : null;
                 using var line = new ProgressLine(run);
                 var writer = new BackupWriter(source is null ? run.Gateways : [source.Gateway], run.Time, NullLoggerFactory.Instance)
@@ -59,6 +64,11 @@ internal static class BackupCommands
                         json.WriteString("time", Text(done.Time));
                         json.WriteNumber("bytes", done.Bytes);
                         json.WriteNumber("deleted", deleted);
+                        if (done.Repaired is { } defect)
+                        {
+                            json.WriteString("repaired", defect);
+                        }
+
                         if (done.Later is { } later)
                         {
                             json.WriteString("laterFile", later.File);
@@ -77,14 +87,15 @@ internal static class BackupCommands
 
                     if (deleted > 0)
                     {
-                        run.WriteLine($"deleted {deleted} old {(deleted == 1 ? "file" : "files")}");
+                        var first = BackupHistories.Newest(place, run.Cancellation).List(run.Cancellation).First(file => file.IsState);
+                        run.WriteLine($"deleted {deleted} old {(deleted == 1 ? "file" : "files")}; the backup now starts at revision {first.Last}");
                     }
                 }
 
                 if (source is { MayLackWrites: true })
                 {
                     await run.Errors.WriteLineAsync(
-                        $"qs: The backup is complete up to revision {done.Revision}, but {source.Node.Node} gets no changes from the hub, "
+                        $"qs: The backup is complete up to revision {(done.Later ?? done).Revision}, but {source.Node.Node} gets no changes from the hub, "
                         + $"and {string.Join(", ", source.Silent)} may have later writes. Run it again when all nodes answer.");
                     return ExitCodes.Error;
                 }

@@ -6,17 +6,11 @@ namespace Quicksilver.Client;
 internal static class BackupEnds
 {
     /// <summary>
-    /// Best first; the last one is the end of the backup. Empty where there is none. Throws <see cref="InvalidDataException"/> where a file is damaged or of
-    /// another cluster, and what the place throws.
+    /// Best first; the last one is the end of the backup. Corrupted and archived files are left out: <see cref="BackupChain"/> finds out whether a
+    /// restore needs them. Throws <see cref="InvalidDataException"/> where a file is of another cluster, and what the place throws.
     /// </summary>
-    public static IReadOnlyList<BackupPosition> Find(IBackupPlace place, CancellationToken cancellation)
+    public static IReadOnlyList<BackupPosition> Find(IBackupPlace place, IReadOnlyList<BackupFile> files, CancellationToken cancellation)
     {
-        var files = place.List(cancellation);
-        if (files.Count == 0)
-        {
-            return [];
-        }
-
         // No changes reach a state yet where the run that wrote it was broken off: they go on from before it, if the node still has them. So none is missing.
         var first = files.Count - 1;
         while (first > 0 && files[first].IsState)
@@ -24,18 +18,14 @@ internal static class BackupEnds
             first--;
         }
 
+        // A state comes before the changes that end at its revision.
+        first -= first > 0 && files[first - 1] is { IsState: true } state && state.Last == files[first].Last ? 1 : 0;
         var ends = new List<BackupPosition>();
         foreach (var file in files.Skip(first))
         {
-            BackupPosition end;
-            try
+            if (Peek(place, file, BackupStream.ReadEnd, cancellation) is not { } end || ends.Contains(end))
             {
-                end = Read(place, file, cancellation);
-            }
-            catch (ArchivedFileException) when (files.LastOrDefault(other => other.IsState) is { } state && state != file && state.Last >= file.Last)
-            {
-                // The last changes of a cluster that is rarely written may be much older than its newest state.
-                end = Read(place, state, cancellation);
+                continue;
             }
 
             if (ends.Count > 0 && !end.MayShareLog(ends[0]))
@@ -47,6 +37,20 @@ internal static class BackupEnds
         }
 
         return ends;
+    }
+
+    /// <summary>The start or end of a file; null if it is corrupted there or archived.</summary>
+    public static BackupPosition? Peek(IBackupPlace place, BackupFile file, Func<Stream, BackupPosition> read, CancellationToken cancellation)
+    {
+        try
+        {
+            using var stream = place.Open(file, cancellation);
+            return read(stream);
+        }
+        catch (Exception e) when (e is MalformedDataException or ArchivedFileException)
+        {
+            return null;
+        }
     }
 
     public static BackupPosition Read(IBackupPlace place, BackupFile file, CancellationToken cancellation)

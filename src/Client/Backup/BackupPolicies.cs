@@ -14,7 +14,8 @@ internal sealed class BackupPolicies
     private const int KeyspaceBytes = 4;
 
     private readonly Dictionary<string, Dictionary<string, string>> _byName =
-        KeptChanges.All.ToDictionary(kept => kept.Keyspace.Value, _ => new Dictionary<string, string>(StringComparer.Ordinal));
+        KeptChanges.All.Select(kept => kept.Keyspace).Append(RolloutNames.Keyspace)
+            .ToDictionary(keyspace => keyspace.Value, _ => new Dictionary<string, string>(StringComparer.Ordinal));
 
     // Those that exist at this revision.
     private readonly Dictionary<KeyspaceId, Dictionary<string, string>> _byId = [];
@@ -25,6 +26,10 @@ internal sealed class BackupPolicies
 
     /// <summary>Of the last file that was read.</summary>
     public TimeCorrections Corrections { get; private set; } = TimeCorrections.None;
+
+    /// <summary>The corrections that the hub had at <see cref="At"/>.</summary>
+    public TimeCorrections CorrectionsAt =>
+        TimeCorrections.Parse(_byName[RolloutNames.Keyspace.Value].GetValueOrDefault(TimeCorrections.RowKey));
 
     /// <summary>Keys and values as Latin-1.</summary>
     public IReadOnlyDictionary<string, string> RowsOf(KeptChanges kept) => _byName[kept.Keyspace.Value];

@@ -207,7 +207,7 @@ public static class BackupReader
     /// A state of another cluster would be restored without notice if it is the latest one. So its start is compared with that of the first state and of its
     /// neighbours. The restore does not need these: one that cannot be read is skipped.
     /// </summary>
-    private static void RequireOneLog(IBackupPlace backup, IReadOnlyList<BackupFile> files, BackupFile chosen, CancellationToken cancellation)
+    internal static void RequireOneLog(IBackupPlace backup, IReadOnlyList<BackupFile> files, BackupFile chosen, CancellationToken cancellation)
     {
         BackupPosition? StartOf(BackupFile file)
         {

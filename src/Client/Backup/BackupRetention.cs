@@ -42,9 +42,10 @@ internal static class BackupRetention
             // From the newest, so that old files are not opened. The first state stays whatever its age.
             for (var i = states.Count - 1; i >= 0; i--)
             {
-                oldest = states[i];
-                if (i > 0 && now - TimeOf(place, oldest, times, cancellation) >= keep)
+                // A state that was cut short cannot replace earlier files. It is deleted with them, when a later state does.
+                if (i > 0 && BackupEnds.Peek(place, states[i], BackupStream.ReadEnd, cancellation) is { } at && now - TimeOf(at, times) >= keep)
                 {
+                    oldest = states[i];
                     break;
                 }
             }
@@ -53,7 +54,7 @@ internal static class BackupRetention
             var ended = histories.Zip(histories.Skip(1)).Where(pair => now - pair.Second.Since >= keep)
                 .Select(pair => (pair.First.Place, Files: pair.First.Place.List(cancellation)))
                 .Where(old => old.Files.Count > 0
-                    && !(Peek(old.Place, old.Files[^1], BackupStream.ReadEnd, cancellation) is { } end && now - TimeOf(end, times) < keep))
+                    && !(BackupEnds.Peek(old.Place, old.Files[^1], BackupStream.ReadEnd, cancellation) is { } end && now - TimeOf(end, times) < keep))
                 .SelectMany(old => old.Files.Select(file => (old.Place, File: file))).ToList();
             var replaced = files.Where(file => file != oldest && file.Last <= oldest.Last).Select(file => (Place: place, File: file)).ToList();
             if (ended.Count + replaced.Count == 0)
@@ -62,10 +63,10 @@ internal static class BackupRetention
             }
 
             // Invariant: only files that a run wrote for this cluster are deleted. The last file is the one that the node has just continued.
-            var own = BackupEnds.Find(place, cancellation)[^1];
+            var own = BackupEnds.Find(place, files, cancellation)[^1];
             BackupPosition? StartOf((IBackupPlace Place, BackupFile File) old) =>
                 old.File.Name == (old.File.IsState ? BackupFile.StateName(old.File.Last) : BackupFile.ChangesName(old.File.First, old.File.Last))
-                    ? Peek(old.Place, old.File, BackupStream.ReadStart, cancellation)
+                    ? BackupEnds.Peek(old.Place, old.File, BackupStream.ReadStart, cancellation)
                     : null;
             List<(IBackupPlace Place, BackupFile File)> expired =
                 [.. ended.Where(old => StartOf(old)?.Cluster == own.Cluster), .. replaced.Where(old => StartOf(old)?.MayShareLog(own) == true)];
@@ -94,20 +95,6 @@ internal static class BackupRetention
         catch (MalformedDataException e)
         {
             throw BackupEnds.Damaged(place, oldest, e, "Move it away: older files are kept until then.");
-        }
-    }
-
-    /// <summary>The start or end of a file; null if it is corrupted there or archived.</summary>
-    private static BackupPosition? Peek(IBackupPlace place, BackupFile file, Func<Stream, BackupPosition> read, CancellationToken cancellation)
-    {
-        try
-        {
-            using var stream = place.Open(file, cancellation);
-            return read(stream);
-        }
-        catch (Exception e) when (e is MalformedDataException or ArchivedFileException)
-        {
-            return null;
         }
     }
 

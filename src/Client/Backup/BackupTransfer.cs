@@ -5,7 +5,8 @@ namespace Quicksilver.Client;
 
 /// <summary>One run of a backup: writes what a node has, and the backup has not.</summary>
 /// <param name="onBytes">Hears how much of a file was written so far; null where nobody does.</param>
-internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, TimeProvider time, Action<long>? onBytes)
+/// <param name="chosen">The node of <paramref name="first"/>, as it was at the start of the run.</param>
+internal sealed class BackupTransfer(BackupSource first, SourceDescription chosen, IBackupPlace place, TimeProvider time, Action<long>? onBytes)
 {
     private const int PageBytes = 1 << 20;
     private const int MaxPagesInFlight = 16;
@@ -19,20 +20,30 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
     /// <summary>The highest position that this run has written.</summary>
     private BackupPosition? _written;
 
+    /// <summary>The end of a backup that cannot be restored; none for a whole one.</summary>
+    private Revision _corruptedUpTo;
+
     public TimeCorrections Corrections { get; init; } = TimeCorrections.None;
 
     public required BackupGateways Gateways { get; init; }
 
     public BackupProgress? Progress { get; init; }
 
-    /// <param name="ends">As <see cref="BackupEnds.Find"/> found them.</param>
+    /// <summary>Invariant: if this returns, the end of the backup can be restored. Only then does the node hear of a backup.</summary>
     /// <param name="full">Write the state also where there is a backup.</param>
-    public async Task<BackupRun> RunAsync(IReadOnlyList<BackupPosition> ends, bool full, CancellationToken cancellation)
+    public async Task<BackupRun> RunAsync(BackupChain chain, bool full, CancellationToken cancellation)
     {
+        if (chain.Defect is { } defect)
+        {
+            RequireSuccessor(chain);
+            Progress?.OnWait?.Invoke($"The backup in '{place.Name}' cannot be restored. {defect} Writing a new state.");
+            (full, _corruptedUpTo) = (true, chain.Last);
+        }
+
         BackupRun run;
         try
         {
-            run = await WriteMissingAsync(ends, full, cancellation).ConfigureAwait(false);
+            run = await WriteMissingAsync(chain.Ends, full, cancellation).ConfigureAwait(false);
         }
         catch (IOException e) when (LocalDisk.IsFullOrBroken(e) && UnfinishedState.Find(place, cancellation) is { } note)
         {
@@ -42,12 +53,37 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
                 throw;
             }
 
-            run = await WriteMissingAsync(BackupEnds.Find(place, cancellation), full, cancellation).ConfigureAwait(false);
+            run = await WriteMissingAsync(FindEnds(cancellation), full, cancellation).ConfigureAwait(false);
         }
 
-        await ReportAsync(_written ?? ends[^1], cancellation).ConfigureAwait(false);
-        return run with { Corrections = Corrections };
+        if (full && await BackupChain.CheckAsync(place, cancellation).ConfigureAwait(false) is { Defect: { } left })
+        {
+            throw new InvalidDataException($"The backup in '{place.Name}' cannot be restored. {left} Use another directory.");
+        }
+
+        await ReportAsync(_written ?? chain.Ends[^1], cancellation).ConfigureAwait(false);
+        return run with { Corrections = Corrections, Repaired = chain.Defect };
     }
+
+    /// <summary>A new state repairs a backup only if it is of the same history, and no corrupted file names a later revision.</summary>
+    private void RequireSuccessor(BackupChain chain)
+    {
+        if (chain.Origin is { } origin && !IsOfChosen(origin))
+        {
+            throw BackupEnds.OtherCluster(place);
+        }
+
+        if (chosen.Position.Revision < chain.Last)
+        {
+            throw _source.Behind(chosen.Position.Revision, chain.Last);
+        }
+    }
+
+    private bool IsOfChosen(BackupPosition position) =>
+        position.Cluster == chosen.Cluster && position.Position.History == chosen.Position.History;
+
+    private IReadOnlyList<BackupPosition> FindEnds(CancellationToken cancellation) =>
+        place.List(cancellation) is [_, ..] files ? BackupEnds.Find(place, files, cancellation) : [];
 
     private async Task<BackupRun> WriteMissingAsync(IReadOnlyList<BackupPosition> ends, bool full, CancellationToken cancellation)
     {
@@ -61,7 +97,8 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
         ends = _written is { } reached ? [reached] : ends;
         var writer = new StateWriter(_source, place, time, (file, share) => FlushAsync(file, "state", share, cancellation))
         {
-            Corrections = Corrections, Gateways = Gateways, OnWait = Progress?.OnWait,
+            Corrections = Corrections, Gateways = Gateways, OnWait = Progress?.OnWait, MayResume = IsOfChosen,
+            FeatureLevel = chosen.FeatureLevel, AtLeast = _corruptedUpTo,
         };
         BackupRun state;
         BackupPosition at;
@@ -73,17 +110,23 @@ internal sealed class BackupTransfer(BackupSource first, IBackupPlace place, Tim
         catch (Exception e) when (saved is not null && e is QuicksilverException or IOException)
         {
             _source = writer.Source;
+            if (await BackupChain.CheckAsync(place, cancellation).ConfigureAwait(false) is { Defect: not null })
+            {
+                throw;
+            }
+
             await ReportAsync(ends[^1], cancellation).ConfigureAwait(false);
             var message = $"The changes up to revision {saved.Revision} are saved, but the full backup failed. {e.Message}";
             throw e is QuicksilverException failure ? new QuicksilverException(failure.Code, message, failure.Outcome, e) : new IOException(message, e);
         }
 
-        _source = writer.Source;
+        // A resumed state comes from the node that began it, which may lack the later writes of the chosen node.
+        _source = writer.Source.Node == _source.Node || chosen.Position.Revision <= at.Position.Revision ? writer.Source : _source;
         if (writer.HasResumed)
         {
             // Also those that the backup has: the state and the files written after it have all that was written before the run.
             var later = await WriteChangesAsync(at, at, cancellation).ConfigureAwait(false)
-                ?? await WriteMissingAsync(BackupEnds.Find(place, cancellation), full: false, cancellation).ConfigureAwait(false);
+                ?? await WriteMissingAsync(FindEnds(cancellation), full: false, cancellation).ConfigureAwait(false);
             return state with { Later = later.File is null ? null : later };
         }
 

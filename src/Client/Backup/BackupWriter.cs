@@ -16,6 +16,9 @@ public sealed record BackupRun(string? File, Revision Revision, DateTimeOffset T
     /// <summary>After a state that was resumed: the file with what has changed since it, if anything has.</summary>
     internal BackupRun? Later { get; init; }
 
+    /// <summary>Why the backup could not be restored before this run, which has therefore written a state; null if it could.</summary>
+    internal string? Repaired { get; init; }
+
     /// <summary>The node that was read, as it was at the start of the run.</summary>
     internal SourceDescription? Source { get; init; }
 }
@@ -47,9 +50,9 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
     internal IReadOnlyList<string>? Alternatives { get; init; }
 
     /// <summary>
-    /// Adds what changed since the last run, or, where there is none, the whole state. A file gets its name when it is whole and on disk. Throws
+    /// Adds what changed since the last run, or the whole state if there is no backup or it cannot be restored. A file gets its name when it is whole and on disk. Throws
     /// <see cref="QuicksilverException"/> where no node answers or the node refuses, <see cref="InvalidDataException"/> where the directory has the backup of
-    /// another cluster or a damaged one, and <see cref="IOException"/>.
+    /// another cluster, and <see cref="IOException"/>.
     /// </summary>
     /// <param name="full">Write the whole state again: a restore has less to apply then, and what is older can be deleted.</param>
     /// <param name="onBytes">Hears how much was written so far.</param>
@@ -74,7 +77,7 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
     {
         root.Prepare(time.GetUtcNow());
         var place = BackupHistories.Newest(root, cancellation);
-        var ends = BackupEnds.Find(place, cancellation);
+        var chain = await BackupChain.CheckAsync(place, cancellation).ConfigureAwait(false);
         await using var connection = Connect();
         var session = await connection.Link.ConnectAsync(Timeout, cancellation).ConfigureAwait(false);
         var source = BackupSource.Of(session, time.GetUtcNow());
@@ -93,12 +96,10 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
             var corrections = TimeCorrections.Parse(node.Corrections);
             full = full
                 || (FullEvery is { } period && BackupRetention.IsFullDue(place, period, time.GetUtcNow(), corrections, cancellation));
-            if (FollowsRestore && ends.Count > 0)
+            if (FollowsRestore && chain.Origin is { } origin
+                && BackupHistories.Successor(root, origin, node.Cluster, node.Position.History) is { } successor)
             {
-                if (BackupHistories.Successor(root, ends[^1], node.Cluster, node.Position.History) is { } successor)
-                {
-                    (place, ends) = (successor, []);
-                }
+                (place, chain) = (successor, BackupChain.None);
             }
 
             if (place != root)
@@ -106,11 +107,11 @@ public sealed class BackupWriter(IReadOnlyList<string> gateways, TimeProvider ti
                 place.Prepare(time.GetUtcNow());
             }
 
-            var transfer = new BackupTransfer(source, place, time, onBytes)
+            var transfer = new BackupTransfer(source, node, place, time, onBytes)
             {
                 Corrections = corrections, Gateways = new(Alternatives ?? gateways, ReconnectAsync), Progress = Progress,
             };
-            var run = await transfer.RunAsync(ends, full, cancellation).ConfigureAwait(false);
+            var run = await transfer.RunAsync(chain, full, cancellation).ConfigureAwait(false);
             return run with { Source = node };
         }
         finally

@@ -59,11 +59,13 @@ internal sealed class RestoredAccess(bool keepsRevocations = true)
         Rows = new(policies.RowsOf(KeptChanges.Revocations));
         var tables = new Dictionary<string, string>(policies.RowsOf(KeptChanges.Layouts));
         KnownUntil = policies.At;
+        var restoredTimes = policies.CorrectionsAt;
         policies = ReadLatest(policies, backup, [.. files], cancellation);
         (End, Corrections) = (policies.At, policies.Corrections);
         if (keepsRevocations)
         {
-            (Kept, KnownUntil) = (KeptRevocations.Between(Rows, policies.RowsOf(KeptChanges.Revocations)), End);
+            var latest = KeptRevocations.InTimeOf(Rows, restoredTimes, policies.RowsOf(KeptChanges.Revocations), policies.CorrectionsAt);
+            (Kept, KnownUntil) = (KeptRevocations.Between(Rows, latest), End);
         }
 
         foreach (var (key, value) in Kept)

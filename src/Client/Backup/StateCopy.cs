@@ -29,6 +29,9 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
 
     public required BackupGateways Gateways { get; init; }
 
+    /// <summary>The hub's feature level as the node has reported it; 0 if it has not.</summary>
+    public int FeatureLevel { get; init; }
+
     /// <summary>Hears why the node is awaited.</summary>
     public Action<string>? OnWait { get; init; }
 
@@ -43,13 +46,17 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
     {
         var blocks = Fetcher(from, cancellation);
         long? lostAt = null;
+
+        // Below that level the cluster may go back to a version that cannot read compressed blocks.
+        var compresses = Math.Max(FeatureLevel, BackupPosition.FeatureLevelOf(opened.Header.Span)) >= BlockCompression.FeatureLevel;
         while (blocks.Start.Section != SnapshotSection.End)
         {
             cancellation.ThrowIfCancellationRequested();
             NextBlockAnswer answer;
+            ReadOnlyMemory<byte> plain;
             try
             {
-                (answer, _) = await blocks.NextAsync().ConfigureAwait(false);
+                (answer, plain) = await blocks.NextAsync().ConfigureAwait(false);
             }
             catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.Unavailable && opened.IsDurable)
             {
@@ -67,7 +74,12 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
             }
 
             lostAt = null;
-            BackupStream.Add(file, answer.Status == SnapshotStatus.Ok ? answer.Block.Span : throw Refusal(answer.Status));
+            if (answer.Status != SnapshotStatus.Ok)
+            {
+                throw Refusal(answer.Status);
+            }
+
+            BackupStream.Add(file, compresses ? answer.Block.Span : plain.Span);
             await HoldDuringAsync(flush(answer.ReadsAhead ? answer.Share : null, blocks.Start)).ConfigureAwait(false);
         }
     }

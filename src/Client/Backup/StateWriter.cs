@@ -36,6 +36,15 @@ internal sealed class StateWriter(BackupSource first, IBackupPlace place, TimePr
 
     public required BackupGateways Gateways { get; init; }
 
+    /// <summary>Whether an unfinished state is of the cluster and the history that this run backs up.</summary>
+    public required Func<BackupPosition, bool> MayResume { get; init; }
+
+    /// <summary>An unfinished state before this revision is not resumed, because a restore would need a corrupted file after it.</summary>
+    public Revision AtLeast { get; init; }
+
+    /// <inheritdoc cref="StateCopy.FeatureLevel"/>
+    public int FeatureLevel { get; init; }
+
     /// <inheritdoc cref="StateCopy.OnWait"/>
     public Action<string>? OnWait { get; init; }
 
@@ -115,7 +124,8 @@ internal sealed class StateWriter(BackupSource first, IBackupPlace place, TimePr
 
         try
         {
-            if (end?.MayShareLog(BackupPosition.OfSnapshot(opened.Header.Span)) != false)
+            var at = BackupPosition.OfSnapshot(opened.Header.Span);
+            if (MayResume(at) && end?.MayShareLog(at) != false && !(at.Position.Revision < AtLeast))
             {
                 return (node, opened, await place.UploadAsync(BackupFile.StateName(note.Revision), note.Upload, cancellation).ConfigureAwait(false));
             }
@@ -182,7 +192,7 @@ internal sealed class StateWriter(BackupSource first, IBackupPlace place, TimePr
     private async Task<(BackupPosition, long)> CopyAsync(
         BackupSource node, OpenSnapshotAnswer opened, BlockStart from, Func<BackupPosition, Task<IUpload>> begin, CancellationToken cancellation)
     {
-        var copy = new StateCopy(node, opened, time) { Gateways = Gateways, OnWait = OnWait };
+        var copy = new StateCopy(node, opened, time) { Gateways = Gateways, OnWait = OnWait, FeatureLevel = FeatureLevel };
         var (isKept, hasAdvanced, upload) = (false, false, default(IUpload));
         try
         {

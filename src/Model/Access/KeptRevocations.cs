@@ -38,6 +38,26 @@ internal static class KeptRevocations
         return [.. changes.OrderBy(change => change.Key, StringComparer.Ordinal)];
     }
 
+    /// <summary>
+    /// The latest rows, with their new expiries in the log time of the restored hub. An expiry includes the offset of the corrections of
+    /// the hub's time, and a restore drops the corrections after its revision.
+    /// </summary>
+    public static IReadOnlyDictionary<string, string> InTimeOf(
+        IReadOnlyDictionary<string, string> restored, TimeCorrections restoredTimes,
+        IReadOnlyDictionary<string, string> latest, TimeCorrections latestTimes)
+    {
+        var converted = new Dictionary<string, string>(latest);
+        foreach (var key in latest.Keys.Where(_ => latestTimes.Offset != restoredTimes.Offset))
+        {
+            if (RuleOf(latest, key) is { } rule && rule.Expires != LogTime.None && rule.Expires != RuleOf(restored, key)?.Expires)
+            {
+                converted[key] = (rule with { Expires = restoredTimes.ToLog(latestTimes.ToWall(rule.Expires)) }).ToString();
+            }
+        }
+
+        return converted;
+    }
+
     /// <summary>Null if there is no such row, or it is not a policy.</summary>
     public static AccessRule? RuleOf(IReadOnlyDictionary<string, string> rows, string key) =>
         rows.TryGetValue(key, out var value) && AccessRule.TryParse(Encoding.Latin1.GetBytes(value), out var rule, out _) ? rule : null;

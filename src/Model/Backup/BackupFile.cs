@@ -55,26 +55,25 @@ internal sealed record BackupFile(string Name, bool IsState, Revision First, Rev
     public static IReadOnlyList<BackupFile>? Select(IReadOnlyList<BackupFile> files, Revision at)
     {
         // A later state saves changes to apply; an earlier one may still have what the later one lacks.
-        foreach (var state in files.Where(file => file.IsState && file.Last <= at).Reverse())
+        return files.Where(file => file.IsState && file.Last <= at).Reverse().Select(state => Follow(files, state, at))
+            .FirstOrDefault(chosen => chosen[^1].Last >= at);
+    }
+
+    /// <summary>A state and the changes after it, up to a revision or to the first gap.</summary>
+    public static IReadOnlyList<BackupFile> Follow(IReadOnlyList<BackupFile> files, BackupFile state, Revision at)
+    {
+        var chosen = new List<BackupFile> { state };
+        while (chosen[^1].Last < at)
         {
-            var chosen = new List<BackupFile> { state };
-            while (chosen[^1].Last < at)
+            // They reach over a state that was written between two others. Of several the one that goes furthest.
+            if (files.LastOrDefault(file => !file.IsState && file.First <= chosen[^1].Last.Next && file.Last > chosen[^1].Last) is not { } next)
             {
-                // They reach over a state that was written between two others. Of several the one that goes furthest.
-                if (files.LastOrDefault(file => !file.IsState && file.First <= chosen[^1].Last.Next && file.Last > chosen[^1].Last) is not { } next)
-                {
-                    break;
-                }
-
-                chosen.Add(next);
+                break;
             }
 
-            if (chosen[^1].Last >= at)
-            {
-                return chosen;
-            }
+            chosen.Add(next);
         }
 
-        return null;
+        return chosen;
     }
 }

@@ -115,6 +115,9 @@ public sealed record OpenPullAnswer(
 
     /// <summary>True if <see cref="Source"/> names a restore that the source has only heard of. Never from older builds.</summary>
     [Id(21)] public bool IsRestoreUnconfirmed { get; init; }
+
+    /// <summary>The hub has at least this feature level, which decides the format of a backup. It is 0 from older builds.</summary>
+    [Id(22)] internal int FeatureLevel { get; init; }
 }
 
 /// <summary>How a source is, for a child that looks for one.</summary>
@@ -137,6 +140,9 @@ public sealed record SourceDescription(
 
     /// <summary>The hub's time, for a paused replica, which gets no pages. None if it is not known, and from older builds.</summary>
     [Id(22)] internal LogTime LogTime { get; init; }
+
+    /// <inheritdoc cref="OpenPullAnswer.FeatureLevel"/>
+    [Id(23)] internal int FeatureLevel { get; init; }
 }
 
 /// <summary>Asks for the next page of a session. Requests are numbered from 0 and answered in the order of their numbers.</summary>

@@ -64,7 +64,8 @@ public sealed class LogSource(
     internal bool HasChild(NodeId node) => _server.HasChild(node);
 
     /// <summary>How this source is.</summary>
-    public SourceDescription Describe() => _server.Describe(_store.Progress) with { Corrections = _store.Corrections.Text };
+    public SourceDescription Describe() =>
+        _server.Describe(_store.Progress) with { Corrections = _store.Corrections.Text, FeatureLevel = _store.HubFeatureLevel };
 
     /// <inheritdoc/>
     public ValueTask<SourceDescription> DescribeAsync(CancellationToken cancellation) => new(Describe());
@@ -73,7 +74,8 @@ public sealed class LogSource(
     public ValueTask<OpenPullAnswer> OpenAsync(OpenPullRequest request, CancellationToken cancellation)
     {
         using var view = _store.AcquireView();
-        return new(_server.Open(new ViewLog(view), request, LastBackup, BeginsWithStubs(view, request)));
+        var answer = _server.Open(new ViewLog(view), request, LastBackup, BeginsWithStubs(view, request));
+        return new(answer with { FeatureLevel = _store.HubFeatureLevel });
     }
 
     /// <summary>By the log, an empty node of a sharded region would keep all values until it came to the table.</summary>

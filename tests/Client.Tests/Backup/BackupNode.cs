@@ -47,7 +47,7 @@ internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDispo
 
     /// <param name="time">Of the tool that makes the backup.</param>
     /// <param name="name">Of the caller, as its certificate has it.</param>
-    public Task<BackupRun> BackUpAsync(
+    public async Task<BackupRun> BackUpAsync(
         IBackupPlace place, TimeProvider time, bool full, Action<long>? onBytes, CancellationToken cancellation, string name = "backup-1")
     {
         place.Prepare(time.GetUtcNow());
@@ -55,16 +55,20 @@ internal sealed class BackupNode : ISnapshotSourceGrain, ILogSourceGrain, IDispo
         Task<BackupSource> ReconnectAsync(string gateway, NodeId again, CancellationToken stop)
         {
             Restart();
-            return Task.FromResult(source with { Name = again });
+            return Task.FromResult(source with { Name = again, State = Other ?? this, Changes = Other ?? this });
         }
 
         var first = FirstReached is { } other ? source with { Node = other } : source;
-        return new BackupTransfer(first, place, time, onBytes) { Gateways = new(["hub-0"], ReconnectAsync) }
-            .RunAsync(BackupEnds.Find(place, cancellation), full, cancellation);
+        var chain = await BackupChain.CheckAsync(place, cancellation);
+        return await new BackupTransfer(first, _changes.Describe(), place, time, onBytes) { Gateways = new(["hub-0"], ReconnectAsync) }
+            .RunAsync(chain, full, cancellation);
     }
 
     /// <summary>The name of the node that a run finds at its first gateway, if it is not this one.</summary>
     public NodeId? FirstReached { get; set; }
+
+    /// <summary>The node that a run finds when it connects again, if it is not this one.</summary>
+    public BackupNode? Other { get; set; }
 
     public void Restart()
     {

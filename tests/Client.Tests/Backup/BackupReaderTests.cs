@@ -194,7 +194,7 @@ public sealed class BackupReaderTests : IDisposable
         // A run continues after a state although the last changes are archived.
         await _hub.BackUpAsync(50, full: true);
         place.Archived.Add(Changes(41, 50));
-        Assert.Equal(new Revision(50), BackupEnds.Find(place, Stop)[^1].Position.Revision);
+        Assert.Equal(new Revision(50), BackupEnds.Find(place, place.List(Stop), Stop)[^1].Position.Revision);
 
         // Later files are read for their revocations only.
         place.Archived.Add(StateOf(50));

@@ -55,7 +55,7 @@ public sealed class BackupRetentionTests : IDisposable
     public async Task Backup_from_before_a_restore_is_kept_until_the_restore_is_too_old()
     {
         await _hub.BackUpAsync(10);
-        var end = BackupEnds.Find(Place, Stop)[^1];
+        var end = BackupEnds.Find(Place, Place.List(Stop), Stop)[^1];
         var restored = end.Position.History.Restored(TimeOf(100), 1);
         Assert.Null(BackupHistories.Successor(Place, end, new(9, 9), restored));
         Assert.Null(BackupHistories.Successor(Place, end, end.Cluster, end.Position.History));
@@ -73,7 +73,7 @@ public sealed class BackupRetentionTests : IDisposable
     public async Task Backup_that_continued_after_a_trial_restore_is_kept_until_its_last_change_is_too_old()
     {
         await _hub.BackUpAsync(100);
-        var end = BackupEnds.Find(Place, Stop)[^1];
+        var end = BackupEnds.Find(Place, Place.List(Stop), Stop)[^1];
         await _hub.Node.BackUpAsync(BackupHistories.Successor(Place, end, end.Cluster, end.Position.History.Restored(TimeOf(10), 1))!, _hub.Time, full: false, onBytes: null, Stop);
         Assert.Equal((0, 1), (Prune(50, 149), Prune(50, 150)));
     }

@@ -98,6 +98,20 @@ public sealed class UnfinishedStateTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task The_changes_after_a_resumed_state_come_from_the_chosen_node_and_not_from_the_one_that_lags()
+    {
+        using var newer = new UnfinishedStateTests();
+        await InterruptAsync(10);
+        newer._hub.WriteTo(Newest + 5);
+        (newer._node.FirstReached, newer._node.Other) = (NodeId.Parse("hub-1"), _node);
+
+        var run = await newer._node.BackUpAsync(new BackupDirectory(_hub.Backup), _time, full: false, null, Stop);
+
+        Assert.Equal((Newest - 3, newer.Newest), (run.Revision.Value, run.Later!.Revision.Value));
+        Assert.Equal(newer._hub.Hub.Hashes().State, _hub.Install(run.Later.Revision).State);
+    }
+
     [Theory]
     [InlineData("the node restarts")]
     [InlineData("another node answers first")]

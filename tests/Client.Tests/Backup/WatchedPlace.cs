@@ -32,7 +32,11 @@ internal sealed class WatchedPlace(string path) : IBackupPlace
 
     public Stream Open(BackupFile file, CancellationToken cancellation)
     {
-        Opened.Add(file.Name);
+        lock (Opened)
+        {
+            Opened.Add(file.Name);
+        }
+
         return new WatchedStream(this, file.Name);
     }
 

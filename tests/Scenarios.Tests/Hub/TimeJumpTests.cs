@@ -110,6 +110,28 @@ public sealed class TimeJumpTests : IAsyncDisposable
         }
     }
 
+    [Fact]
+    public async Task A_restore_to_before_a_jump_keeps_the_end_that_a_principal_got_after_the_correction()
+    {
+        var backup = _directory.Sub("backup");
+        await StartAsync(_cluster.Hubs);
+        await QsAsync("access add guest --read flags");
+        await QsAsync($"backup {backup}");
+        var before = BackupFile.List(backup)[0].Last;
+        await Task.WhenAll(_cluster.Hubs.Select(_cluster.StopAsync));
+        _time.Ahead = Jump;
+        await StartAsync(_cluster.Hubs);
+        await QsAsync("keyspace create flags");
+        _time.Ahead = TimeSpan.Zero;
+        await QsAsync("hub correct-time");
+        await QsAsync("access set guest --read flags --expires 1h");
+        await QsAsync($"backup {backup}");
+
+        var access = new RestoredAccess();
+        BackupReader.PrepareRestore(new BackupDirectory(backup), _directory.Sub("restored"), before, null, Stop, access);
+        AssertIn(Hour, DateTimeOffset.FromUnixTimeMilliseconds(KeptRevocations.RuleOf(access.Rows, "principal/guest")!.Expires.Value));
+    }
+
     private async Task CheckSignOutAsync(DateTimeOffset signedIn)
     {
         await using var connection = new AdminConnection(
