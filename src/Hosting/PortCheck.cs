@@ -44,8 +44,8 @@ internal static partial class PortCheck
 
     /// <summary>For the Raft port of a hub member that has data.</summary>
     public static string RaftAdvice =>
-        $"It is the Raft port: stop the process that uses it. {KnownSettings.HubMembers.Name} sets it only until the node is a member; "
-        + "after that, 'qs hub remove' and 'qs hub add --endpoint' move it.";
+        $"It is the Raft port: stop the process that uses it. To use another port, set it in {KnownSettings.HubMembers.Name}, "
+        + "start the node and run 'qs hub move'.";
 
     public static bool IsFree(IPEndPoint endpoint)
     {

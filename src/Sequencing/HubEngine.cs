@@ -12,6 +12,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     private readonly SequencerOptions _options;
     private readonly MemberStorage _members;
     private readonly MembershipChanger _changer;
+    private readonly MemberMover _mover;
     private readonly ClockWatch _clocks;
     private readonly TimeCorrector _corrector;
     private readonly Func<ulong> _random;
@@ -33,7 +34,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         {
             Leaderless = () => HasCaughtUp ? Raft.Leaderless : null, Lateness = () => Raft.Lateness, CurrentTerm = () => Raft.Leadership.Term,
         };
-        _clocks = new(Clock, store, raft, () => Agreed.Members, () => Raft.Leadership.IsLeader, time, _logger);
+        _clocks = new(Clock, store, raft, () => members.Located, () => Raft.Leadership.IsLeader, time, _logger);
         Sequencer = new(Raft, store, Clock, options, random(), time, loggers.CreateLogger<Sequencer>())
         {
             Rights = new(store, () => Applier, Clock), BeforeLeading = _clocks.BeforeLeadingAsync,
@@ -43,6 +44,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
         Rollouts = new(store, Sequencer, Clock, random, time, loggers.CreateLogger<RolloutDriver>()) { OnStuck = Raft.RequestTransfer };
         IdleStamp = new(store, Sequencer, Clock, time, _logger);
         _corrector = new(store, Clock, _clocks, new(Sequencer, Clock, random));
+        _mover = new(raft, members, store, time, _logger);
         _changer = new(raft, Raft, members, store, Sequencer, time, _logger);
     }
 
@@ -71,6 +73,16 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
 
     /// <summary>True while this member copies the state of another, and takes no part in Raft.</summary>
     internal bool IsCopying => _driver?.State == LifecycleState.Copying;
+
+    /// <summary>True while this member waits for <c>qs hub move</c>, and takes no part in Raft.</summary>
+    internal bool AwaitsMove => _driver?.State == LifecycleState.AwaitingMove;
+
+    /// <summary>What to do about an address in the settings that the hub does not know, for people; null if the two agree.</summary>
+    internal string? Misplacement =>
+        !_raft.MayMove && _members.Located.FirstOrDefault(member => member.Node == _raft.Self) is { } known && known != _raft.Configured
+            ? $"its Raft address in Hub:Members is {_raft.Configured.EndpointText}, but the hub knows it at {known.EndpointText}. "
+                + $"If it has moved and no longer runs there, run 'qs hub move --gateway {_raft.Gateway}'"
+            : null;
 
     /// <summary>Completes with the first failure after which this member must stop.</summary>
     public Task<Exception> Fault => _fault.Task;
@@ -113,13 +125,15 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     /// <summary>Starts all but Raft.</summary>
     internal void Start()
     {
-        if (Agreed is var agreed && agreed.Has(_raft.Self) && !agreed.Members.ToHashSet().SetEquals(_raft.Members)
+        if (Agreed is var agreed && agreed.Has(_raft.Self) && !_members.Located.ToHashSet().SetEquals(_raft.Members)
             && !(_raft.MayMove && agreed.Members.Count == 1))
         {
-            LogOtherMembers(string.Join(", ", _raft.Members), string.Join(", ", agreed.Members));
+            LogOtherMembers(string.Join(", ", _raft.Members), string.Join(", ", _members.Located));
         }
 
-        _members.MembersChanged += () => LogMembers(string.Join(", ", Agreed.Members), Agreed.AsOf.Value);
+        _members.MembersChanged += () => LogMembers(string.Join(", ", _members.Located), Agreed.AsOf.Value);
+        _members.Addresses.Changed += () => LogMembers(string.Join(", ", _members.Located), Agreed.AsOf.Value);
+        _mover.Start();
         _clocks.Start();
         Sequencer.Start();
         Expiry.Start();
@@ -212,6 +226,10 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     Task<TimeVerdict> IHubMembership.CorrectTimeAsync(LogTime caller, CancellationToken cancellation) =>
         _changer.AloneAsync(() => _corrector.CorrectAsync(caller, cancellation), cancellation);
 
+    Task<MoveVerdict> IHubMembership.MoveAsync(CancellationToken cancellation) => _mover.MoveAsync(cancellation);
+
+    IReadOnlyList<HubMember> IHubMembership.Locate(IReadOnlyList<HubMember> members) => [.. members.Select(_members.Addresses.Of)];
+
     HubConfiguration IHubMembership.AgreedNow
     {
         get
@@ -244,6 +262,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
             await _driver.DisposeAsync().ConfigureAwait(false);
         }
 
+        await _mover.DisposeAsync().ConfigureAwait(false);
         await _changer.DisposeAsync().ConfigureAwait(false);
         await Expiry.DisposeAsync().ConfigureAwait(false);
         await LargeValues.DisposeAsync().ConfigureAwait(false);
@@ -257,7 +276,7 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     [LoggerMessage(1, LogLevel.Information, "Hub cluster id is {Cluster}")]
     private partial void LogFormed(ClusterUuid cluster);
 
-    [LoggerMessage(2, LogLevel.Warning, "Quicksilver:Hub:Members is {Configured} but the committed membership is {Agreed}; using the committed membership")]
+    [LoggerMessage(2, LogLevel.Warning, "Quicksilver:Hub:Members is {Configured} but the committed membership is {Agreed}; using the committed membership. Correct the setting, or run 'qs hub move' if members have new addresses")]
     private partial void LogOtherMembers(string configured, string agreed);
 
     [LoggerMessage(5, LogLevel.Information, "Hub membership: {Members} (Raft index {AsOf})")]

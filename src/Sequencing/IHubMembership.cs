@@ -68,6 +68,12 @@ public interface IHubMembership
     /// <summary><see cref="Agreed"/>, as of the last entry that this member has applied.</summary>
     internal HubConfiguration AgreedNow => Agreed;
 
+    /// <summary>The members at the addresses that they have now.</summary>
+    internal IReadOnlyList<HubMember> Locate(IReadOnlyList<HubMember> members) => members;
+
+    /// <inheritdoc cref="MemberMover.MoveAsync"/>
+    internal Task<MoveVerdict> MoveAsync(CancellationToken cancellation) => throw new NotSupportedException();
+
     /// <summary>The last entry that this member knows to be committed; null if there is none.</summary>
     internal RaftFloor? Committed => null;
 

@@ -17,7 +17,7 @@ internal static class AdminMethods
         .. Of<IRosterGrain>(ChangeCluster, "Exchange"),
         .. Of<IHubGrain>(SeeCluster, "Members"),
         .. Of<IHubGrain>(SteerCluster, "Remove", "Repair", "Transfer"),
-        .. Of<IHubGrain>(ChangeCluster, "Invite", "Upgrade", "DismissRestore", "CorrectTime"),
+        .. Of<IHubGrain>(ChangeCluster, "Invite", "Upgrade", "DismissRestore", "CorrectTime", "Move"),
         .. Of<IReplicationGrain>(SeeCluster, "Status"),
         .. Of<IReplicationGrain>(SteerCluster, "Pause", "Resume", "Pin", "Unpin"),
         .. Of<ILogSourceGrain>(TakeBackup, "Describe", "Open", "Next"),

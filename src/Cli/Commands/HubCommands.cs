@@ -7,7 +7,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
 
-/// <summary><c>qs hub list|add|remove|repair|transfer|upgrade|correct-time|dismiss-restore</c></summary>
+/// <summary><c>qs hub list|add|remove|repair|transfer|move|upgrade|correct-time|dismiss-restore</c></summary>
 internal static class HubCommands
 {
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
@@ -18,6 +18,7 @@ internal static class HubCommands
         hub.Subcommands.Add(Remove(add));
         hub.Subcommands.Add(Repair(add));
         hub.Subcommands.Add(Transfer(add));
+        hub.Subcommands.Add(MoveCommand.Build(add));
         hub.Subcommands.Add(Upgrade(add));
         hub.Subcommands.Add(CorrectTime(add));
         hub.Subcommands.Add(DismissRestoreCommand.Build(add));

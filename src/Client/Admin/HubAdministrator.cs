@@ -89,6 +89,10 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
         hub => hub.CorrectTime(new(time.GetUtcNow().ToUnixTimeMilliseconds())),
         answer => answer.Status is HubAnswerStatus.Ok or HubAnswerStatus.Refused, answer => answer.Problem, timeout, cancellation);
 
+    /// <summary>As <see cref="IHubGrain.Move"/>; the answer is Ok or Refused. Throws as <see cref="RemoveAsync"/>.</summary>
+    internal Task<HubMoveAnswer> MoveAsync(TimeSpan timeout, CancellationToken cancellation) => RepeatAsync(
+        hub => hub.Move(), answer => answer.Status is HubAnswerStatus.Ok or HubAnswerStatus.Refused, answer => answer.Problem, timeout, cancellation);
+
     /// <param name="isDone">True where the members are as they were to be.</param>
     private async Task<string?> ChangeAsync(
         Func<IHubGrain, Task<HubChangeAnswer>> change, Func<HubMembership, bool> isDone, TimeSpan timeout, CancellationToken cancellation)

@@ -41,6 +41,16 @@ public sealed record HubMembersAnswer(
     [Id(8)] public Term CommitTerm { get; init; }
 }
 
+/// <summary>The result of <see cref="IHubGrain.Move"/>.</summary>
+/// <param name="Moved">The members that have moved, at their new addresses.</param>
+/// <param name="Silent">The members that did not answer.</param>
+[GenerateSerializer, Immutable, Alias("qs.HubMoveAnswer")]
+public sealed record HubMoveAnswer(
+    [property: Id(0)] HubAnswerStatus Status,
+    [property: Id(1)] string? Problem,
+    [property: Id(2)] HubMemberInfo[] Moved,
+    [property: Id(3)] NodeId[] Silent);
+
 /// <param name="Endpoint">Of its Raft port: <c>address:port</c>.</param>
 [GenerateSerializer, Immutable, Alias("qs.HubMemberInfo")]
 public sealed record HubMemberInfo([property: Id(0)] NodeId Node, [property: Id(1)] string Endpoint);
@@ -151,6 +161,13 @@ public interface IHubGrain : IGrainWithIntegerKey, IExternalContract
     [Alias("CorrectTime"), AlwaysInterleave, ResponseTimeout("00:00:10")]
     Task<HubChangeAnswer> CorrectTime(LogTime callerClock) =>
         throw new NotSupportedException($"{GetType()} does not implement {nameof(CorrectTime)}.");
+
+    /// <summary>
+    /// Moves each member that answers to the Raft address in its own <c>Hub:Members</c>; needs no leader. Refused if a member still runs
+    /// at its old address. May be repeated.
+    /// </summary>
+    [Alias("Move"), AlwaysInterleave, ResponseTimeout("00:00:10")]
+    Task<HubMoveAnswer> Move() => throw new NotSupportedException($"{GetType()} does not implement {nameof(Move)}.");
 
     /// <summary>Progress of the node that answers. To copy it, pull its log up to exactly this position.</summary>
     [Alias("Progress"), AlwaysInterleave]

@@ -57,6 +57,19 @@ public sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices 
         hub.DismissRestore?.Invoke(history, isDryRun) ?? Task.FromResult(new HubChangeAnswer(HubAnswerStatus.Refused, NoLeader));
 
     /// <inheritdoc/>
+    public async Task<HubMoveAnswer> Move()
+    {
+        if (hub.Membership is not { } membership)
+        {
+            return new(HubAnswerStatus.Refused, NoLeader, [], []);
+        }
+
+        var verdict = await Task.Run(() => membership.MoveAsync(CancellationToken.None));
+        var status = verdict.Refusal is null ? HubAnswerStatus.Ok : HubAnswerStatus.Refused;
+        return new(status, verdict.Refusal, MemberChanges.Describe(verdict.Moves.Select(move => move.To)), [.. verdict.Silent]);
+    }
+
+    /// <inheritdoc/>
     public ValueTask<HubProgress> Progress()
     {
         var progress = node.Store.Progress;

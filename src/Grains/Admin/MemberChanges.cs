@@ -26,7 +26,8 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
             {
                 // In this order: the committed entry is not before the change that led to these members.
                 var (agreed, committed, progress) = (hub.Membership!.Agreed, hub.Membership.Committed ?? default, node.Store.Progress);
-                return new(HubAnswerStatus.Ok, Describe(agreed.Members), node.Node, progress.AppliedIndex, null, Describe(agreed.Invited), progress.Cluster)
+                var members = Describe(hub.Membership.Locate(agreed.Members));
+                return new(HubAnswerStatus.Ok, members, node.Node, progress.AppliedIndex, null, Describe(agreed.Invited), progress.Cluster)
                 {
                     CommitIndex = committed.Index, CommitTerm = committed.Term,
                 };

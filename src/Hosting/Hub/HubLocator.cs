@@ -155,7 +155,7 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
         IReadOnlyList<HubMember> agreed;
         try
         {
-            agreed = new MemberStorage(directory.RaftPath, settings.NodeId, settings.HubMembers).Agreed.Members;
+            agreed = new MemberStorage(directory.RaftPath, settings.NodeId, settings.HubMembers).Located;
         }
         catch (Exception e) when (e is StorageException or MalformedDataException or IOException)
         {

@@ -54,9 +54,12 @@ internal sealed class PeerDirectory(NodeSettings settings, NodeStore store, Node
         return table?.AwayFor is null ? listed?.Gateway ?? known : known ?? listed?.Gateway;
     }
 
+    private HubMember? FindMember(NodeId node) =>
+        hub?.Members.Locate(hub.Value.Members.Agreed.Members).FirstOrDefault(member => member.Node == node);
+
     /// <summary>The port of a gateway at the DNS name of a hub member; null for a peer without such a name.</summary>
     public string? AtHostOf(NodeId node, string gateway) =>
-        hub?.Members.Agreed.Members.FirstOrDefault(member => member.Node == node)?.Host is { } host
+        FindMember(node)?.Host is { } host
             ? host + gateway[gateway.LastIndexOf(':')..]
             : null;
 
@@ -66,13 +69,22 @@ internal sealed class PeerDirectory(NodeSettings settings, NodeStore store, Node
     /// </summary>
     public async Task<string?> LocateAsync(NodeId node, CancellationToken cancellation)
     {
-        if (hub is not var (members, locator))
+        if (hub is not var (_, locator))
         {
             return Known.FirstOrDefault(entry => entry.Node == node)?.Gateway;
         }
 
-        if (members.Agreed.Members.FirstOrDefault(member => member.Node == node) is not { } member
-            || await locator.AskAsync(member, cancellation) is not { } card)
+        var member = FindMember(node);
+        var card = member is null ? null : await locator.AskAsync(member, cancellation);
+
+        // A member that waits for 'qs hub move' is at its configured address.
+        if (card is null && member is not null
+            && settings.HubMembers.FirstOrDefault(other => other.Node == node && other != member) is { } configured)
+        {
+            card = await locator.AskAsync(configured, cancellation) is { } moved && moved.Cluster == store.Progress.Cluster ? moved : null;
+        }
+
+        if (card is null)
         {
             return null;
         }

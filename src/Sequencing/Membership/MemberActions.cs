@@ -79,6 +79,9 @@ internal abstract record MemberAction
 
     public sealed record StopRaft : MemberAction;
 
+    /// <summary>Opens the Raft port at the configured address for cards and moves, until the state changes.</summary>
+    public sealed record ListenForMove : MemberAction;
+
     public sealed record RequestPromotion : MemberAction;
 
     /// <summary>The node may serve requests.</summary>
@@ -113,4 +116,5 @@ internal enum MemberNotice
     NotApproved,
     ApprovedElsewhere,
     HubRestored,
+    Misplaced,
 }

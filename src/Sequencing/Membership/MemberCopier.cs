@@ -70,7 +70,7 @@ internal sealed class MemberCopier(NodeStore store, MemberFiles files, RaftNodeO
 
         async Task TellAsync(HubMember member)
         {
-            using var channel = new RaftChannel(member.Address, network);
+            using var channel = new RaftChannel(member, network);
             await channel.AskAsync(new CommittedRequest(entry), cancellation).ConfigureAwait(false);
         }
     }

@@ -33,6 +33,12 @@ internal sealed partial class MemberDriver : IAsyncDisposable
     private MemberFiles? _files;
     private MemberCopier? _copier;
 
+    // True if this member could not listen at its address when it opened its data.
+    private bool _cannotListen;
+
+    // Listens while the member waits for its move.
+    private RaftServer? _movePort;
+
     [SuppressMessage("Usage", "CA2213:Disposable fields should be disposed", Justification = "Once the node serves, the engine owns this driver.")]
     private HubEngine? _engine;
 
@@ -95,8 +101,8 @@ internal sealed partial class MemberDriver : IAsyncDisposable
             {
                 _reporter.OnEntered(_lifecycle.State, before, facts);
 
-                // Only a node that is forming listens, and Raft needs the port.
-                await _formation.DisposeAsync().ConfigureAwait(false);
+                // Only a node that is forming or waits for its move listens, and Raft needs the port.
+                await ClosePortAsync().ConfigureAwait(false);
             }
         }
     }
@@ -108,7 +114,38 @@ internal sealed partial class MemberDriver : IAsyncDisposable
             Store = _store?.Progress ?? StoreProgress.Empty, IsReplaced = _store?.Fence.IsReplaced == true, HasOthers = IsServing ? _peers is not null : _home.HasOthers,
             IsJoining = _files?.IsJoining == true, Behind = _files?.Behind, Committed = _files?.Committed, Raft = _engine?.Raft.Status ?? default,
         };
-        return _members is null ? facts : facts with { Members = _members.Agreed };
+        return _members is null ? facts : facts with { Members = _members.Agreed, IsMisplaced = IsMisplaced(_members) };
+    }
+
+    /// <summary>A member that has never moved keeps its address for as long as it can listen there, whatever its settings say.</summary>
+    private bool IsMisplaced(MemberStorage members)
+    {
+        if (members.Agreed.Members.FirstOrDefault(member => member.Node == _options.Self) is not { } self
+            || (_options.MayMove && members.Agreed.Members.Count == 1))
+        {
+            return false;
+        }
+
+        var address = members.Addresses.Of(self);
+        return _engine?.Raft.Session is { } session
+            ? session.Address != address
+            : address != _options.Configured && (_cannotListen || members.Addresses.Find(self) is not null);
+    }
+
+    private Task ListenForMoveAsync(CancellationToken cancellation)
+    {
+        var (store, addresses) = (_store!, _members!.Addresses);
+        _movePort = new(cluster: null, NewNetwork(), static _ => { }, moves => moves.ApplyTo(addresses, store.Progress), _logger);
+        return _movePort.StartAsync(_options.ListenAt(_options.Configured), cancellation);
+    }
+
+    private async Task ClosePortAsync()
+    {
+        await _formation.DisposeAsync().ConfigureAwait(false);
+        if (Interlocked.Exchange(ref _movePort, null) is { } port)
+        {
+            await port.DisposeAsync().ConfigureAwait(false);
+        }
     }
 
     private async Task<MemberEvent> ExecuteAsync(IReadOnlyList<MemberAction> actions)
@@ -190,6 +227,9 @@ internal sealed partial class MemberDriver : IAsyncDisposable
             case MemberAction.Report { Notice: MemberNotice.HubRestored }:
                 _reporter.ReportRestore(_store!.Fence.Heard);
                 return true;
+            case MemberAction.Report { Notice: MemberNotice.Misplaced }:
+                _reporter.LogMisplaced(_options.Self, _engine!.Misplacement);
+                return true;
             case MemberAction.Report notice:
                 _reporter.Report(notice);
                 return true;
@@ -226,6 +266,7 @@ internal sealed partial class MemberDriver : IAsyncDisposable
             MemberAction.TellCommitted tell => _copier!.TellCommittedAsync(_members!.Agreed.Members, tell.Entry, NewNetwork(), stop),
             MemberAction.StartRaft => StartRaftAsync(stop),
             MemberAction.StopRaft => _engine?.Raft.StopAsync() ?? Task.CompletedTask,
+            MemberAction.ListenForMove => ListenForMoveAsync(stop),
             MemberAction.RequestPromotion => UntilChangedAsync(_peers!.RequestMembershipAsync),
             MemberAction.Initialize => _engine!.InitializeAsync(_files!.FirstLevel, stop),
             MemberAction.Synchronize => UntilChangedAsync(_engine!.Raft.SynchronizeAsync, SynchronizeLimit),
@@ -243,7 +284,8 @@ internal sealed partial class MemberDriver : IAsyncDisposable
         using var over = new CancellationTokenSource(limit ?? Timeout.InfiniteTimeSpan, _time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, over.Token);
         var calling = call(end.Token);
-        await Task.WhenAny(calling, _engine?.Raft.Session is null ? calling : Volatile.Read(ref _changed).Task).ConfigureAwait(false);
+        var hasNews = _engine?.Raft.Session is not null || _movePort is not null;
+        await Task.WhenAny(calling, !hasNews ? calling : Volatile.Read(ref _changed).Task).ConfigureAwait(false);
         await end.CancelAsync().ConfigureAwait(false);
         await calling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stop.Token.ThrowIfCancellationRequested();
@@ -255,6 +297,9 @@ internal sealed partial class MemberDriver : IAsyncDisposable
         _store = await _home.OpenAsync(cancellation).ConfigureAwait(false);
         _members = new(directory, _options.Self, _options.Members);
         _members.MembersChanged += OnChanged;
+        _members.Addresses.Changed += OnChanged;
+        _cannotListen = _members.Located.Any(
+            member => member.Node == _options.Self && member != _options.Configured && !_options.CanListenAt(member));
         _store.Fence.Changed += OnChanged;
         _files = new(directory, _store.Directory.JoiningMark);
         _copier = _peers is null ? null : new(_store, _files, _options, _peers);
@@ -270,10 +315,12 @@ internal sealed partial class MemberDriver : IAsyncDisposable
         }
     }
 
-    private RaftNetwork NewNetwork() => new(_options.ElectionTimeout, _options.Transport, _time, _logger)
+    private RaftNetwork NewNetwork()
     {
-        Lookup = _options.Lookup, Link = _options.Link, History = () => _store!.Progress.Position.History,
-    };
+        var network = RaftNetwork.ForRequests(_options, _store!, _time, _logger);
+        network.AddressOf = _members!.Addresses.Of;
+        return network;
+    }
 
     private async Task StartRaftAsync(CancellationToken cancellation)
     {
@@ -324,7 +371,7 @@ internal sealed partial class MemberDriver : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await StopAsync().ConfigureAwait(false);
-        await _formation.DisposeAsync().ConfigureAwait(false);
+        await ClosePortAsync().ConfigureAwait(false);
         _copier?.Dispose();
         _stop.Dispose();
     }

@@ -31,6 +31,9 @@ internal enum LifecycleState
 
     /// <summary>Has heard that the hub was restored. It takes no part in Raft, serves reads, and looks for the restored hub.</summary>
     Fenced,
+
+    /// <summary>Is not at the address that its hub knows. It takes no part in Raft, serves reads, and waits for <c>qs hub move</c>.</summary>
+    AwaitingMove,
 }
 
 /// <summary>What a member's Raft reports; the default while it does not run.</summary>
@@ -59,6 +62,9 @@ internal sealed record MemberFacts
 
     /// <summary>True if the hub was restored from a backup, and the store has data from before.</summary>
     public bool IsReplaced { get; init; }
+
+    /// <summary>True if this voter does not listen at the address that its hub knows, or cannot.</summary>
+    public bool IsMisplaced { get; init; }
 
     /// <summary>False if there is certainly no other member to ask.</summary>
     public bool HasOthers { get; init; }

@@ -96,7 +96,14 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
         {
             case LifecycleState.Opening or LifecycleState.Removed:
             case LifecycleState.Fenced when !facts.IsReplaced:  // T16
+            case LifecycleState.AwaitingMove when !facts.IsMisplaced:  // T18
                 Resume();
+                break;
+            case LifecycleState.Voter when IsVoter && facts.IsMisplaced:
+                Enter(LifecycleState.Opening, new StopRaft());  // T19
+                break;
+            case LifecycleState.AwaitingMove:
+                InAwaitingMove(result);
                 break;
             case LifecycleState.Forming:
                 InForming();
@@ -148,6 +155,9 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
                 // The leader is asked before the operator is told: a removed member has the same files.
                 (_defect, _questions) = (NeedsRepairException.VotesLost(self.Node, _facts.Store.AppliedIndex), 0);
                 Enter(LifecycleState.AwaitingRepair, _facts.HasOthers ? new AskLeader() : new End(_defect));
+                break;
+            case LifecycleState.Voter when _facts.IsMisplaced:
+                Enter(LifecycleState.AwaitingMove, new ListenForMove(), new Ready());  // T17
                 break;
             case var state:
                 // The copy is complete. A crash left its mark, and what the Raft log has received since counts.
@@ -381,6 +391,20 @@ internal sealed class MemberLifecycle(HubMember self, bool isAlone, Formation fo
         {
             Do(new Wait(raft.Leaderless > LeaderlessLimit ? OperatorPause : RetryPause));
         }
+    }
+
+    /// <summary>Only an operator knows whether this node has moved, or runs on a copy of the data of a member that still votes.</summary>
+    private void InAwaitingMove(MemberEvent result)
+    {
+        if (result is MemberEvent.LeaderAsked asked && SaysRemoved(asked.Answer))
+        {
+            Remove(new MemberRemovedException($"'{self.Node}' was removed from the hub."));  // T10
+            return;
+        }
+
+        Notify(new Report(MemberNotice.Misplaced));
+        var isQuestionDue = _facts.HasOthers && _now - _enteredAt > FirstReportDelay && result is not MemberEvent.LeaderAsked;
+        Do(isQuestionDue ? new AskLeader() : new Wait(FirstReportDelay));
     }
 
     /// <summary>The member keeps its votes: all that it acknowledged and is about to drop is either committed and in the copy, or was never committed.</summary>

@@ -124,6 +124,9 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
     [LoggerMessage(30, LogLevel.Warning, "{Node} takes no writes and serves only reads: {Report}. It joins the restored hub if that is among its Quicksilver:Hub:Members; otherwise stop it. If the restore was a test or a mistake, run '{Command}'")]
     private partial void LogFenced(NodeId node, string report, string command);
 
+    [LoggerMessage(32, LogLevel.Warning, "{Node} takes no part in the hub and serves only reads: {Why}")]
+    public partial void LogMisplaced(NodeId node, string? why);
+
     [LoggerMessage(31, LogLevel.Information, "The restore was dismissed; {Node} takes part in the hub again")]
     private partial void LogDismissed(NodeId node);
 }

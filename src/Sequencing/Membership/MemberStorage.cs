@@ -33,6 +33,7 @@ internal sealed class MemberStorage
         _path = Path.Combine(directory, FileName);
         _self = self;
         _configured = configured;
+        Addresses = new(directory);
         if (File.Exists(_path))
         {
             _agreed = Read();
@@ -44,6 +45,11 @@ internal sealed class MemberStorage
 
     /// <summary>Has no members until this node has first taken part.</summary>
     public HubConfiguration Agreed => _agreed;
+
+    public MemberAddresses Addresses { get; }
+
+    /// <summary>The members of <see cref="Agreed"/>, at the addresses that they have now.</summary>
+    public IReadOnlyList<HubMember> Located => [.. _agreed.Members.Select(Addresses.Of)];
 
     /// <summary>Of every node that is or was to be a member, as far as is known here.</summary>
     public IEnumerable<EndPoint> Endpoints => Known.Select(member => member.Address);

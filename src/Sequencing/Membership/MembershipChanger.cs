@@ -44,6 +44,10 @@ internal sealed partial class MembershipChanger(
 
                 case ChangeVerdict.Append append:
                     Log(change, view.Applied);
+
+                    // A node that joins at the address from which it once moved is reached there again.
+                    var returning = append.Next.Invited.Where(node => members.Addresses.Of(node) != node);
+                    members.Addresses.Record(returning.Select(node => (node, node)), time.GetUtcNow());
                     await session.Leader.AppendAsync(append.Next, term, cancellation).ConfigureAwait(false);
                     await SayFarewellAsync(session, view.Applied.Members.Except(append.Next.Members).FirstOrDefault(), cancellation).ConfigureAwait(false);
                     return null;
@@ -87,7 +91,8 @@ internal sealed partial class MembershipChanger(
         }
     }
 
-    private LeaderView ViewWith(IReadOnlySet<NodeId> responding) => new(options.Self, members.Agreed, store.Progress.FeatureLevel, responding, options.Members);
+    private LeaderView ViewWith(IReadOnlySet<NodeId> responding) =>
+        new(options.Self, members.Agreed, store.Progress.FeatureLevel, responding, options.Members) { AddressOf = members.Addresses.Of };
 
     private async Task SayFarewellAsync(RaftSession session, HubMember? removed, CancellationToken cancellation)
     {

@@ -24,7 +24,11 @@ internal abstract record MembershipChange
 /// <summary>What the leader knows after a read barrier.</summary>
 /// <param name="Responding">The voters that answer now, with the leader.</param>
 /// <param name="Configured">The leader's <c>Hub:Members</c>.</param>
-internal sealed record LeaderView(NodeId Self, HubConfiguration Applied, int FeatureLevel, IReadOnlySet<NodeId> Responding, IReadOnlyList<HubMember> Configured);
+internal sealed record LeaderView(NodeId Self, HubConfiguration Applied, int FeatureLevel, IReadOnlySet<NodeId> Responding, IReadOnlyList<HubMember> Configured)
+{
+    /// <inheritdoc cref="MemberAddresses.Of"/>
+    public Func<HubMember, HubMember> AddressOf { get; init; } = static member => member;
+}
 
 internal abstract record ChangeVerdict
 {
@@ -59,18 +63,19 @@ internal static class MembershipRules
     private static ChangeVerdict Approve(HubMember node, LeaderView view)
     {
         var applied = view.Applied;
-        if (applied.Members.Contains(node) || applied.Invited.Contains(node))
+        if (applied.Members.Select(view.AddressOf).Contains(node) || applied.Invited.Contains(node))
         {
             return new ChangeVerdict.Done();
         }
 
         if (applied.Members.FirstOrDefault(member => member.Node == node.Node) is { } moved)
         {
-            return Reject($"'{moved.Node}' is a member at {moved.EndpointText}. To move it to {node.EndpointText}, remove it first ('qs hub remove {moved.Node}').");
+            return Reject($"'{moved.Node}' is a member at {view.AddressOf(moved).EndpointText}. If it runs with its data at {node.EndpointText}, "
+                + $"use 'qs hub move'. Otherwise remove it first ('qs hub remove {moved.Node}').");
         }
 
         var others = applied.Members.Concat(applied.Invited).Where(other => other.Node != node.Node).DistinctBy(other => other.Node).ToList();
-        if (others.Find(other => other.Address.Equals(node.Address)) is { } owner)
+        if (others.Find(other => other.Address.Equals(node.Address) || view.AddressOf(other).Address.Equals(node.Address)) is { } owner)
         {
             return Reject($"{node.EndpointText} is in use by '{owner.Node}'. Use another endpoint for '{node.Node}', or remove '{owner.Node}' first ('qs hub remove {owner.Node}').");
         }
@@ -137,7 +142,7 @@ internal static class MembershipRules
 
         // One entry removes and approves, so no crash can leave a repaired node without its approval.
         var invited = Without(applied.Invited, name);
-        var next = applied with { Members = Without(applied.Members, name), Invited = remove.Rejoins ? [.. invited, node] : invited };
+        var next = applied with { Members = Without(applied.Members, name), Invited = remove.Rejoins ? [.. invited, view.AddressOf(node)] : invited };
         if (next.Members.Count < 2)
         {
             return Reject($"The hub has {applied.Members.Count} members; removing '{name}' could lose acknowledged writes. Add another member first ('qs hub add').");

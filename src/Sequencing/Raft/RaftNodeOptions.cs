@@ -28,6 +28,12 @@ public sealed record RaftNodeOptions
     /// <summary>Where this member listens, as the hub knows it. By default at its endpoint.</summary>
     internal Func<HubMember, IPEndPoint> ListenAt { get; init; } = static self => self.Endpoint;
 
+    /// <summary>Whether this machine has the address of a member, and the port is free.</summary>
+    internal Func<HubMember, bool> CanListenAt { get; init; } = static _ => true;
+
+    /// <summary>This member's own entry in <see cref="Members"/>.</summary>
+    internal HubMember Configured => Members.First(member => member.Node == Self);
+
     /// <summary>While it is the only member, it listens where <see cref="Members"/> says, and not where it was formed.</summary>
     internal bool MayMove { get; init; }
 

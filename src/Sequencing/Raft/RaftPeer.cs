@@ -18,7 +18,7 @@ internal sealed class RaftPeer(HubMember member, HubCluster cluster, RaftNetwork
     /// <summary>Many heartbeats, and longer than the largest entry takes.</summary>
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(10);
 
-    private readonly RaftChannel _channel = new(member.Address, network);
+    private readonly RaftChannel _channel = new(member, network);
     private IRaftClusterMember.ReplicationState _state;
     private volatile Acknowledgement? _acknowledged;
 

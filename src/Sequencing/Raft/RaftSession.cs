@@ -52,7 +52,7 @@ internal sealed partial class RaftSession : IAsyncDisposable
         {
             Lookup = options.Lookup, Link = options.Link, History = () => store.Progress.Position.History,
             AnswerNewcomer = question => options.AnswerNewcomer(question, IsBlank),
-            Card = Card,
+            Card = () => MemberCard.Of(options, store, time), AddressOf = members.Addresses.Of,
         };
         var untilFault = new StartupLoggerFilter(machine.Fault, loggers);
         _cluster = new(Self, _log, members, knownCommitted, _network, options.ElectionTimeout, time, untilFault.CreateLogger<RaftCluster>())
@@ -62,7 +62,10 @@ internal sealed partial class RaftSession : IAsyncDisposable
         Failover = new(_cluster, _network, time, untilFault.CreateLogger<RaftNode>());
         Watch = new(options.Self, _cluster, _log, Failover, store, options.ElectionTimeout, time, _logger);
         Leader = new(_cluster, _log, _network, options.ElectionTimeout, time);
-        _server = new(_cluster, _network, Failover.OnLeaderClosed, untilFault.CreateLogger<RaftNetwork>());
+        _server = new(
+            _cluster, _network, Failover.OnLeaderClosed, moves => moves.ApplyTo(members.Addresses, store.Progress),
+            untilFault.CreateLogger<RaftNetwork>());
+        Address = members.Addresses.Of(Self);
         _cluster.LeaderChanged += (_, leader) =>
         {
             LogLeaderChanged(leader?.Member.Node.Value ?? "none", Term.Value);
@@ -70,6 +73,9 @@ internal sealed partial class RaftSession : IAsyncDisposable
             onLeaderChanged();
         };
     }
+
+    /// <summary>The address of this member when the session began.</summary>
+    public HubMember Address { get; }
 
     public Failover Failover { get; }
 
@@ -95,16 +101,6 @@ internal sealed partial class RaftSession : IAsyncDisposable
 
     /// <summary>True if this member has never voted, been a candidate or heard from a leader.</summary>
     private bool IsBlank => Term == default && _log.Last == LogIndex.None && _store.Progress.Cluster.IsNone;
-
-    private MemberCard? Card()
-    {
-        var own = _store.Progress;
-        return _options.Gateway is not { } gateway ? null : new(_options.Self, own.Cluster, own.Position.History, gateway)
-        {
-            WallClock = new(Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds())), SkewedUntil = _options.SkewedUntil(),
-            Dismissed = _store.Fence.Dismissed,
-        };
-    }
 
     private DotNextLog OpenLog(RaftLogOptions logOptions)
     {
@@ -146,7 +142,7 @@ internal sealed partial class RaftSession : IAsyncDisposable
 
         _watching = WatchAsync();
         await _cluster.StartAsync(cancellation).ConfigureAwait(false);
-        var listening = leadsAlone && _options is { MayMove: true, Members: [var configured] } ? configured : Self;
+        var listening = leadsAlone && _options is { MayMove: true, Members: [var configured] } ? configured : Address;
         await _server.StartAsync(_options.ListenAt(listening), cancellation).ConfigureAwait(false);
         _cluster.Follow();
     }

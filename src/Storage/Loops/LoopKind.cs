@@ -10,6 +10,7 @@ internal sealed record LoopKind(string Name, string Effect)
     public static readonly LoopKind Rollouts = new("rollouts", "staged changes may neither advance nor be taken back");
     public static readonly LoopKind Audit = new("audit", "this member logs no changes to the audit trail");
     public static readonly LoopKind Clocks = new("clocks", "the clocks of the hub members are not compared");
+    public static readonly LoopKind Moves = new("moves", "other hub members may not learn the new address of a member");
     public static readonly LoopKind RestoreCheck = new("restore-check", "a hub that was restored on other machines may not be noticed");
     public static readonly LoopKind OldHub = new("old-hub", "a hub from before a restore may take writes if it returns");
     public static readonly LoopKind Truncation = new("truncation", "the change log grows");

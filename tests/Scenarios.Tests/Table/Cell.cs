@@ -101,6 +101,9 @@ internal enum State
     /// <summary>The hub member follows a leader, but does not reach the leader's gateway port.</summary>
     CannotForward,
 
+    /// <summary>The hub member has a new Raft address, and waits for <c>qs hub move</c>.</summary>
+    AwaitingMove,
+
     /// <summary>The hub's time had jumped ahead, and was corrected.</summary>
     TimeCorrected,
 
@@ -155,7 +158,7 @@ internal readonly record struct Cell(Caller Caller, Operation Operation, Credent
     {
         State.Paused or State.LowOnDisk => Node != Node.Hub,
         State.OwnerDown => Node == Node.Edge,
-        State.CannotForward => Node == Node.Hub,
+        State.CannotForward or State.AwaitingMove => Node == Node.Hub,
 
         // A sharded region has no snapshot for it: see the limits in docs/shards.md.
         State.Restored => !(Caller == Caller.Embedded && IsSharded),

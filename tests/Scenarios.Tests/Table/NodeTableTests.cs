@@ -14,7 +14,7 @@ public sealed class NodeTableTests
     [Fact]
     public Task Every_pair_of_values_is_answered_by_the_rules() => RunAsync(Cell.Covering(axes: 2));
 
-    /// <summary>To enter a state costs more than its cells, so the fast tests have only three.</summary>
+    /// <summary>To enter a state costs more than its cells, so this test has only three.</summary>
     [Fact]
     public Task Every_caller_is_answered_by_the_rules_at_healthy_paused_and_cut_off_nodes()
     {

@@ -25,7 +25,7 @@ internal static class Rules
             QuicksilverErrorCode.CredentialsNeeded, cell => cell.IsRevoked),
         new(
             "a write or a `Linearizable` read, and no leader is reachable", QuicksilverErrorCode.Unavailable,
-            cell => cell.NeedsLeader && (IsCutOff(cell.State) || cell.State == State.CannotForward)),
+            cell => cell.NeedsLeader && (IsCutOff(cell.State) || cell.State is State.CannotForward or State.AwaitingMove)),
         new(
             "a write or a `Linearizable` read, and the hub is fenced", QuicksilverErrorCode.Unavailable,
             cell => cell is { NeedsLeader: true, State: State.Fenced }),
@@ -52,14 +52,15 @@ internal static class Rules
     /// <summary>Whether the hub takes a write, and the nodes apply it.</summary>
     public static bool Flows(State state) => state is State.Healthy or State.Moving or State.TimeCorrected or State.Restored;
 
-    public static bool IsReady(Node node, State state) => state != State.Empty && !(state == State.LowOnDisk && node != Node.Hub);
+    public static bool IsReady(Node node, State state) =>
+        state is not (State.Empty or State.AwaitingMove) && !(state == State.LowOnDisk && node != Node.Hub);
 
     /// <summary>How the state that <c>qs status</c> shows for a node must start.</summary>
     public static string[] StatusOf(Node node, State state) => (node, state) switch
     {
         (Node.Hub, State.HubLowOnDisk) or (not Node.Hub, State.LowOnDisk) => ["disk nearly full"],
         (_, State.Fenced) => ["fenced"],
-        (Node.Hub, State.CutOff) => ["no leader"],
+        (Node.Hub, State.CutOff or State.AwaitingMove) => ["no leader"],
         (Node.Hub, _) => ["leading", "following"],
         (_, State.Paused) => ["paused"],
 

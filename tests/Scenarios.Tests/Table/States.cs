@@ -13,6 +13,7 @@ internal sealed class States(TableCluster cluster)
     private static readonly string[] s_otherMembers = ["hub-1", "hub-2"];
 
     private HistoryId _stray;
+    private TakenPort? _oldAddress;
     private Func<Task> _stopEmptyMember = () => Task.CompletedTask;
 
     private LiveCluster Live => cluster.Live;
@@ -51,6 +52,9 @@ internal sealed class States(TableCluster cluster)
                 break;
             case State.CannotForward:
                 await HideLeaderAsync();
+                break;
+            case State.AwaitingMove:
+                await ChangeRaftPortAsync();
                 break;
             case State.TimeCorrected:
                 await CorrectTimeAsync();
@@ -108,6 +112,12 @@ internal sealed class States(TableCluster cluster)
             case State.CannotForward:
                 await AnnounceOthersAtAsync(IPAddress.Loopback);
                 break;
+            case State.AwaitingMove:
+                var moved = await cluster.QsAsync(Node.Hub, "hub", "move", "--timeout", "60");
+                Assert.True(moved.ExitCode == 0, moved.Errors);
+                _oldAddress!.Dispose();
+                await Eventually.TrueAsync(() => cluster[Node.Hub].NotReady is null, "a member that has moved", Stop);
+                break;
             case State.Fenced:
                 var dismissed = await cluster.QsAsync(Node.Hub, "hub", "dismiss-restore", _stray.ToString(), "--timeout", "60");
                 Assert.True(dismissed.ExitCode == 0, dismissed.Errors);
@@ -116,6 +126,18 @@ internal sealed class States(TableCluster cluster)
                 await Live.StartAsync(TableCluster.NameOf(Node.Owner), Stop);
                 break;
         }
+    }
+
+    private async Task ChangeRaftPortAsync()
+    {
+        var hub = TableCluster.NameOf(Node.Hub);
+        await Live.StopAsync(hub);
+        _oldAddress = new(Live.SettingsOf(hub).RaftEndpoint!);
+        Live.Change(hub, settings => settings with
+        {
+            HubMembers = [new(settings.NodeId, new(IPAddress.Loopback, Ports.Free())), .. settings.HubMembers.Skip(1)],
+        });
+        await Live.StartAsync(hub, Stop);
     }
 
     private async Task HideLeaderAsync()

@@ -35,7 +35,7 @@ internal static class StatusCheck
                 // A token must show the same, also through an edge. A node without data cannot check one.
                 string[] line = ["status", "--json", "--timeout", "2"];
                 var asked = cluster.QsAsync(gateway, line);
-                var entry = Rules.IsCutOff(state) || state is State.Fenced or State.CannotForward ? gateway : Node.Edge;
+                var entry = Rules.IsCutOff(state) || state is State.Fenced or State.CannotForward or State.AwaitingMove ? gateway : Node.Edge;
                 var (byToken, status) = (await (state == State.Empty ? asked : cluster.QsOnCallAsync(entry, line)), await asked);
                 problems.Clear();
                 foreach (var node in nodes)
@@ -68,7 +68,8 @@ internal static class StatusCheck
     private static string? ProblemOf(QsRun status, Node node, State state)
     {
         var name = TableCluster.NameOf(node);
-        var isDegraded = state is State.Empty or State.HubLowOnDisk or State.Fenced or State.CannotForward || Rules.IsCutOff(state);
+        var isDegraded = state is State.Empty or State.HubLowOnDisk or State.Fenced or State.CannotForward or State.AwaitingMove
+            || Rules.IsCutOff(state);
         if (isDegraded ? status.ExitCode != 6 : state is State.Healthy or State.TimeCorrected or State.Restored && status.ExitCode != 0)
         {
             return $"exit code {status.ExitCode}: {status.Errors}";
@@ -92,7 +93,8 @@ internal static class StatusCheck
             return $"says that a node without data serves reads: {status.Errors}";
         }
 
-        var needsAttention = state != State.Fenced && (node == Node.Hub ? state is State.HubLowOnDisk or State.CannotForward : said != "pulling");
+        var needsAttention = state != State.Fenced
+            && (node == Node.Hub ? state is State.HubLowOnDisk or State.CannotForward or State.AwaitingMove : said != "pulling");
         if (needsAttention && about.Count == 0)
         {
             return $"names no problem of the node: {status.Errors}";

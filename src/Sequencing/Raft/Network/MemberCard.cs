@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 using Quicksilver.Model;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
@@ -24,10 +25,24 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
     /// <summary>Histories of restores that an operator has declared mistakes.</summary>
     public IReadOnlyList<HistoryId> Dismissed { get; init; } = [];
 
+    /// <summary>The member's own entry in its <c>Hub:Members</c>; null from builds before 0.5.</summary>
+    public HubMember? Configured { get; init; }
+
     private static ReadOnlySpan<byte> Magic => "QSCARD1\n"u8;
 
     /// <summary>It begins like the question of <see cref="FormationPort"/>, so that a member of an older build closes the connection without an error.</summary>
     public static ReadOnlySpan<byte> Question => "QSFORM1\n\u0002"u8;
+
+    /// <summary>The card of this member; null if it has no gateway.</summary>
+    public static MemberCard? Of(RaftNodeOptions options, NodeStore store, TimeProvider time)
+    {
+        var own = store.Progress;
+        return options.Gateway is not { } gateway ? null : new(options.Self, own.Cluster, own.Position.History, gateway)
+        {
+            WallClock = new(Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds())), SkewedUntil = options.SkewedUntil(),
+            Dismissed = store.Fence.Dismissed, Configured = options.Configured,
+        };
+    }
 
     public byte[] Encode()
     {
@@ -38,13 +53,18 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
         body.WriteBytes(Encoding.ASCII.GetBytes(Gateway));
         body.WriteVarint(WallClock.Value);
         body.WriteVarint(SkewedUntil.Value);
-        if (Dismissed.Count > 0)
+        if (Dismissed.Count > 0 || Configured is not null)
         {
             body.WriteVarint(Dismissed.Count);
             foreach (var history in Dismissed)
             {
                 history.Write(body.Reserve(HistoryId.SizeBytes));
             }
+        }
+
+        if (Configured is not null)
+        {
+            body.WriteBytes(Encoding.ASCII.GetBytes(Configured.EndpointText));
         }
 
         return [.. Magic, (byte)(body.Length >> 8), (byte)body.Length, .. body.WrittenSpan];
@@ -97,9 +117,12 @@ internal sealed record MemberCard(NodeId Node, ClusterUuid Cluster, HistoryId Hi
             dismissed.Add(HistoryId.Read(reader.Take(HistoryId.SizeBytes)));
         }
 
-        return NodeId.TryParse(name, out var node)
-            ? new(node, cluster, history, gateway) { WallClock = wall, SkewedUntil = skewedUntil, Dismissed = [.. dismissed] }
-            : null;
+        var endpoint = reader.Remaining == 0 ? null : Encoding.ASCII.GetString(reader.ReadBytes(MaxTextBytes, "the length of the endpoint"));
+        return !NodeId.TryParse(name, out var node) ? null : new(node, cluster, history, gateway)
+        {
+            WallClock = wall, SkewedUntil = skewedUntil, Dismissed = [.. dismissed],
+            Configured = HubMember.TryCreate(node, endpoint, out var configured) ? configured : null,
+        };
     }
 
     private static LogTime ReadTime(ref ByteReader reader)

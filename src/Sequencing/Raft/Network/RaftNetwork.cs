@@ -5,6 +5,7 @@ using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
+using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
@@ -36,6 +37,9 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
     /// <summary>For a test: the network in front of each connection that this member opens.</summary>
     public Func<EndPoint, Stream, Stream> Link { get; init; } = static (_, stream) => stream;
 
+    /// <inheritdoc cref="MemberAddresses.Of"/>
+    public Func<HubMember, HubMember> AddressOf { get; set; } = static member => member;
+
     /// <summary>Of this member's data.</summary>
     public Func<HistoryId> History { get; init; } = static () => default;
 
@@ -47,6 +51,14 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
 
     /// <summary>To the nearest of those that this member asks; zero where there is none.</summary>
     public TimeSpan RoundTrip => _asking.IsEmpty ? TimeSpan.Zero : _asking.Min(connection => connection.Key.RoundTrip);
+
+    /// <summary>The network of a member outside of a <see cref="RaftSession"/>.</summary>
+    public static RaftNetwork ForRequests(RaftNodeOptions options, NodeStore store, TimeProvider time, ILogger logger) =>
+        new(options.ElectionTimeout, options.Transport, time, logger)
+        {
+            Lookup = options.Lookup, Link = options.Link, History = () => store.Progress.Position.History,
+            Card = () => MemberCard.Of(options, store, time),
+        };
 
     /// <inheritdoc/>
     public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)

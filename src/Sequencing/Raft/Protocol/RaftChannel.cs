@@ -1,12 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Sequencing;
 
 /// <summary>Sends requests to one member, one at a time, over a connection that is opened again after each failure. Safe for concurrent use.</summary>
-internal sealed class RaftChannel(EndPoint endpoint, RaftNetwork network) : IDisposable
+internal sealed class RaftChannel(HubMember member, RaftNetwork network) : IDisposable
 {
     private const int MaxAnswerBytes = 17;
 
@@ -64,7 +63,7 @@ internal sealed class RaftChannel(EndPoint endpoint, RaftNetwork network) : IDis
     private async Task<ConnectionContext> ConnectAsync(CancellationToken cancellation)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
-        var connection = await network.ConnectAsync(endpoint, cancellation).ConfigureAwait(false);
+        var connection = await network.ConnectAsync(network.AddressOf(member).Address, cancellation).ConfigureAwait(false);
 
         // Stored before the check: either Dispose closes it, or the caller does.
         Interlocked.Exchange(ref _connection, connection);

@@ -18,6 +18,7 @@ internal enum RaftRequestKind : byte
     Synchronize = 9,
     Committed = 16,
     CommitNotice = 17,
+    Moves = 18,
 }
 
 /// <summary>A request from one member to another, and how its answer is read.</summary>

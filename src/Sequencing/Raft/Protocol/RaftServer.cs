@@ -11,8 +11,11 @@ using Quicksilver.Model;
 namespace Quicksilver.Sequencing;
 
 /// <summary>Reads the requests of other members, and has <see cref="HubCluster"/> answer them.</summary>
+/// <param name="cluster">Null for a member that takes no part in Raft. It answers only with its card, and listens for moves.</param>
 /// <param name="onLeaderClosed">Is called when a connection ends over which a leader was replicating.</param>
-internal sealed partial class RaftServer(HubCluster cluster, RaftNetwork network, Action<ClusterMemberId> onLeaderClosed, ILogger logger) : IAsyncDisposable
+internal sealed partial class RaftServer(
+    HubCluster? cluster, RaftNetwork network, Action<ClusterMemberId> onLeaderClosed, Func<MovesRequest, bool> onMoves, ILogger logger)
+    : IAsyncDisposable
 {
     private const int ScratchBytes = 128;
 
@@ -83,6 +86,17 @@ internal sealed partial class RaftServer(HubCluster cluster, RaftNetwork network
     private async ValueTask<ClusterMemberId?> AnswerAsync(RaftRequestKind kind, IDuplexPipe pipe, Memory<byte> scratch, CancellationToken cancellation)
     {
         var (input, output) = (pipe.Input, pipe.Output);
+        if (kind == RaftRequestKind.Moves)
+        {
+            output.WriteByte(onMoves(await MovesRequest.ReadAsync(input, cancellation).ConfigureAwait(false)) ? (byte)1 : (byte)0);
+            return null;
+        }
+
+        if (cluster is null)
+        {
+            throw new IOException("This member takes no part in Raft.");
+        }
+
         switch (kind)
         {
             case RaftRequestKind.AppendEntries:
