@@ -98,6 +98,21 @@ public sealed class DiagnosisTests
     }
 
     [Fact]
+    public void No_change_of_members_is_advised_without_a_majority_and_no_delete_for_a_replica()
+    {
+        var alone = new Inspection([Hub(0, RaftRole.Candidate)], [])
+        {
+            Starting = [new(NodeId.Parse("hub-2"), "waiting for 'qs hub repair hub-2', because its data was lost or damaged")],
+        };
+        Assert.All(alone.Findings, problem => Assert.Null(problem.Command));
+        Assert.DoesNotContain(alone.Problems, problem => problem.Contains("qs hub remove", StringComparison.Ordinal));
+        Assert.Contains(alone.Problems, problem => problem.Contains("make a new hub", StringComparison.Ordinal));
+
+        var full = Replica("eu-1") with { Condition = NodeCondition.DiskFull };
+        Assert.Contains("empty data directory", Assert.Single(Problems([.. s_healthy, full])), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_repair_is_offered_only_for_a_member_that_asks_for_one()
     {
         var unreachable = new Inspection(s_healthy[..2], []);

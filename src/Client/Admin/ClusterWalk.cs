@@ -127,7 +127,14 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
                 }
             }
 
-            var answers = await AskAllAsync(next, cancellation).ConfigureAwait(false);
+            var asking = AskAllAsync(next, cancellation);
+            await ((Task)asking).WaitAsync(SlowAnswer, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!asking.IsCompleted)
+            {
+                BeginSubstitutes(next, named, given);
+            }
+
+            var answers = await asking.ConfigureAwait(false);
             foreach (var answer in answers)
             {
                 named.AddRange(Add(answer, gateways).Where(place => seen.Add(place.Gateway)));
@@ -204,6 +211,18 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
             {
                 Begin(next);
             }
+        }
+    }
+
+    /// <summary>Connects to the gateways that would be asked in place of those that do not answer, so that their time limits overlap.</summary>
+    private void BeginSubstitutes(List<Place> asked, List<Place> named, IEnumerable<string> given)
+    {
+        var silent = asked.Where(place => _links.TryGetValue(place.Gateway, out var begun) && begun.Link.Current is null)
+            .Select(place => place.Group).ToHashSet();
+        var substitutes = named.Where(place => silent.Contains(place.Group)).Select(place => place.Gateway).Concat(silent.Contains("") ? given : []);
+        foreach (var gateway in substitutes.Where(gateway => !_known.Contains(gateway) && GatewayAddress.TryParse(gateway, out _)).Take(MaxAtOnce))
+        {
+            Begin(gateway);
         }
     }
 

@@ -107,7 +107,7 @@ internal static class Diagnosis
                 "quicksilverelectionsfrequent");
         }
 
-        foreach (var node in hubs.Where(node => leaders.Count > 0 && node is { RaftRole: RaftRole.Candidate, Restore: null }))
+        foreach (var node in hubs.Where(node => leaders.Count > 0 && node is { RaftRole: RaftRole.Candidate, Restore: null } && !AwaitsMove(node)))
         {
             yield return Say(
                 HealthLevel.Attention, $"{node.Node} has no leader, but {leaders[0].Node} leads: check the Raft connection between them.", "quicksilverhubdegraded", node.Node);
@@ -120,15 +120,20 @@ internal static class Diagnosis
             var name = NodeId.TryParse(member, out var missing) ? missing : (NodeId?)null;
             var needs = $"The hub needs {(members.Length / 2) + 1} of {members.Length} members.";
 
+            // Only a leader can change the members.
+            var ifGone = leaders.Count > 0
+                ? $"If its machine is gone for good, run 'qs hub remove {member}' and add another member."
+                : "If the data of a majority is lost, make a new hub from the newest copy (backup.md#recover-from-the-loss-of-the-hub-majority).";
+
             // A repair discards the member's data. Only the member knows that it needs one: from here, a lost disk looks like a network fault.
             yield return starting?.FirstOrDefault(node => node.Node == name) is { Step: var step } waiting
                 ? Say(
-                    HealthLevel.Attention, $"Hub member {member} is starting: {step}. {needs}", "quicksilverhubdegraded", name,
-                    waiting.AwaitsRepair ? $"qs hub repair {member}" : null)
+                    HealthLevel.Attention, $"Hub member {member} is starting: {step}. {needs}{(leaders.Count > 0 ? "" : $" {ifGone}")}",
+                    "quicksilverhubdegraded", name,
+                    waiting.AwaitsRepair && leaders.Count > 0 ? $"qs hub repair {member}" : null)
                 : Say(
                     HealthLevel.Attention,
-                    $"Hub member {member} is not reachable. {needs} Check its process and its network. "
-                    + $"If its machine is gone for good, run 'qs hub remove {member}' and add another member.",
+                    $"Hub member {member} is not reachable. {needs} Check its process and its network. {ifGone}",
                     "quicksilverhubdegraded", name);
         }
 
@@ -153,6 +158,13 @@ internal static class Diagnosis
                 HealthLevel.Attention, "The hub has two members and needs both. Add the third ('qs hub list' shows one that is invited).", "quicksilverhubdegraded", null, "qs hub list");
         }
     }
+
+    private static bool AwaitsMove(NodeStatus node) => node.NotReady?.Contains("'qs hub move", StringComparison.Ordinal) == true;
+
+    /// <summary>A replica that is low on disk does not replicate, so no delete reaches it.</summary>
+    private static string HowToFreeSpace(NodeStatus node) => node.Role == NodeRole.Hub
+        ? "Delete keys or keyspaces, or lower Retention:MaxBytes and restart it."
+        : "Lower Retention:MaxBytes and restart it. If data was deleted at the hub, restart it with an empty data directory.";
 
     /// <summary>What is wrong with some nodes, the most urgent first, and within each kind by node.</summary>
     public static IReadOnlyList<Problem> OfNodes(IReadOnlyList<NodeStatus> nodes) =>
@@ -182,8 +194,10 @@ internal static class Diagnosis
         }
         else if (condition == NodeCondition.Corrupted)
         {
-            // A replica repairs itself.
-            yield return Say(0, $"{node.Node} is {node.State}", "quicksilvercorruption", node.Role == NodeRole.Hub ? $"qs hub repair {node.Node}" : null);
+            // A replica repairs itself, and a hub of one has no member to copy from.
+            yield return node.Members.Length == 1
+                ? Say(0, $"{node.Node} is {node.State} It is the only member: restore a backup, or make one from a region.", "quicksilvercorruption")
+                : Say(0, $"{node.Node} is {node.State}", "quicksilvercorruption", node.Role == NodeRole.Hub ? $"qs hub repair {node.Node}" : null);
         }
         else if (condition == NodeCondition.Fenced)
         {
@@ -216,7 +230,9 @@ internal static class Diagnosis
         }
         else if (node.NotReady is { } why && condition != NodeCondition.DiskFull && !Replaced(nodes).Contains(node))
         {
-            yield return Say(2, $"{node.Node} is not ready: {why}.", "quicksilvernodedown");
+            yield return AwaitsMove(node)
+                ? Say(1, $"{node.Node} is not ready: {why}.", "a-hub-member-has-a-new-address", $"qs hub move --gateway {node.Gateway}")
+                : Say(2, $"{node.Node} is not ready: {why}.", "quicksilvernodedown");
         }
 
         if (node.Steering is { Pin: { } pin } steering
@@ -262,7 +278,7 @@ internal static class Diagnosis
 
         if (condition == NodeCondition.DiskFull)
         {
-            yield return Say(1, $"{node.Node} takes no new data ({node.State}).", "quicksilverdisklow", "qs status --disk");
+            yield return Say(1, $"{node.Node} takes no new data ({node.State}). {HowToFreeSpace(node)}", "quicksilverdisklow", "qs status --disk");
         }
         else if (node.FreeBytes < LowDisk)
         {
