@@ -123,7 +123,8 @@ public sealed class DashboardServer : IAsyncDisposable
             console.TimestampFormat = "yyyy-MM-dd'T'HH:mm:ss.fff'Z' ";
             console.ColorBehavior = LoggerColorBehavior.Disabled;
         });
-        logging.Services.Configure(static (ConsoleLoggerOptions o) => o.LogToStandardErrorThreshold = LogLevel.Trace);
+        logging.Services.Configure(static (ConsoleLoggerOptions o) =>
+            (o.LogToStandardErrorThreshold, o.QueueFullMode) = (LogLevel.Trace, ConsoleLoggerQueueFullMode.DropWrite));
         logging.SetMinimumLevel(LogLevel.Warning);
         logging.AddFilter(AuditLog.Category, LogLevel.Information);
 

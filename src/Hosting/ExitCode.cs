@@ -58,7 +58,7 @@ public static class ExitCode
 
         // Of the membership store: a connection that broke is an IOException below these, and no disk. A restart waits for the store.
         DbException or RedisException or RequestFailedException => Error,
-        IOException => Storage,
+        IOException or UnauthorizedAccessException => Storage,
         { InnerException: { } inner } => For(inner),
         _ => Error,
     };

@@ -39,6 +39,8 @@ internal sealed class NodeEngines : IAsyncDisposable
         _gate = new(Node, settings.Transport, time);
         _pins = new(Node.Store, time);
         _recorder = new(Node, time);
+        Meter.CreateObservableCounter(
+            "quicksilver.logs.dropped", static () => LogQueue.OfProcess.Dropped, description: "Log lines that standard error did not take.");
     }
 
     public NodeMonitor Monitor => _runtime.Monitor;
@@ -124,6 +126,7 @@ internal sealed class NodeEngines : IAsyncDisposable
         {
             Self = settings.NodeId, Members = settings.HubMembers, LogDirectory = directory.RaftPath,
             ListenAt = self => RaftEndpointOf(settings, self), MayMove = settings.IsOfDevelopment,
+            CanListenAt = self => PortCheck.IsFree(settings.RaftEndpointOf(self)),
             Transport = settings.Transport, Report = report, Gateway = settings.OwnGateway,
         };
         try
@@ -139,13 +142,13 @@ internal sealed class NodeEngines : IAsyncDisposable
         }
     }
 
-    /// <param name="self">As the hub knows it. Only the port of the settings has been checked so far.</param>
+    /// <param name="self">As the hub knows it. Only the endpoint of the settings has been checked so far.</param>
     private static IPEndPoint RaftEndpointOf(NodeSettings settings, HubMember self)
     {
         var endpoint = settings.RaftEndpointOf(self);
         try
         {
-            PortCheck.Require(endpoint.Port == settings.RaftEndpoint?.Port ? [] : [(KnownSettings.HubMembers.Name, endpoint)]);
+            PortCheck.Require(endpoint.Equals(settings.RaftEndpoint) ? [] : [(KnownSettings.HubMembers.Name, endpoint)]);
             return endpoint;
         }
         catch (PortInUseException e) when (e.IsTaken)

@@ -158,7 +158,7 @@ public sealed partial class NodeHost : IAsyncDisposable
             }
 
             transport?.Dispose();
-            loggers.Dispose();
+            await StepAsync("log export", 0.1 * StopTime, _ => Task.Run(loggers.Dispose, CancellationToken.None), time, loggers.CreateLogger<NodeHost>());
             throw;
         }
     }
@@ -168,7 +168,9 @@ public sealed partial class NodeHost : IAsyncDisposable
         new(settings.NodeId, new(settings.Address, settings.Ports.Silo), time),
         $"{MembershipStores.SettingOf(store)}: {MembershipStores.Describe(store)}", time, loggers.CreateLogger<NodeRegistration>());
 
-    private static Task DisposeAsync(NodeSilo silo, WebApplication app) => Task.WhenAll(app.DisposeAsync().AsTask(), silo.DisposeAsync().AsTask());
+    /// <summary>The web host blocks while it flushes metrics to a collector, and the silo must not wait for that.</summary>
+    private static Task DisposeAsync(NodeSilo silo, WebApplication app) =>
+        Task.WhenAll(Task.Run(() => app.DisposeAsync().AsTask()), silo.DisposeAsync().AsTask());
 
     private static WebApplication Build(NodeSettings settings, NodeEngines engines, NodeSilo silo, HttpPort http, TimeProvider time, Action<ILoggingBuilder> logging)
     {
@@ -188,17 +190,10 @@ public sealed partial class NodeHost : IAsyncDisposable
         GrpcHealth.AddTo(builder.Services, () => engines.Monitor.NotReady is null, time);
         builder.Services.AddQuicksilverApi(services => new ApiNode(settings, engines, silo.Answers.Calls, time, services.GetRequiredService<ILoggerFactory>()));
         builder.Services.AddSingleton<Func<IAdminNode>>(() => silo.Services.GetRequiredService<AdminHandler>());
-        builder.Services.AddOpenTelemetry().WithMetrics(metrics =>
+        if (settings.ExportsMetrics)
         {
-            metrics
-                .AddMeter(NodeInstruments.MeterName)
-                .AddMeter(s_libraryMeters)
-                .AddView(instrument => instrument.Meter.Name != NodeInstruments.MeterName ? null
-                    : instrument.Meter != engines.Meter ? MetricStreamConfiguration.Drop
-                    : new() { CardinalityLimit = NodeInstruments.MaxSeriesOf(instrument) })
-                .AddPrometheusExporter();
-            Telemetry.AddMetrics(metrics, builder.Configuration, settings.NodeId.Value);
-        });
+            AddMetrics(builder, settings, engines);
+        }
 
         var app = builder.Build();
         settings.Consul?.Map(app, engines, time);
@@ -212,12 +207,32 @@ public sealed partial class NodeHost : IAsyncDisposable
         app.MapMethods(LoginRoute.Path, Health.Methods, login.AnswerAsync);
         app.MapMethods(Health.LivePath, Health.Methods, Health.LiveAsync);
         app.MapMethods(Health.ReadyPath, Health.Methods, context => Health.ReadyAsync(context, settings, engines.Monitor.NotReady));
+        if (settings.ExportsMetrics)
+        {
+            MapMetrics(app, settings);
+        }
+
+        return app;
+    }
+
+    private static void AddMetrics(WebApplicationBuilder builder, NodeSettings settings, NodeEngines engines) =>
+        builder.Services.AddOpenTelemetry().WithMetrics(metrics =>
+        {
+            metrics
+                .AddMeter(NodeInstruments.MeterName)
+                .AddMeter(s_libraryMeters)
+                .AddView(instrument => instrument.Meter.Name != NodeInstruments.MeterName ? null
+                    : instrument.Meter != engines.Meter ? MetricStreamConfiguration.Drop
+                    : new() { CardinalityLimit = NodeInstruments.MaxSeriesOf(instrument) })
+                .AddPrometheusExporter();
+            Telemetry.AddMetrics(metrics, builder.Configuration, settings.NodeId.Value);
+        });
+
+    private static void MapMetrics(WebApplication app, NodeSettings settings) =>
         app.MapPrometheusScrapingEndpoint("/metrics").AddEndpointFilter(async (call, next) =>
             NodeSecurity.IsTrusted(call.HttpContext, settings) || await ((ApiNode)app.Services.GetRequiredService<IApiNode>()).IsOperatorAsync(call.HttpContext)
                 ? await next(call)
                 : Results.Text("Metrics need a secret or token with the right operate, or a certificate of the cluster.\n", statusCode: StatusCodes.Status403Forbidden));
-        return app;
-    }
 
     /// <summary>How long a stop takes at most, all of it: supervisors kill what takes longer.</summary>
     internal TimeSpan StopLimit { get; set; } = StopTime;
@@ -248,7 +263,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         var left = StopLimit - _time.GetElapsedTime(_stopping!.Value);
         await StepAsync("storage", left > 0.2 * StopLimit ? left : 0.2 * StopLimit, async _ => await _engines.DisposeAsync());
         Settings.Transport?.Dispose();
-        _loggers.Dispose();
+        await StepAsync("log export", 0.1 * StopLimit, _ => Task.Run(_loggers.Dispose, CancellationToken.None));
     }
 
     private Task StepAsync(string name, TimeSpan limit, Func<CancellationToken, Task> step) => StepAsync(name, limit, step, _time, _logger);

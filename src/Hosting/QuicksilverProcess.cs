@@ -13,6 +13,9 @@ public static class QuicksilverProcess
     /// <summary>How long a development cluster waits for all its nodes before it says that it is there.</summary>
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>How long the exit waits for a collector, and again for the reader of the log.</summary>
+    private static readonly TimeSpan FlushLimit = TimeSpan.FromSeconds(2);
+
     private const string Help = """
         Runs a Quicksilver node; without any settings, a development cluster: a hub and two regions in one process.
 
@@ -63,7 +66,7 @@ public static class QuicksilverProcess
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
         var started = new List<NodeHost>();
         DevelopmentDashboard? dashboard = null;
-        IDisposable? traces = null;
+        List<IDisposable?> exporters = [];
         Func<string, string?>? locate = null;
         try
         {
@@ -84,14 +87,15 @@ public static class QuicksilverProcess
                 Telemetry.AddLogs(logging, node.NodeId.Value);
             }
 
-            WarnOfInput(settings, logging => Log(logging, settings.Nodes[0]));
+            // It is disposed at the exit, because that waits for the collector.
+            var loggers = new Lazy<ILoggerFactory>(() => LoggerFactory.Create(logging => Log(logging, settings.Nodes[0])));
+            WarnOfInput(settings, loggers);
             if (MemoryPlan.Apply(settings.Nodes) is { IsTight: true } plan)
             {
-                using var loggers = LoggerFactory.Create(logging => Log(logging, settings.Nodes[0]));
-                plan.Warn(loggers.CreateLogger<MemoryPlan>());
+                plan.Warn(loggers.Value.CreateLogger<MemoryPlan>());
             }
 
-            traces = Telemetry.StartTraces(settings.Nodes[0].NodeId.Value);
+            exporters = [loggers.IsValueCreated ? loggers.Value : null, Telemetry.StartTraces(settings.Nodes[0].NodeId.Value)];
             foreach (var node in settings.Nodes)
             {
                 started.Add(await NodeHost.StartAsync(node, TimeProvider.System, logging => Log(logging, node), stop.Token));
@@ -111,7 +115,9 @@ public static class QuicksilverProcess
                 }
             }
 
-            Announce(settings, dashboard?.Text, output);
+            using var announcement = new StringWriter(CultureInfo.InvariantCulture) { NewLine = output.NewLine };
+            Announce(settings, dashboard?.Text, announcement);
+            LogQueue.OfProcess.Add(output, announcement.ToString());
             return await WaitAsync(started, errors, stop.Token);
         }
         catch (Exception e) when (stop.IsCancellationRequested && e is not OutOfMemoryException)
@@ -123,7 +129,7 @@ public static class QuicksilverProcess
         {
             var code = ExitCode.For(e);
             var place = e is ConfigurationException wrong && locate?.Invoke(wrong.Key) is { } found ? $" {found}" : "";
-            await errors.WriteLineAsync(code == ExitCode.Error ? $"quicksilver: {e}" : $"quicksilver: {Told(e)}{place}");
+            Complain(errors, code == ExitCode.Error ? $"{e}" : $"{Told(e)}{place}");
             return code;
         }
         finally
@@ -136,9 +142,14 @@ public static class QuicksilverProcess
                 await node.DisposeAsync();
             }
 
-            traces?.Dispose();
+            var flushed = Task.WhenAll(exporters.OfType<IDisposable>().Select(exporter => Task.Run(exporter.Dispose)));
+            await flushed.WaitAsync(FlushLimit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await LogQueue.OfProcess.FlushAsync(FlushLimit);
         }
     }
+
+    /// <summary>Queues the reason for an exit. A direct write would keep the process alive while nothing reads the stream.</summary>
+    private static void Complain(TextWriter errors, string reason) => LogQueue.OfProcess.Add(errors, $"quicksilver: {reason}{errors.NewLine}");
 
     /// <summary>
     /// Until the regions have heard of the hub: the first command of a newcomer may go to any of them. A node that does not get there says why
@@ -164,20 +175,34 @@ public static class QuicksilverProcess
         }
 
         var fault = await first;
-        await errors.WriteLineAsync($"quicksilver: fatal error, shutting down: {Told(fault)}");
+        Complain(errors, $"fatal error, shutting down: {Told(fault)}");
         return ExitCode.For(fault) is var code and not ExitCode.Error ? code : ExitCode.Storage;
     }
 
     /// <summary>What happened, and the next step where the message does not name it: a database knows only which call failed.</summary>
-    private static string Told(Exception e) => Innermost(e) is var inner and (Storage.StorageException { Fault: Storage.StorageFault.Io } or IOException) && !inner.Message.EndsWith("restart this node.", StringComparison.Ordinal)
-        ? $"{inner.Message.TrimEnd(' ', '.')}. Check the disk and its free space, then restart this node."
-        : Innermost(e).Message;
+    private static string Told(Exception e)
+    {
+        var inner = Innermost(e);
+        if (inner is not (Storage.StorageException { Fault: Storage.StorageFault.Io } or IOException or UnauthorizedAccessException)
+            || inner.Message.EndsWith("restart this node.", StringComparison.Ordinal))
+        {
+            return inner.Message;
+        }
+
+        // RocksDB gives only the text of the error.
+        var isDenied = (inner.InnerException ?? inner) is UnauthorizedAccessException
+            || inner.Message.Contains("Permission denied", StringComparison.Ordinal);
+        var fix = isDenied
+            ? $"Give the data directory to the user that runs this node (chown -R {Environment.UserName}: DIRECTORY)"
+            : "Check the disk and its free space";
+        return $"{inner.Message.TrimEnd(' ', '.')}. {fix}, then restart this node.";
+    }
 
     private static Exception Innermost(Exception e) => e is ConfigurationException or Storage.StorageException or Sequencing.NeedsRepairException or Sequencing.FormationRefusedException or Sequencing.MemberRemovedException || e.InnerException is null
         ? e
         : Innermost(e.InnerException);
 
-    private static void WarnOfInput(ProcessSettings settings, Action<ILoggingBuilder> logging)
+    private static void WarnOfInput(ProcessSettings settings, Lazy<ILoggerFactory> loggers)
     {
         var ignored = Telemetry.FindIgnored();
         if (settings.Ambiguous.Count + ignored.Count == 0)
@@ -185,8 +210,7 @@ public static class QuicksilverProcess
             return;
         }
 
-        using var loggers = LoggerFactory.Create(logging);
-        var logger = loggers.CreateLogger<ProcessSettings>();
+        var logger = loggers.Value.CreateLogger<ProcessSettings>();
         foreach (var setting in settings.Ambiguous)
         {
             setting.Warn(logger);

@@ -174,6 +174,7 @@ public sealed class QuicksilverTestServer : IAsyncDisposable
         var name = NodeId.Parse("hub-0");
         return new()
         {
+            ExportsMetrics = false,
             Role = Contracts.NodeRole.Hub,
             NodeId = name,
             Region = RegionName.Parse("hub"),

@@ -123,7 +123,8 @@ public sealed class NodeService(
         hub.Sequencer is { } sequencer && !node.Store.Fence.IsReplaced ? await sequencer.ReadBarrierAsync(CancellationToken.None) : null;
 
     /// <inheritdoc/>
-    public Task<NodeStatus> Describe() => Task.FromResult(monitor.Status with { Readers = node.Readers.Describe() });
+    /// <remarks>The status reads the disk. Forwarded writes and read barriers share the scheduler of this service, and must not wait for that.</remarks>
+    public Task<NodeStatus> Describe() => Task.Run(() => monitor.Status with { Readers = node.Readers.Describe() });
 
     /// <inheritdoc/>
     public Task<ReportAnswer?> SendReport(RegionOverview[]? regions) => reports.SendAsync(regions).AsTask();

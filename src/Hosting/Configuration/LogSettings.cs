@@ -54,7 +54,7 @@ internal static class LogSettings
         logging.Services.Configure(static (SimpleConsoleFormatterOptions o) =>
             (o.SingleLine, o.UseUtcTimestamp, o.TimestampFormat, o.ColorBehavior) = (true, true, "yyyy-MM-dd'T'HH:mm:ss.fff'Z' ", LoggerColorBehavior.Disabled));
         logging.Services.Configure(static (JsonConsoleFormatterOptions o) => (o.UseUtcTimestamp, o.TimestampFormat) = (true, "yyyy-MM-dd'T'HH:mm:ss.fff'Z'"));
-        logging.AddConsole();
+        QueuedConsole.AddTo(logging);
 
         // The library lets the longest category win, so a default of ours would defeat a shorter one of the operator.
         var named = configuration.GetSection($"{SectionName}:LogLevel").GetChildren().Where(level => !string.IsNullOrEmpty(level.Value)).Select(level => level.Key.TrimEnd('*')).ToList();

@@ -58,6 +58,11 @@ public sealed record NodeSettings
     /// <summary>True for a node of the development cluster, whose ports have other settings.</summary>
     internal bool IsOfDevelopment { get; init; }
 
+    /// <summary>
+    /// False in the tests of an application. Its newer OpenTelemetry may not fit our exporter for Prometheus, which uses its internals.
+    /// </summary>
+    internal bool ExportsMetrics { get; init; } = true;
+
     /// <summary>Hub only: all members, this one included.</summary>
     public IReadOnlyList<HubMember> HubMembers { get; init; } = [];
 

@@ -46,7 +46,9 @@ internal sealed class HubRole : INodeRole
         _handOver = new(() => hub.Raft.Leaderless, time);
         _router = new(Node, hub.Sequencer, findPeer, _handOver, time);
         _dismissal = new(store, locator);
-        _audit = settings.Audit is { } audit ? new(audit, store, hub.Clock, () => RaftRole == RaftRole.Leader, time, loggers) : null;
+        _audit = settings.Audit is { } audit
+            ? new(audit, store, hub.Clock, () => RaftRole == RaftRole.Leader, time, loggers) { Output = LogQueue.OfProcess }
+            : null;
     }
 
     public NodeContext Node { get; }
@@ -81,7 +83,7 @@ internal sealed class HubRole : INodeRole
                 return null;
             }
 
-            return _hub.IsCopying ? $"the node is {Copying}" : "the node has not caught up with the hub since it started";
+            return _hub.IsCopying ? $"the node is {Copying}" : _hub.Misplacement ?? "the node has not caught up with the hub since it started";
         }
     }
 
@@ -108,6 +110,7 @@ internal sealed class HubRole : INodeRole
     public (NodeCondition Condition, string Sentence) Describe() => RaftRole switch
     {
         _ when _hub.IsCopying => (NodeCondition.Bootstrapping, Copying),
+        _ when _hub.AwaitsMove => (NodeCondition.NoLeader, "no leader: waiting for 'qs hub move'"),
         RaftRole.Leader => (NodeCondition.Leading, "leading"),
         RaftRole.Follower => (NodeCondition.Following, "following"),
         _ => (NodeCondition.NoLeader, "no leader"),

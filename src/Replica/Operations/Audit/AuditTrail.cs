@@ -45,6 +45,12 @@ internal sealed partial class AuditTrail(
     private long _doneRevision;
     private long _doneTime;
 
+    /// <summary>The number of lines that the output had queued after the last step.</summary>
+    private long _queued;
+
+    /// <summary>The output that the trail must not overrun; null if the logger drops nothing.</summary>
+    public ILogBacklog? Output { get; init; }
+
     /// <summary>The age of the oldest change that is not logged. Safe for concurrent use.</summary>
     public TimeSpan Lag => Volatile.Read(ref _doneRevision) < store.Progress.Position.Revision.Value
         && Volatile.Read(ref _doneTime) is > 0 and var done
@@ -78,9 +84,15 @@ internal sealed partial class AuditTrail(
             return s_second;
         }
 
+        // The change log is the queue while the output stalls. Invariant: no position is saved before its lines are written.
+        if (Output?.Written < _queued)
+        {
+            return s_second / StepsPerSecond;
+        }
+
         var isBehind = _lines.Count > 0 || ReadPage();
         var count = 0;
-        for (; count < Math.Max(1, options.LinesPerSecond / StepsPerSecond) && _lines.TryPeek(out var line); count++)
+        for (; count < Math.Max(1, options.LinesPerSecond / StepsPerSecond) && Output?.HasRoom != false && _lines.TryPeek(out var line); count++)
         {
             Volatile.Write(ref _doneTime, line.At.Value);
             var isLive = line.Keyspace is not null && line.Revision > _startedAt && line.At.Add(s_liveFor) >= Now && isLeader();
@@ -93,13 +105,14 @@ internal sealed partial class AuditTrail(
             }
         }
 
+        _queued = count > 0 ? Output?.Added ?? 0 : _queued;
         _position = _lines.Count == 0 ? _position with { Done = _read } : _position;
         Volatile.Write(ref _doneRevision, _position.Done.Value);
         SaveIfDue();
 
         // At the end of the log it pauses too, or each write would wake it.
         var pause = s_second * count / options.LinesPerSecond;
-        return isBehind || pause > s_second / StepsPerSecond ? pause : s_second / StepsPerSecond;
+        return (isBehind && Output?.HasRoom != false) || pause > s_second / StepsPerSecond ? pause : s_second / StepsPerSecond;
     }
 
     /// <summary>True if the log has more.</summary>
