@@ -76,7 +76,9 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
             steps.Add(issuer);
         }
 
-        await ExecuteAsync([.. steps, .. Planner.Review(sets, view)], findings, cancellation);
+        var marked = sets.ConvertAll(set => set with { RememberedMark = state[ApartKey(set)] });
+        await state.WriteAsync(marked.ConvertAll(set => (ApartKey(set), MachinePlanner.MarkOf(set))), cancellation);
+        await ExecuteAsync([.. steps, .. Planner.Review(marked, view)], findings, cancellation);
         if (sets.Find(set => set.Spec.IsSpread) is { } hub && view.Members is { } members
             && !steps.Exists(step => step is Step.TakeTurn or Step.Replace))
         {
@@ -99,6 +101,8 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
 
     private Step.Run? NextForIssuer() => IssuerPlanner.Next(
         spec.Issuer, spec.IssuerRegions, spec.IssuerKeysUrl, () => File.ReadAllText(IssuerPlanner.TokenFile), _commands.Succeeded());
+
+    private static string ApartKey(NodeSet set) => $"apart.{set.Spec.Name}";
 
     private IEnumerable<string> RegionSets => spec.Sets.Where(set => set.Role != SetRole.Hub).Select(set => set.Name);
 

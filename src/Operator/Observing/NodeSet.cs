@@ -23,6 +23,9 @@ internal sealed record NodeSet(SetSpec Spec, int Replicas, IReadOnlyList<Pod> Po
     /// <summary>How long a pod must be ready before the next one stops. Until then, cached DNS answers have its old address.</summary>
     public TimeSpan MinReady { get; init; }
 
+    /// <summary>The last <see cref="MachinePlanner.MarkOf"/>, from the operator's ConfigMap. It outlives the labels of the pods.</summary>
+    public string? RememberedMark { get; init; }
+
     public bool HasReadyPod => Pods.Any(pod => pod.IsReady);
 
     /// <summary>The pods that are to run in the end. One that does not exist is <see cref="Pod.Missing"/>.</summary>

@@ -11,19 +11,26 @@ internal static class MachinePlanner
     /// <summary>Its value is the size at which the set was on separate machines. A larger set may not find enough of them.</summary>
     public const string Label = "quicksilver-orleans/alone";
 
+    /// <summary>The value of <see cref="Label"/> that the pods of the set need; null for none.</summary>
+    public static string? MarkOf(NodeSet set)
+    {
+        var size = set.Spec.Size.ToString(CultureInfo.InvariantCulture);
+        var hasBeenApart = set.RememberedMark == size || set.Wanted.Any(pod => pod.AloneMark == size) || MachinesOf(set).Count == set.Spec.Size;
+        return hasBeenApart && set.Spec is { Machines: Machines.Auto, Size: > 1 } ? size : null;
+    }
+
     public static IEnumerable<Step> Next(NodeSet set)
     {
-        var spec = set.Spec;
-        if (spec.Machines == Machines.Shared)
+        if (set.Spec.Machines == Machines.Shared)
         {
             return [];
         }
 
-        var size = spec.Size.ToString(CultureInfo.InvariantCulture);
-        var machines = set.Wanted.Where(pod => pod.Machine is not null).GroupBy(pod => pod.Machine).ToList();
-        var isSeparate = spec.Machines == Machines.Separate || machines.Count == spec.Size || set.Wanted.Any(pod => pod.AloneMark == size);
-        var mark = isSeparate && spec is { Machines: Machines.Auto, Size: > 1 } ? size : null;
-        List<Step> steps = [.. from pods in machines from pod in pods where pod.AloneMark != mark select new Step.Mark(pod, mark)];
+        var (mark, machines) = (MarkOf(set), MachinesOf(set));
+        var isSeparate = set.Spec.Machines == Machines.Separate || mark is not null;
+
+        // A pod that waits for a machine gets the label too, so that two of them do not both take the next free one.
+        List<Step> steps = [.. from pod in set.Wanted.Intersect(set.Pods) where pod.AloneMark != mark select new Step.Mark(pod, mark)];
         foreach (var pods in machines.Where(pods => pods.Count() > 1))
         {
             var text = $"{string.Join(" and ", pods.Select(pod => pod.Name))} share the machine {pods.Key}, and would fail together. "
@@ -39,4 +46,7 @@ internal static class MachinePlanner
 
         return steps;
     }
+
+    private static List<IGrouping<string?, Pod>> MachinesOf(NodeSet set) =>
+        [.. set.Wanted.Where(pod => pod.Machine is not null).GroupBy(pod => pod.Machine)];
 }

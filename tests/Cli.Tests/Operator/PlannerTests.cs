@@ -172,4 +172,16 @@ public sealed class PlannerTests
         // Five members may need to share the three machines.
         Assert.Equal(5, On("abcab", "3").Count(step => step is Step.Mark { Value: null }));
     }
+
+    [Fact]
+    public void Members_that_have_been_apart_are_kept_apart_after_all_their_pods_were_replaced()
+    {
+        var spec = new SetSpec("hub", "hub", SetRole.Hub) { Size = 3, Machines = Machines.Auto };
+        Pod[] pods = [new("hub-0", "0") { Machine = "a" }, new("hub-1", "1") { Machine = "a" }, new("hub-2", "2")];
+
+        var steps = MachinePlanner.Next(new(spec, 3, pods) { RememberedMark = "3" }).ToList();
+
+        Assert.Equal(pods, steps.OfType<Step.Mark>().Where(step => step.Value == "3").Select(step => step.Pod));
+        Assert.StartsWith("hub-0 and hub-1 share the machine a", Assert.Single(steps.OfType<Step.Report>()).Text, StringComparison.Ordinal);
+    }
 }
