@@ -25,6 +25,9 @@ public sealed class DiskSpace
     private const int DefaultShare = 20;
     private const long MaxDefaultBytes = 512L << 20;
 
+    /// <summary>The least of it: the transactions that one import has in flight are stored several times before they are compacted.</summary>
+    private const long MinDefaultBytes = 64L << 20;
+
     /// <summary>Checks of the disk while the node writes <see cref="MinFreeBytes"/>: it can write that much within one period.</summary>
     private const int LooksPerMinimum = 16;
 
@@ -46,8 +49,12 @@ public sealed class DiskSpace
         _time = options.Time;
         var total = TotalOf(directory);
         TotalBytes = total ?? long.MaxValue;
-        MinFreeBytes = options.MinFreeDiskBytes ?? Math.Min((total ?? 0) / DefaultShare, MaxDefaultBytes);
+        MinFreeBytes = options.MinFreeDiskBytes ?? DefaultMinimum(total ?? 0);
     }
+
+    /// <summary>A very small disk keeps a third free.</summary>
+    internal static long DefaultMinimum(long totalBytes) =>
+        Math.Min(Math.Clamp(totalBytes / DefaultShare, MinDefaultBytes, MaxDefaultBytes), totalBytes / 3);
 
     /// <summary>Size of the disk when the node started; unlimited if the disk does not tell.</summary>
     internal long TotalBytes { get; }

@@ -12,8 +12,8 @@ public sealed record NodeStoreOptions
     public long BlockCacheBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// Free space of the disk below which the node takes no new data, bytes; 0 for none. Null, the default, is a twentieth of the disk, at most
-    /// 512 MiB.
+    /// Free space of the disk below which the node takes no new data, bytes; 0 for none. Null, the default, is a twentieth of the disk, from 64
+    /// to 512 MiB.
     /// </summary>
     public long? MinFreeDiskBytes { get; init; }
 

@@ -112,6 +112,14 @@ public sealed class WriteStallTests : IDisposable
             store.Disk.Problem);
     }
 
+    [Theory]
+    [InlineData(99, 33)]
+    [InlineData(1_000, 64)]
+    [InlineData(4_000, 200)]
+    [InlineData(100_000, 512)]
+    public void A_small_disk_keeps_room_for_the_transactions_of_an_import(long diskMebibytes, long keptMebibytes) =>
+        Assert.Equal(keptMebibytes << 20, DiskSpace.DefaultMinimum(diskMebibytes << 20));
+
     [Fact]
     public void Fast_writes_do_not_use_up_the_minimum_between_two_looks_at_the_disk()
     {

@@ -113,7 +113,7 @@ public sealed record NodeSettings
     /// <summary>How much of the change log is kept.</summary>
     public RetentionOptions Retention { get; init; } = new();
 
-    /// <summary>Free disk space below which the node takes no new data, bytes. Null, the default, is a twentieth of the disk, at most 512 MiB.</summary>
+    /// <summary>Free disk space below which the node takes no new data, bytes. Null, the default, is a twentieth of the disk, 64 to 512 MiB.</summary>
     public long? MinFreeDiskBytes { get; init; }
 
     /// <inheritdoc cref="RuntimeSettings.FreeBytes"/>

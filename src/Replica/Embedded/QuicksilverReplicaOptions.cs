@@ -57,8 +57,8 @@ public sealed class QuicksilverReplicaOptions
     public int? HotRows { get; set; }
 
     /// <summary>
-    /// With less free disk space than this, in bytes, the replica pauses replication and is not ready. Null, the default: 1/20 of the disk, at most
-    /// 512 MiB. 0 to 1 PiB; 0: off.
+    /// With less free disk space than this, in bytes, the replica pauses replication and is not ready. Null, the default: 1/20 of the disk, from 64
+    /// to 512 MiB. 0 to 1 PiB; 0: off.
     /// </summary>
     public long? MinFreeDiskBytes { get; set; }
 
