@@ -233,6 +233,11 @@ public static class QsCommand
             Complain(invocation, e.Message);
             return ExitCodes.Usage;
         }
+        catch (UnauthorizedAccessException e) when (e.InnerException is IOException)
+        {
+            Complain(invocation, $"{e.Message} Run qs as the owner of that path, or give the path to {Environment.UserName} with chown.");
+            return ExitCodes.Error;
+        }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             Complain(invocation, e.Message);

@@ -4,7 +4,7 @@ namespace Quicksilver.Client;
 
 /// <summary>
 /// The files that a restore of the end of a backup needs: its newest state and the changes after it. Every run checks them, so the
-/// check reads only the start and the end of a large file. <c>qs backup verify</c> reads everything.
+/// check reads whole files only as far as that is cheap, and otherwise their start and end.
 /// </summary>
 /// <param name="Ends">The positions from which a run can add changes, the best one first.</param>
 /// <param name="Defect">Why the end of the backup cannot be restored; null if it can be, or if there is no backup.</param>
@@ -12,6 +12,9 @@ internal sealed record BackupChain(IReadOnlyList<BackupPosition> Ends, string? D
 {
     /// <summary>A file of this size takes one request to blob storage, however much of it is read.</summary>
     private const int SmallFileBytes = 64 << 10;
+
+    /// <summary>This much of a directory is read and checked in about a second.</summary>
+    private const long DirectoryBytes = 128L << 20;
 
     private const int FilesAtOnce = 8;
 
@@ -35,10 +38,13 @@ internal sealed record BackupChain(IReadOnlyList<BackupPosition> Ends, string? D
         var last = files[^1].Last;
         var needed = files.LastOrDefault(file => file.IsState) is { } state ? BackupFile.Follow(files, state, last) : [];
         var results = new (BackupPosition? End, string? Defect)[needed.Count];
+        var spent = 0L;
+        bool IsCheap(long bytes) =>
+            bytes <= SmallFileBytes || (place is BackupDirectory && bytes <= DirectoryBytes && Interlocked.Add(ref spent, bytes) <= DirectoryBytes);
         var options = new ParallelOptions { MaxDegreeOfParallelism = FilesAtOnce, CancellationToken = cancellation };
         await Parallel.ForAsync(0, needed.Count, options, (i, stop) =>
         {
-            results[i] = Check(place, needed[i], stop);
+            results[i] = Check(place, needed[i], IsCheap, stop);
             return ValueTask.CompletedTask;
         }).ConfigureAwait(false);
 
@@ -71,12 +77,13 @@ internal sealed record BackupChain(IReadOnlyList<BackupPosition> Ends, string? D
         return new(ends, defect) { Last = last, Origin = origin };
     }
 
-    private static (BackupPosition? End, string? Defect) Check(IBackupPlace place, BackupFile file, CancellationToken cancellation)
+    private static (BackupPosition? End, string? Defect) Check(
+        IBackupPlace place, BackupFile file, Func<long, bool> isCheap, CancellationToken cancellation)
     {
         try
         {
             using var stream = place.Open(file, cancellation);
-            if (stream.Length <= SmallFileBytes)
+            if (isCheap(stream.Length))
             {
                 BackupReader.Read(file, stream, file.Last, cancellation);
             }

@@ -168,7 +168,8 @@ public static class BackupReader
         {
             var first = files.FirstOrDefault(file => file.IsState);
             throw new InvalidDataException(
-                $"The backup does not have {(time is { } then ? $"the state of {Text(then)}" : $"revision {revision}")}. It begins at revision {first?.Last} and ends at {files[^1].Last}; 'qs backup verify' shows what is in it.");
+                $"The backup does not have {(time is { } then ? $"the state of {Text(then)}" : $"revision {revision}")}. It begins at revision {first?.Last} and ends at {files[^1].Last}"
+                    + $"{(revision >= first?.Last && revision <= files[^1].Last ? ", but a file in between is missing" : "")}; 'qs backup verify' shows what is in it.");
         }
 
         RequireOneLog(backup, files, chosen[0], cancellation);

@@ -86,7 +86,23 @@ public sealed class BackupChainTests : IDisposable
     }
 
     [Fact]
-    public async Task The_check_reads_only_the_ends_of_large_files()
+    public async Task A_run_repairs_a_state_in_a_directory_whose_bytes_have_changed()
+    {
+        var value = Convert.ToBase64String([.. Enumerable.Range(0, 30_000).Select(i => (byte)HashCode.Combine(i))]);
+        _hub.Hub.Apply([.. Enumerable.Range(0, 5).Select(i => _hub.Hub.Commands.Put(HubStore.Flags, $"k{i}", value))]);
+        var state = (await _hub.BackUpAsync(_hub.Node)).File!;
+        var bytes = await File.ReadAllBytesAsync(state, Stop);
+        bytes.AsSpan(bytes.Length / 2, 1_000).Clear();
+        await File.WriteAllBytesAsync(state, bytes, Stop);
+
+        var run = await _hub.BackUpAsync(_hub.Node);
+
+        Assert.Contains("is corrupted", run.Repaired, StringComparison.Ordinal);
+        AssertRestorable(_hub, run);
+    }
+
+    [Fact]
+    public async Task The_check_of_blob_storage_reads_only_the_ends_of_large_files()
     {
         var value = Convert.ToBase64String([.. Enumerable.Range(0, 30_000).Select(i => (byte)HashCode.Combine(i))]);
         for (var run = 0; run < 3; run++)
