@@ -38,7 +38,7 @@ public sealed class DiagnosisTests
         foreach (var (changed, said) in new (Func<NodeStatus, NodeStatus>, string)[]
         {
             (node => node with { State = "stopped (Diverged): why" }, "eu-0 is stopped (Diverged): why"),
-            (node => node with { State = "storage failed: why" }, "eu-0 is storage failed: why"),
+            (node => node with { State = "storage failed: why" }, "eu-0 has stopped (storage failed: why). Free or replace its disk, then restart it."),
             (node => node with { State = "corrupted, repair this member: why" }, "eu-0 is corrupted, repair this member: why"),
             (node => node with { State = "disconnected: why" }, "eu-0 does not replicate (disconnected: why)"),
             (node => node with { State = "retrying: why" }, "eu-0 does not replicate (retrying: why)"),
@@ -109,7 +109,10 @@ public sealed class DiagnosisTests
         Assert.Contains(alone.Problems, problem => problem.Contains("make a new hub", StringComparison.Ordinal));
 
         var full = Replica("eu-1") with { Condition = NodeCondition.DiskFull };
-        Assert.Contains("empty data directory", Assert.Single(Problems([.. s_healthy, full])), StringComparison.Ordinal);
+        Assert.Contains("change log of its upstream fits", Assert.Single(Problems([.. s_healthy, full])), StringComparison.Ordinal);
+
+        var member = s_healthy[0] with { Condition = NodeCondition.DiskFull, FreeBytes = 2 << 20 };
+        Assert.DoesNotContain(Problems([member, .. s_healthy[1..]]), problem => problem.Contains("Delete keys", StringComparison.Ordinal));
     }
 
     [Fact]

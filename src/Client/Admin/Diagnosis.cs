@@ -17,6 +17,7 @@ internal static class Diagnosis
     private static readonly TimeSpan Recent = TimeSpan.FromMinutes(1);
 
     private const long LowDisk = 2L << 30;
+    private const long MinBytesForDeletes = 16L << 20;
     private const string Manual = "troubleshooting.md#";
 
     /// <summary>Of all nodes that could be reached, the most urgent first.</summary>
@@ -161,10 +162,17 @@ internal static class Diagnosis
 
     private static bool AwaitsMove(NodeStatus node) => node.NotReady?.Contains("'qs hub move", StringComparison.Ordinal) == true;
 
-    /// <summary>A replica that is low on disk does not replicate, so no delete reaches it.</summary>
-    private static string HowToFreeSpace(NodeStatus node) => node.Role == NodeRole.Hub
-        ? "Delete keys or keyspaces, or lower Retention:MaxBytes and restart it."
-        : "Lower Retention:MaxBytes and restart it. If data was deleted at the hub, restart it with an empty data directory.";
+    /// <summary>
+    /// Even a delete needs some space. A replica that is low on disk gets no deletes, and an empty one copies the change log of its
+    /// upstream, with the values that were deleted since.
+    /// </summary>
+    private static string HowToFreeSpace(NodeStatus node) => node switch
+    {
+        { Role: NodeRole.Hub, FreeBytes: < MinBytesForDeletes } => "Enlarge the disk, or delete other files on it: even deletes need 16 MiB.",
+        { Role: NodeRole.Hub } => "Delete keys or keyspaces, or lower Retention:MaxBytes and restart it.",
+        _ => "Enlarge the disk, or lower Retention:MaxBytes and restart it. If data was deleted at the hub, restart it with an empty data "
+            + "directory once 'qs status --disk' shows that the change log of its upstream fits.",
+    };
 
     /// <summary>What is wrong with some nodes, the most urgent first, and within each kind by node.</summary>
     public static IReadOnlyList<Problem> OfNodes(IReadOnlyList<NodeStatus> nodes) =>
@@ -190,7 +198,7 @@ internal static class Diagnosis
         }
         else if (condition == NodeCondition.StorageFailed)
         {
-            yield return Say(0, $"{node.Node} is {node.State}", "disk-failure");
+            yield return Say(0, $"{node.Node} has stopped ({node.State}). Free or replace its disk, then restart it.", "disk-failure");
         }
         else if (condition == NodeCondition.Corrupted)
         {

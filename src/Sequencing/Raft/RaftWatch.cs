@@ -156,7 +156,7 @@ internal sealed partial class RaftWatch(
     [LoggerMessage(4, LogLevel.Warning, "fsync blocked for {Seconds:0.0} s; transferring leadership")]
     private partial void LogStalls(double seconds);
 
-    [LoggerMessage(5, LogLevel.Error, "{Problem}. Its data directory is {Path}; reads and deletes continue")]
+    [LoggerMessage(5, LogLevel.Error, "{Problem}. Its data directory is {Path}; reads and deletes continue while 16 MiB are free")]
     private partial void LogNoSpace(string problem, string path);
 
     [LoggerMessage(6, LogLevel.Information, "The disk has free space again; taking new data")]
