@@ -109,7 +109,7 @@ public sealed class DiagnosisTests
         Assert.Contains(alone.Problems, problem => problem.Contains("make a new hub", StringComparison.Ordinal));
 
         var full = Replica("eu-1") with { Condition = NodeCondition.DiskFull };
-        Assert.Contains("change log of its upstream fits", Assert.Single(Problems([.. s_healthy, full])), StringComparison.Ordinal);
+        Assert.Contains("first shorten the change log of its upstream", Assert.Single(Problems([.. s_healthy, full])), StringComparison.Ordinal);
 
         var member = s_healthy[0] with { Condition = NodeCondition.DiskFull, FreeBytes = 2 << 20 };
         Assert.DoesNotContain(Problems([member, .. s_healthy[1..]]), problem => problem.Contains("Delete keys", StringComparison.Ordinal));

@@ -170,8 +170,8 @@ internal static class Diagnosis
     {
         { Role: NodeRole.Hub, FreeBytes: < MinBytesForDeletes } => "Enlarge the disk, or delete other files on it: even deletes need 16 MiB.",
         { Role: NodeRole.Hub } => "Delete keys or keyspaces, or lower Retention:MaxBytes and restart it.",
-        _ => "Enlarge the disk, or lower Retention:MaxBytes and restart it. If data was deleted at the hub, restart it with an empty data "
-            + "directory once 'qs status --disk' shows that the change log of its upstream fits.",
+        _ => "Enlarge the disk, or lower Retention:MaxBytes and restart it. If data was deleted at the hub, first shorten the change log "
+            + "of its upstream in that way, then restart this node with an empty data directory.",
     };
 
     /// <summary>What is wrong with some nodes, the most urgent first, and within each kind by node.</summary>
