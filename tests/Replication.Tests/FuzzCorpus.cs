@@ -11,7 +11,11 @@ internal sealed record FuzzInput(byte[] Bytes, Action<byte[]> Read);
 /// <summary>A decoder of bytes that come from another process or from a disk.</summary>
 /// <param name="Refusals">Everything that it may throw.</param>
 /// <param name="FixedBytes">Memory that it may take whatever the input is, beside a multiple of the input.</param>
-internal sealed record FuzzTarget(string Name, Type[] Refusals, FuzzInput[] Inputs, long FixedBytes = 0);
+internal sealed record FuzzTarget(string Name, Type[] Refusals, FuzzInput[] Inputs, long FixedBytes = 0)
+{
+    /// <summary>Further memory that it may take for one input.</summary>
+    public Func<byte[], long> BytesFor { get; init; } = static _ => 0;
+}
 
 /// <summary>
 /// Every decoder with valid inputs, made by a real hub: all kinds of records, pages, snapshots, commands and rows. What needs a store is read
@@ -79,7 +83,11 @@ public sealed class FuzzCorpus : IDisposable
             new("record that fits its chain", s_malformed, [.. Sealed(progress, records[..Had])]),
             new("packed page", s_malformed, [.. Packed(progress, records)], FixedBytes: MaxRawBytes + (64 * 1024)),
             new("block", s_malformed, [.. Blocks(view, isSealed: true)]),
-            new("block that fits its hash", s_malformed, [.. Blocks(view, isSealed: false)]),
+            new("block that fits its hash", s_malformed, [.. Blocks(view, isSealed: false)])
+            {
+                // A few compressed bytes can stand for a whole block.
+                BytesFor = bytes => BlockCompression.IsCompressed(bytes) ? BlockCompression.MaxBytes : 0,
+            },
             new("header of a snapshot", s_malformed, [.. Headers(progress)]),
             new("command", s_malformed, [.. Commands().Select(command => new FuzzInput(command, ReadCommand))]),
             new("commands", s_malformed, [.. Batches()]),

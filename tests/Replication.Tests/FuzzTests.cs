@@ -86,7 +86,7 @@ public sealed class FuzzTests(FuzzCorpus corpus) : IClassFixture<FuzzCorpus>
         }
 
         var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-        var limit = BaseBytes + target.FixedBytes + (BytesPerByte * bytes.Length);
+        var limit = BaseBytes + target.FixedBytes + target.BytesFor(bytes) + (BytesPerByte * bytes.Length);
         if (allocated > limit)
         {
             Assert.Fail($"{bytes.Length} bytes cost {allocated} bytes of memory; the limit is {limit}.");
