@@ -235,7 +235,7 @@ public static class QsCommand
         }
         catch (UnauthorizedAccessException e) when (e.InnerException is IOException)
         {
-            Complain(invocation, $"{e.Message} Run qs as the owner of that path, or give the path to {Environment.UserName} with chown.");
+            Complain(invocation, $"{e.Message} Run the command as the owner of that path, or give the path to {Environment.UserName} with chown.");
             return ExitCodes.Error;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)

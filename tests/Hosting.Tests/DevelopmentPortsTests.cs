@@ -102,9 +102,9 @@ public sealed class DevelopmentPortsTests : IDisposable
             Assert.False(_log.Has("Hub:Members"));
         }
 
-        // Any other hub member keeps the Raft port that it was formed with, so its error must not advise the setting.
-        var kept = await Assert.ThrowsAsync<PortInUseException>(() => StartAsync(moved.Nodes[0] with { IsOfDevelopment = false }));
-        Assert.Matches($"Port {s_first + 9} .* It is the Raft port.*qs hub add", kept.Message);
+        // Any other hub member changes its Raft port only when an operator confirms it.
+        await using var member = await StartAsync(moved.Nodes[0] with { IsOfDevelopment = false });
+        await Eventually.TrueAsync(() => member.NotReady?.Contains("qs hub move", StringComparison.Ordinal) == true, "the advice", Stop);
     }
 
     public void Dispose()

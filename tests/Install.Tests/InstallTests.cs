@@ -62,10 +62,10 @@ public sealed partial class InstallTests(Installation installation)
                         && Libraries.Contains(dependency.Id["Quicksilver.Orleans.".Length..]), $"{name} needs {dependency}"));
 
             // An exact version would keep the application from updating what it shares with this package.
-            // DotNext is the exception: the hub uses its private fields.
+            // The exceptions: the hub uses private fields of DotNext, and a newer RocksDB may write files that a node cannot read.
             Assert.All(
                 isSibling[false],
-                dependency => Assert.Equal((dependency, dependency.Id == Raft), (dependency, dependency.Version.StartsWith('['))));
+                dependency => Assert.Equal((dependency, dependency.Id is Raft or "RocksDB"), (dependency, dependency.Version.StartsWith('['))));
             Assert.True(
                 library != "Sequencing" || dependencies.Exists(dependency => dependency.Id == Raft), $"{name} does not need {Raft}");
         }

@@ -14,7 +14,7 @@ public sealed class VersionRangeTests(Installation installation)
     public void Libraries_ask_for_the_oldest_versions()
     {
         var asked = Directory.GetFiles(installation.Packages, "*.nupkg").SelectMany(DependenciesOf)
-            .Where(one => !one.Id.StartsWith("Quicksilver", StringComparison.Ordinal) && one.Id != "DotNext.Net.Cluster")
+            .Where(one => !one.Id.StartsWith("Quicksilver", StringComparison.Ordinal) && one.Id is not ("DotNext.Net.Cluster" or "RocksDB"))
             .ToList();
 
         Assert.Contains(("Microsoft.Orleans.Client", "10.2.2", "net10.0"), asked);

@@ -76,6 +76,7 @@ public sealed class SerializerTests : IDisposable
         Child, Status, Status with { LagRevisions = null, Lag = null, Upstreams = [], Children = [] },
         new HubMembersAnswer(HubAnswerStatus.Ok, [new(NodeId.Parse("hub-1"), "127.0.0.1:2")], NodeId.Parse("hub-0"), new(77), "problem", [new(NodeId.Parse("hub-3"), "127.0.0.1:3")], Cluster) { CommitIndex = new(78), CommitTerm = new(6) },
         new HubMemberInfo(NodeId.Parse("hub-1"), "127.0.0.1:1"),
+        new HubMoveAnswer(HubAnswerStatus.Refused, "why", [new(Node, "127.0.0.1:1")], [Node]),
         new HubChangeAnswer(HubAnswerStatus.UnderWay, "problem"),
         new HubProgress(Cluster, Position, Chain, new(3), new(88), new(99), 1, new(7), new(55), [new(NodeId.Parse("hub-1"), "127.0.0.1:1")], new(66), [new(NodeId.Parse("hub-3"), "127.0.0.1:3")]) { AppliedTerm = new(7) },
         new ClusterStatus(Context, [Status, Status with { Lag = null }], ["silent-0"]) { Starting = [new(Node, "opening")] }, new StartingNode(Node, "opening"),
@@ -101,10 +102,10 @@ public sealed class SerializerTests : IDisposable
         Restore, Status with { Restore = Restore, DismissedRestores = [Position.History], AccessPosition = Position },
         Status with { Holds = ["routes why"] },
         Context with { Dismissed = Position.History },
-        new SourceDescription(Node, Cluster, Position, new(4), null, []) { Dismissed = [Position.History], Corrections = "5 6", LogTime = new(99) },
+        new SourceDescription(Node, Cluster, Position, new(4), null, []) { Dismissed = [Position.History], Corrections = "5 6", LogTime = new(99), FeatureLevel = 7 },
         new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [], Chain)
         {
-            Dismissed = [Position.History], IsRestoreUnconfirmed = true,
+            Dismissed = [Position.History], IsRestoreUnconfirmed = true, FeatureLevel = 7,
         },
         Shards, Shards.Values, Status with { Shards = Shards }, new GetManyRequest(Requirement, Bytes) { MayDefer = true, Hops = 3, Stubs = Bytes, IsBulk = true },
         new FetchRequest(Position, Bytes) { IsLocal = true, IsBulk = true }, new FetchAnswer(Position, Bytes, CopyState.Leaving),

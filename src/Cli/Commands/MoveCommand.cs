@@ -12,7 +12,7 @@ internal static class MoveCommand
         new Verb(
             "move", Needs.Change,
             "Confirms that members run with their data at the new addresses in Hub:Members, and no longer at the old ones. Needs no leader",
-            "qs hub move --gateway 10.0.2.1:30000"),
+            "qs hub move", "qs hub move --gateway 10.0.2.1:30000"),
         (_, run) => RunAsync(run));
 
     private static async Task<int> RunAsync(Invocation run)

@@ -158,7 +158,8 @@ public sealed class BlobFaultTests : IAsyncLifetime
         {
             await node.KeyspaceAsync();
             var run = await node.QsAsync("backup", _storage.AzurePlace, "--full-every", fullEvery, "--keep", keep, "--json");
-            Assert.Equal((0, ""), (run.Code, run.Errors));
+            Assert.Equal(0, run.Code);
+            Assert.Matches(keep == "0s" ? "^qs: warning: --keep 0s deletes every file before the newest state[^\n]*\n$" : "^$", run.Errors);
             using var json = JsonDocument.Parse(run.Output);
             return (json.RootElement.GetProperty("file").GetString()!.Split("/prod/")[1].Split('-')[0], json.RootElement.GetProperty("deleted").GetInt32());
         }
