@@ -33,14 +33,22 @@ internal sealed class PrincipalLimits(TimeProvider time, string place = "node")
         private bool _isWatch;
 
         /// <summary>True if the principal has a limit of its own, which counts watches, too.</summary>
-        public bool HasOwnLimit { get; init; }
+        public bool HasOwnLimit => OwnLimit is not null;
+
+        public int? OwnLimit { get; init; }
 
         /// <summary>How many of its writes are within the limit, and the outcome of those behind them; null if all are.</summary>
         public (int Admitted, CommitOutcome Others)? Limited { get; init; }
 
         /// <summary>Counts the request as a watch from now on. Once, before it is disposed. Throws <see cref="QuicksilverException"/> (Overloaded) if there are too many.</summary>
-        public void CountAsWatch()
+        /// <param name="isSecond">True if its reader has another watch. Such watches get only half of a limit.</param>
+        public void CountAsWatch(bool isSecond = false)
         {
+            if (isSecond && _usage is { } used && (HasOwnLimit ? used.Calls > OwnLimit / 2 : used.Watches >= AccessRule.DefaultMaxWatches / 2))
+            {
+                throw Refuse("The principal's remaining watches are kept for readers that have none", TimeSpan.FromMinutes(1), writes: 0);
+            }
+
             if (HasOwnLimit || _usage is not { } counted)
             {
                 return;
@@ -90,7 +98,7 @@ internal sealed class PrincipalLimits(TimeProvider time, string place = "node")
 
             var limited = writes > 0 && rule?.MaxWrites is { } maxWrites ? TakeWrites(principal, usage, maxWrites, writes) : null;
             usage.Calls++;
-            return new(usage, place) { Limited = limited, HasOwnLimit = rule?.MaxCalls is not null };
+            return new(usage, place) { Limited = limited, OwnLimit = rule?.MaxCalls };
         }
     }
 

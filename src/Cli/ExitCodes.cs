@@ -16,7 +16,7 @@ public static class ExitCodes
     /// <summary>A guard of the keyspace refuses the write.</summary>
     public const int Guarded = 7;
 
-    /// <summary><c>qs plan --check</c> found a difference.</summary>
+    /// <summary><c>qs plan --check</c> found a difference, or <c>--wait</c> an instance that lacks the change.</summary>
     public const int Differs = 8;
 
     /// <summary>The code for a failure of a call.</summary>

@@ -49,6 +49,12 @@ public class QuicksilverSourceOptions
     /// </summary>
     public string? InstanceName { get; set; }
 
+    /// <summary>
+    /// Also follow the keyspace at a second node, so that a change arrives while one node hangs or lags. That node is at another
+    /// endpoint, or behind the same address. Default true.
+    /// </summary>
+    public bool SecondNode { get; set; } = true;
+
     internal TimeSpan ReportPeriod { get; set; } = StateReporter.DefaultPeriod;
 
     internal TimeProvider Time { get; set; } = TimeProvider.System;

@@ -183,7 +183,7 @@ public sealed class LiveTests(Node node) : IClassFixture<Node>
         await node.PutAsync("silent", ("k", "old"));
         await using var proxy = new TcpProxy(node.Port);
         var time = new FakeTimeProvider();
-        using var app = new App($"Endpoint=http://{proxy.Address},{node.Url}", "silent", options => options.Time = time);
+        using var app = new App($"Endpoint=http://{proxy.Address},{node.Url}", "silent", options => (options.Time, options.SecondNode) = (time, false));
         proxy.BlackHole();
         await node.PutAsync("silent", ("k", "new"));
         await app.UntilAsync(() =>

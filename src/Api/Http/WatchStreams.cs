@@ -13,7 +13,29 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
     /// <summary>Events that follow at once go out together, up to this much: a client that reads slowly must not fill the memory.</summary>
     private const int MaxUnsentBytes = 64 * 1024;
 
+    private int _open;
+
     public async Task RunAsync(HttpContext context, Parameters parameters, string keyspace, IQuicksilverClient client)
+    {
+        try
+        {
+            if (Interlocked.Increment(ref _open) > (node as IWatchedNode)?.MaxWatches / 2 && IsSecond(context.Request))
+            {
+                throw new QuicksilverException(QuicksilverErrorCode.Overloaded, "The node keeps its remaining watches for readers that have none.");
+            }
+
+            await StreamAsync(context, parameters, keyspace, client).ConfigureAwait(false);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _open);
+        }
+    }
+
+    /// <summary>True for the watch of a reader that has another one.</summary>
+    public static bool IsSecond(HttpRequest request) => request.Headers[WatchHeaders.Stream] == WatchHeaders.Second;
+
+    private async Task StreamAsync(HttpContext context, Parameters parameters, string keyspace, IQuicksilverClient client)
     {
         // Browsers continue by themselves, with this header, and repeat the address with the cursor that they began at.
         var first = parameters.Text("cursor");
@@ -33,6 +55,12 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
         parameters.ThrowIfUnknown();
         node.OnWatch(context);
         var isForBrowsers = HttpRules.WantsEvents(context.Request);
+        var described = !isForBrowsers && context.Request.Headers.ContainsKey(WatchHeaders.Stream) ? node as IWatchedNode : null;
+        if (described is not null)
+        {
+            context.Response.Headers[WatchHeaders.Node] = described.Name;
+        }
+
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.ApplicationStopping);
         var watch = client.Keyspace(keyspace).WatchAsync(options, stop.Token);
         var events = Pulse.OfAsync(watch, Pulse.PeriodFor(context.Request), time, stop.Token).GetAsyncEnumerator(stop.Token);
@@ -64,7 +92,9 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
                 }
 
                 var (output, told) = (context.Response.BodyWriter, events.Current);
-                unsent += told is null ? WritePulse(output, isForBrowsers, hasEvent) : Write(output, told, isForBrowsers);
+                unsent += told is not null ? Write(output, told, isForBrowsers)
+                    : described?.FindStaleness(context) is { } why ? WriteStaleness(output, why)
+                    : WritePulse(output, isForBrowsers, hasEvent);
                 hasEvent |= told is not null;
                 if (share is not null)
                 {
@@ -120,6 +150,19 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
         var pulse = !isForBrowsers ? "\n"u8 : hasEvent ? ":\n\n"u8 : ":\n"u8;
         output.Write(pulse);
         return pulse.Length;
+    }
+
+    private static long WriteStaleness(IBufferWriter<byte> output, string why)
+    {
+        using (var json = new Utf8JsonWriter(output, JsonBytes.Options))
+        {
+            json.WriteStartObject();
+            json.WriteString(WatchHeaders.StaleField, why);
+            json.WriteEndObject();
+        }
+
+        output.Write("\n"u8);
+        return why.Length + 1;
     }
 
     /// <summary>Returns about how many bytes it wrote.</summary>

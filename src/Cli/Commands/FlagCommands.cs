@@ -122,10 +122,25 @@ internal static class FlagCommands
     {
         var (place, word) = (new Place(), isOn ? "on" : "off");
         var what = isOn ? "Turns a flag on, for those whom its filters select" : "Turns a flag off for all, and keeps its filters and variants";
-        return add(
-            new Verb(
-                word, Needs.Write, what, $"qs flag {word} flags checkout") { place.Keyspace, place.Flag, place.OverrideGuard, place.Now },
-            (parsed, run) => place.EditAsync(parsed, run, new FlagEdit.Switch(isOn)));
+        var wait = Receipt.WaitOption();
+        var verb = new Verb(word, Needs.Write, what, $"qs flag {word} flags checkout")
+        {
+            place.Keyspace, place.Flag, place.OverrideGuard, place.Now, wait,
+        };
+        return add(verb, async (parsed, run) =>
+        {
+            var (keyspace, seconds) = (parsed.GetRequiredValue(place.Keyspace), parsed.GetValue(wait));
+            var staged = RolloutNames.AsNext(keyspace);
+            if (seconds > 0 && staged is not null && !parsed.GetValue(place.Now))
+            {
+                throw new ArgumentException($"A write to '{keyspace}' reaches its readers ring by ring. Add --now, or use 'qs rollout wait'.");
+            }
+
+            var code = await place.EditAsync(parsed, run, new FlagEdit.Switch(isOn));
+            return code != ExitCodes.Ok || seconds == 0
+                ? code
+                : (await Receipt.WaitAsync(run, KeyspaceName.Parse(staged ?? keyspace), parsed.GetRequiredValue(place.Flag), seconds)).Code;
+        });
     }
 
     private static Command Percent(Register add)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
+using Quicksilver.Cli.Rollouts;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -13,14 +14,16 @@ internal static class ReadersCommand
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var keyspace = new Argument<string>("keyspace") { Description = "The keyspace; the readers of its rings are included" };
+        var wait = Receipt.WaitOption();
         return add(
-            new Verb("readers", Needs.See, "Shows which instance uses which revision of a keyspace", "qs readers routes") { keyspace },
+            new Verb("readers", Needs.See, "Shows which instance uses which revision of a keyspace", "qs readers routes") { keyspace, wait },
             async (parsed, run) =>
             {
                 run.EndWithReader();
-                await using var connection = run.Connect();
-                var census = await ReaderCensus.TakeAsync(
-                    connection, KeyspaceName.Parse(parsed.GetRequiredValue(keyspace)), run.Deadline, run.Cancellation);
+                var name = KeyspaceName.Parse(parsed.GetRequiredValue(keyspace));
+                var (census, code) = parsed.GetValue(wait) is > 0 and var seconds
+                    ? await Receipt.WaitAsync(run, name, null, seconds)
+                    : await TakeAsync(run, name);
                 if (run.Json)
                 {
                     WriteJson(run, census);
@@ -30,13 +33,20 @@ internal static class ReadersCommand
                     WriteTable(run, census);
                 }
 
-                foreach (var node in census.NotAsked)
-                {
-                    await run.Errors.WriteLineAsync($"qs: {node.Address}: {node.Why}");
-                }
-
-                return census.NotAsked.Count == 0 ? ExitCodes.Ok : ExitCodes.Unavailable;
+                return code;
             });
+    }
+
+    private static async Task<(ReaderCensus Census, int Code)> TakeAsync(Invocation run, KeyspaceName keyspace)
+    {
+        await using var connection = run.Connect();
+        var census = await ReaderCensus.TakeAsync(connection, keyspace, run.Deadline, run.Cancellation);
+        foreach (var node in census.NotAsked)
+        {
+            await run.Errors.WriteLineAsync($"qs: {node.Address}: {node.Why}");
+        }
+
+        return (census, census.NotAsked.Count == 0 ? ExitCodes.Ok : ExitCodes.Unavailable);
     }
 
     private static void WriteJson(Invocation run, ReaderCensus census)

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
@@ -14,12 +15,29 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
     public TimeSpan? TokenLife { get; private set; }
 
     /// <param name="cursor">Null to begin with the whole state.</param>
-    public Task<HttpResponseMessage> WatchAsync(string? cursor, CancellationToken stop) => SendAsync(
+    public Task<HttpResponseMessage> WatchAsync(string? cursor, bool isSecond, CancellationToken stop) => SendAsync(
         $"?watch&{(cursor is null ? "initial" : $"cursor={Uri.EscapeDataString(cursor)}")}"
             + (plan.Prefixes.Contains("") ? "" : string.Concat(plan.Prefixes.Distinct().Select(prefix => $"&prefix={Uri.EscapeDataString(prefix)}"))),
-        "application/x-ndjson", stop);
+        "application/x-ndjson", stop, stream: isSecond ? WatchHeaders.Second : WatchHeaders.First);
 
-    public async Task<byte[]> GetAsync(string key, long revision, CancellationToken stop)
+    /// <summary>The name of the node that answers a watch; null if it runs version 0.4 or older.</summary>
+    public static string? NodeOf(HttpResponseMessage watch) => watch.Headers.TryGetValues(WatchHeaders.Node, out var names) ? names.First() : null;
+
+    /// <summary>Returns the rows with their values, which were too large for a watch.</summary>
+    /// <param name="silence">Is restarted for each value.</param>
+    public async Task<List<Row>> FetchAsync(Row[] rows, long revision, CancellationTokenSource silence, CancellationToken stop)
+    {
+        List<Row> fetched = [];
+        foreach (var row in rows)
+        {
+            silence.CancelAfter(KeyspaceFollower.SilenceLimit);
+            fetched.Add(new(row.Key, TextFile.TextOf(await GetAsync(row.Key, revision, stop).ConfigureAwait(false)), row.Revision));
+        }
+
+        return fetched;
+    }
+
+    private async Task<byte[]> GetAsync(string key, long revision, CancellationToken stop)
     {
         using var response = await SendAsync($"/{Uri.EscapeDataString(key)}?at={revision}", "application/octet-stream", stop).ConfigureAwait(false);
         return await response.Content.ReadAsByteArrayAsync(stop).ConfigureAwait(false);
@@ -34,11 +52,17 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
         return answer.RootElement.GetProperty("reload").GetBoolean();
     }
 
-    private async Task<HttpResponseMessage> SendAsync(string rest, string contentType, CancellationToken stop, HttpContent? body = null)
+    private async Task<HttpResponseMessage> SendAsync(
+        string rest, string contentType, CancellationToken stop, HttpContent? body = null, string? stream = null)
     {
         // A key can be "..".
         var uri = new Uri($"{endpoint.AbsoluteUri}v1/{Uri.EscapeDataString(plan.Keyspace)}{rest}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
         using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, uri) { Content = body };
+        if (stream is not null)
+        {
+            request.Headers.Add(WatchHeaders.Stream, stream);
+        }
+
         if (plan.Token is { } token)
         {
             // Before the request: the token that it then carries lasts at least as long.

@@ -24,6 +24,15 @@ internal sealed class CatchUpRequests
         }
     }
 
+    /// <summary>Ends the current stream. The next one resumes at its cursor.</summary>
+    public void Interrupt()
+    {
+        lock (_requests)
+        {
+            _ = _interrupt?.CancelAsync();
+        }
+    }
+
     /// <param name="revision">The state must also be at least this new.</param>
     public async Task WaitAsync(long revision, TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
     {

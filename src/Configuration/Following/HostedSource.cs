@@ -37,6 +37,7 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
         builder.Services.AddSingleton<IHostedService>(services =>
         {
             (plan.Logger as DeferredLogger)?.Attach(services.GetRequiredService<ILoggerFactory>().CreateLogger(SourcePlan.LogCategory));
+            plan.Validators.Find(builder.Services, services);
             return new HostedSource(follower, plan, services.GetRequiredService<IConfiguration>());
         });
     }

@@ -7,10 +7,10 @@ using Quicksilver.Model;
 namespace Quicksilver.Configuration;
 
 /// <summary>
-/// Loads the selected keys and follows their changes over one HTTP stream, at whichever node answers. It hands whole revisions to its consumer, one call
-/// at a time. No failure ends it, and none takes a state away from the consumer.
+/// Loads the selected keys and follows their changes at whichever node answers, and at a <see cref="SecondStream"/>. It hands whole revisions
+/// to its consumer, one call at a time. No failure ends it, and none takes a state away from the consumer.
 /// </summary>
-internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Applied> consumer) : IDisposable
+internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Applied> consumer) : IFollowedState, IDisposable
 {
     /// <summary>A node sends an empty line every 15 s; two are missed.</summary>
     internal static readonly TimeSpan SilenceLimit = TimeSpan.FromSeconds(35);
@@ -20,8 +20,11 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
 
     private static readonly TimeSpan s_stopLimit = TimeSpan.FromSeconds(5);
 
+    /// <summary>After the second stream has been ahead for this long, the first one moves to its endpoint, and the reports follow.</summary>
+    internal static readonly TimeSpan LagLimit = TimeSpan.FromSeconds(1);
+
     /// <summary>Revisions that have already arrived are applied together, up to this number.</summary>
-    private const int MaxBatchedRevisions = 1_000;
+    internal const int MaxBatchedRevisions = 1_000;
 
     private readonly NodeAccess _access = new(plan);
     private readonly StateCache? _cache = plan.CacheFile is null ? null : new(plan);
@@ -34,19 +37,26 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     private Task _loop = Task.CompletedTask;
     private int _isDisposed;
 
-    // Of the loop. Invariant: unless _needsLoad, _rows are exactly those at _cursor, also if the consumer rejected them.
+    // Under _handing. Invariant: _rows are exactly those at _cursor, also if the consumer rejected them.
     private RowSet _rows = new();
     private string? _cursor;
     private long _revision;
-    private bool _needsLoad = true;
-    private bool _isIncomplete;
-    private bool _isForeign;
     private int _unpublished;
+
+    // Of the loop.
+    private bool _needsLoad = true;
+    private bool _isForeign;
     private int _failures;
+
+    // The last revision of the first stream, and the endpoint that was ahead of it, or -1.
+    private long _firstRevision;
+    private int _betterEndpoint = -1;
+    private int _isTimingLag;
 
     // Written by the loop, read by others.
     private volatile string? _outage = "No node has answered yet.";
     private volatile string? _problem;
+    private volatile string? _staleness;
     private volatile bool _isRejected;
     private long _served = -1;
     private long _contact = -1;
@@ -55,6 +65,24 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     public StateReporter Reporter => Reports.Reporter;
 
     private FollowerReports Reports => field ?? Interlocked.CompareExchange(ref field, new(plan, _catchUps.Reload), null) ?? field;
+
+    /// <summary>True while a second node can deliver changes.</summary>
+    internal bool HasSecondNode => Second.IsCurrent;
+
+    private SecondStream Second => field ?? Interlocked.CompareExchange(ref field, new(plan, this), null) ?? field;
+
+    (string Cursor, long Revision) IFollowedState.Position => Position;
+
+    private (string Cursor, long Revision) Position
+    {
+        get
+        {
+            lock (_handing)
+            {
+                return (_cursor!, _revision);
+            }
+        }
+    }
 
     /// <summary>Blocks until the consumer has a state. If it throws, the follower is disposed.</summary>
     public void Start()
@@ -118,7 +146,8 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     /// <summary>Never unhealthy: an outage of the store must not make all applications unready.</summary>
     public HealthCheckResult Health()
     {
-        var (served, contact, cause) = (Volatile.Read(ref _served), Volatile.Read(ref _contact), $"{_outage} {_problem}".Trim());
+        var outage = _outage ?? (HasSecondNode ? null : _staleness);
+        var (served, contact, cause) = (Volatile.Read(ref _served), Volatile.Read(ref _contact), $"{outage} {_problem}".Trim());
         var data = new Dictionary<string, object>();
         var text = $"Keyspace '{plan.Keyspace}' {(served < 0 ? "is not loaded" : $"is at revision {served}")}";
         if (served >= 0)
@@ -164,7 +193,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         {
             _needsLoad |= _catchUps.StartStream(out var interrupt);
             using var end = CancellationTokenSource.CreateLinkedTokenSource(interrupt, _stop.Token);
-            var cause = await AttemptAsync(plan.Connection.Endpoints[node], end.Token).ConfigureAwait(false);
+            var cause = await AttemptAsync(node, end.Token).ConfigureAwait(false);
             if (_stop.IsCancellationRequested)
             {
                 return;
@@ -179,6 +208,8 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
             {
                 node = 0;
             }
+
+            node = Interlocked.Exchange(ref _betterEndpoint, -1) is >= 0 and var better ? better : node;
 
             // 50 ms to 5 s, spread so that the applications of a restarted node do not return at once.
             var pause = _failures % count != 0 ? 0 : Math.Min(100 << Math.Min(_failures / count, 6), 5_000);
@@ -205,17 +236,24 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     }
 
     /// <summary>One stream. Returns the cause of its failure, or null if the next one should simply follow.</summary>
-    private async Task<string?> AttemptAsync(Uri endpoint, CancellationToken interrupt)
+    private async Task<string?> AttemptAsync(int offset, CancellationToken interrupt)
     {
         // With several nodes, a silent one must leave the next one time within the start. A slow one gets more in each round.
         var patience = TimeSpan.FromSeconds(_causes.Length == 1 ? 10 : 2 << Math.Min(_failures / _causes.Length, 3));
         using var silence = new CancellationTokenSource(patience, plan.Time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(silence.Token, interrupt);
-        var (isResuming, isFollowing, begun) = (!_needsLoad, false, plan.Time.GetTimestamp());
+        var (isResuming, isFollowing, isFetching, begun) = (!_needsLoad, false, false, plan.Time.GetTimestamp());
+        if (!isResuming)
+        {
+            Second.Close();
+        }
+
+        var (endpoint, from) = (plan.Connection.Endpoints[offset], Position);
+        Volatile.Write(ref _firstRevision, from.Revision);
         try
         {
             using var node = _access.Open(endpoint);
-            using var response = await node.WatchAsync(isResuming ? _cursor : null, stop.Token).ConfigureAwait(false);
+            using var response = await node.WatchAsync(isResuming ? from.Cursor : null, isSecond: false, stop.Token).ConfigureAwait(false);
             using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(stop.Token).ConfigureAwait(false), bufferSize: 16 * 1024);
             var loading = isResuming ? null : new RowSet();
             patience = SilenceLimit;
@@ -232,25 +270,27 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                 var next = reader.ReadLineAsync(stop.Token);
                 if (!next.IsCompleted || _unpublished >= MaxBatchedRevisions)
                 {
-                    Publish();
+                    var published = PublishAll();
                     if (isFollowing)
                     {
-                        _catchUps.Reached(_revision);
+                        _catchUps.Reached(published);
                     }
                 }
 
-                var line = await next.ConfigureAwait(false) ?? throw new IOException("The node ended the stream.");
+                var text = await next.ConfigureAwait(false) ?? throw new IOException("The node ended the stream.");
                 Volatile.Write(ref _contact, plan.Time.GetTimestamp());
+                using var json = JsonDocument.Parse(text.Length == 0 ? "{}" : text);
+                var told = json.RootElement;
+                _staleness = WatchLine.StalenessOf(told) is { } why ? $"{endpoint} may lack changes: {why.TrimEnd('.')}." : null;
 
                 // A node that cannot get a value keeps the stream alive without loading more. Another node may have the value.
-                isStalled = line.Length == 0 && loading is not null;
-                if (line.Length == 0)
+                var isPulse = text.Length == 0 || _staleness is not null;
+                isStalled = isPulse && loading is not null;
+                if (isPulse)
                 {
                     continue;
                 }
 
-                using var json = JsonDocument.Parse(line);
-                var told = json.RootElement;
                 if (told.TryGetProperty("end", out _))
                 {
                     // Also after KeyspaceDeleted: it may have been a ring, and the load tells whether the name still exists.
@@ -258,22 +298,33 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                     return null;
                 }
 
-                if (isResuming && _isIncomplete)
+                var isMove = false;
+                if (loading is null)
                 {
-                    // Only asked whether the history is the same: these rows lack a large value, so they need a load from a node that has caught up.
-                    return "The node lags behind the revision in use.";
-                }
+                    var line = new WatchLine(told);
+                    (isMove, isFetching) = (line.IsMove, true);
+                    if (isMove || line.Revision > Position.Revision)
+                    {
+                        await line.FetchLargeValuesAsync(node, silence, stop.Token).ConfigureAwait(false);
+                    }
 
-                if (!await ApplyAsync(told, loading, node, silence, stop.Token).ConfigureAwait(false))
+                    isFetching = false;
+                    if (!ApplyFromFirst(line))
+                    {
+                        return null;
+                    }
+                }
+                else if (!await LoadAsync(told, loading, node, silence, stop.Token).ConfigureAwait(false))
                 {
                     return null;
                 }
 
-                if (!_needsLoad && !isFollowing)
+                if (!_needsLoad && (!isFollowing || isMove))
                 {
                     (loading, isFollowing) = (null, true);
                     OnFollowing();
                     Reports.OnFollowing(endpoint);
+                    Second.Open(offset, NodeClient.NodeOf(response), _stop.Token);
                 }
             }
 
@@ -288,13 +339,14 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         }
         catch (Exception) when (interrupt.IsCancellationRequested)
         {
+            isFetching = false;
             return null;
         }
         catch (Exception) when (silence.IsCancellationRequested)
         {
             return $"No answer for {patience.TotalSeconds} s.";
         }
-        catch (IOException) when (isFollowing && !_isIncomplete)
+        catch (IOException) when (isFollowing && !isFetching)
         {
             // The next attempt gets the reason, if there is one.
             return null;
@@ -306,64 +358,123 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         }
         finally
         {
-            _needsLoad |= _isIncomplete && (isResuming || isFollowing);
+            // No node may have that version of a large value any more.
+            _needsLoad |= isFetching;
             Publish();
         }
     }
 
-    /// <summary>Applies one line. False if the loaded state is older than the one here, and the stream is of no use.</summary>
-    private async ValueTask<bool> ApplyAsync(JsonElement told, RowSet? loading, NodeClient node, CancellationTokenSource silence, CancellationToken stop)
+    /// <summary>Applies one line of a load. False if the loaded state is older than the one here, and the stream is of no use.</summary>
+    private async ValueTask<bool> LoadAsync(JsonElement told, RowSet rows, NodeClient node, CancellationTokenSource silence, CancellationToken stop)
     {
-        var rows = loading ?? _rows;
-        var hasChanges = told.TryGetProperty("changes", out var changes);
-        if (hasChanges)
+        if (told.TryGetProperty("changes", out var changes))
         {
-            _isIncomplete |= loading is null;
             rows.Apply(changes);
         }
 
-        if (loading is not null && !told.TryGetProperty("loaded", out _))
+        if (!told.TryGetProperty("loaded", out _))
         {
             return true;
         }
 
-        var revision = told.GetProperty("revision").GetInt64();
-        if (loading is not null && revision < _revision && !_isForeign)
+        var (revision, cursor) = (told.GetProperty("revision").GetInt64(), told.GetProperty("cursor").GetString());
+        if (revision < Position.Revision && !_isForeign)
         {
             // Invariant: never go back within one history. This node lags, or has another history: its answer to the cursor tells which.
             (_needsLoad, _outage) = (false, $"The node that answers is at revision {revision}, behind the one in use.");
             return false;
         }
 
-        foreach (var row in rows.LeftOut)
+        (await node.FetchAsync(rows.LeftOut, revision, silence, stop).ConfigureAwait(false)).ForEach(rows.Put);
+        lock (_handing)
         {
-            silence.CancelAfter(SilenceLimit);
-            rows.Put(new(row.Key, TextFile.TextOf(await node.GetAsync(row.Key, revision, stop).ConfigureAwait(false)), row.Revision));
+            (_rows, _cursor, _revision, _needsLoad, _isForeign) = (rows, cursor, revision, false, false);
+            _unpublished++;
         }
 
-        (_rows, _cursor, _revision) = (rows, told.GetProperty("cursor").GetString(), revision);
-        (_needsLoad, _isIncomplete, _isForeign) = (false, false, false);
-        _unpublished += hasChanges || loading is not null ? 1 : 0;
-        if (_unpublished == 0 && !_isRejected)
+        Volatile.Write(ref _firstRevision, revision);
+        return true;
+    }
+
+    /// <summary>False if the stream must start again from the current cursor.</summary>
+    private bool ApplyFromFirst(WatchLine line)
+    {
+        if (line.IsMove)
         {
-            Volatile.Write(ref _served, revision);
+            Second.Close();
         }
 
-        if (_unpublished == 0)
+        lock (_handing)
         {
-            lock (_handing)
+            // A move is the difference to the state that this stream has delivered.
+            if (line.IsMove && _firstRevision < _revision)
             {
-                _handed = _handed is null ? null : _handed with { Cursor = _cursor!, Revision = revision };
-                Reports.OnProgress(_cursor!, revision);
+                return false;
+            }
+
+            Volatile.Write(ref _firstRevision, line.Revision);
+            if (line.IsMove || line.Revision > _revision || (line.Revision == _revision && !line.HasChanges))
+            {
+                Apply(line);
             }
         }
 
-        if (told.TryGetProperty("moved", out _))
+        if (line.IsMove)
         {
             Reporter.Wake();
         }
 
         return true;
+    }
+
+    void IFollowedState.ApplyFromSecond(WatchLine line, int endpoint, CancellationToken closed)
+    {
+        lock (_handing)
+        {
+            if (closed.IsCancellationRequested || line.Revision <= _revision)
+            {
+                return;
+            }
+
+            Apply(line);
+        }
+
+        if (Interlocked.Exchange(ref _isTimingLag, 1) == 0)
+        {
+            _ = LeaveLaggingNodeAsync(line.Revision, endpoint, closed);
+        }
+    }
+
+    private async Task LeaveLaggingNodeAsync(long revision, int endpoint, CancellationToken closed)
+    {
+        await Task.Delay(LagLimit, plan.Time, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!closed.IsCancellationRequested && Volatile.Read(ref _firstRevision) < revision)
+        {
+            Volatile.Write(ref _betterEndpoint, endpoint);
+            _catchUps.Interrupt();
+        }
+
+        Volatile.Write(ref _isTimingLag, 0);
+    }
+
+    /// <summary>Under <see cref="_handing"/>.</summary>
+    private void Apply(WatchLine line)
+    {
+        line.ApplyTo(_rows);
+        (_cursor, _revision) = (line.Cursor, line.Revision);
+        _unpublished += line.HasChanges ? 1 : 0;
+        if (_unpublished > 0)
+        {
+            return;
+        }
+
+        if (!_isRejected)
+        {
+            Volatile.Write(ref _served, _revision);
+        }
+
+        _handed = _handed is null ? null : _handed with { Cursor = _cursor, Revision = _revision };
+        Reports.OnProgress(_cursor, _revision);
     }
 
     private void OnFollowing()
@@ -383,18 +494,25 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         }
     }
 
-    private void Publish()
-    {
-        if (_unpublished == 0 || _isIncomplete || _stop.IsCancellationRequested)
-        {
-            return;
-        }
+    /// <inheritdoc/>
+    public void Publish() => PublishAll();
 
-        _unpublished = 0;
-        HandAndCache(new(_cursor!, _revision, _rows.ToArray()));
-        if (_served >= 0 && _outage is null)
+    /// <summary>Returns the revision that the consumer has been given.</summary>
+    private long PublishAll()
+    {
+        lock (_handing)
         {
-            _started.TrySetResult();
+            if (_unpublished > 0 && !_stop.IsCancellationRequested)
+            {
+                _unpublished = 0;
+                HandAndCache(new(_cursor!, _revision, _rows.ToArray()));
+                if (_served >= 0 && _outage is null)
+                {
+                    _started.TrySetResult();
+                }
+            }
+
+            return _revision;
         }
     }
 

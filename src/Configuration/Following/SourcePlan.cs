@@ -19,11 +19,15 @@ internal sealed record SourcePlan(
 
     public bool Reports { get; private init; }
 
+    public bool HasSecondNode { get; private init; }
+
     public string? InstanceName { get; private init; }
 
     public TimeSpan ReportPeriod { get; private init; }
 
     public ReportingHost Host { get; } = new();
+
+    public OptionsValidators Validators { get; } = new();
 
     public static SourcePlan Of(string keyspace, QuicksilverSourceOptions options, IConfigurationBuilder earlier)
     {
@@ -47,7 +51,7 @@ internal sealed record SourcePlan(
         {
             Token = TokenOf(connection, options),
             Configured = configured, Reports = options.ReportState, ReportPeriod = options.ReportPeriod,
-            InstanceName = options.InstanceName,
+            InstanceName = options.InstanceName, HasSecondNode = options.SecondNode,
         };
     }
 

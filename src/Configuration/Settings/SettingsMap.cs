@@ -137,5 +137,13 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
     public bool HasSameValues(SettingsMap other) =>
         Count == other.Count && _settings.All(pair => other._settings.TryGetValue(pair.Key, out var same) && same.Value == pair.Value.Value);
 
+    /// <summary>The settings that differ from an earlier map, each with its key. A deleted one has no value, and its former key.</summary>
+    public List<SettingChange> ChangesSince(SettingsMap before) =>
+    [
+        .. _settings.Where(pair => !before._settings.TryGetValue(pair.Key, out var old) || old.Value != pair.Value.Value)
+            .Select(pair => new SettingChange(pair.Key, pair.Value.Value, pair.Value.Row)),
+        .. before._settings.Where(pair => !_settings.ContainsKey(pair.Key)).Select(pair => new SettingChange(pair.Key, null, pair.Value.Row)),
+    ];
+
     public SettingsMap With(string path, string? value) => new(new(_settings, StringComparer.OrdinalIgnoreCase) { [path] = (value, null) });
 }

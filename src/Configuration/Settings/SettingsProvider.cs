@@ -10,6 +10,9 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     /// <summary>Beyond this number, a new rejection replaces another one.</summary>
     private const int MaxRejections = 100;
 
+    /// <summary>A larger change is not tried setting by setting to find the invalid one.</summary>
+    private const int MaxTriedChanges = 50;
+
     private readonly SourcePlan _plan;
     private readonly SectionCheck[] _checks;
     private readonly object _setting = new();
@@ -17,6 +20,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         new(StringComparer.OrdinalIgnoreCase);
 
     private volatile SettingsMap _map = SettingsMap.Empty;
+    private volatile Trial? _trial;
     private int _isStarted;
 
     // Of the follower's calls: what was logged, so that it is not logged with every revision.
@@ -31,6 +35,8 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     }
 
     public KeyspaceFollower Follower { get; }
+
+    private SettingsMap Visible => _trial is { } trial && trial.Thread == Environment.CurrentManagedThreadId ? trial.Map : _map;
 
     /// <summary>Only the first call loads: afterwards the settings are always current.</summary>
     public override void Load()
@@ -47,6 +53,8 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         var faults = new List<ReaderFault>();
         var next = SettingsMap.Of(_plan, state.Rows, _map.Count, ignored, faults);
         faults.AddRange(_checks.Select(check => Candidate.Check(next, check)).OfType<ReaderFault>());
+        var (before, isChanged) = (_map, !next.HasSameValues(_map));
+        faults.AddRange(faults.Count == 0 && isChanged ? [.. _plan.Validators.All.Select(options => Validate(options, next)).OfType<ReaderFault>()] : []);
         if (faults is [var first, ..])
         {
             if (_rejection != first.Text)
@@ -64,7 +72,6 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         }
 
         (_ignored, _rejection) = (ignored, null);
-        var isChanged = !next.HasSameValues(_map);
         lock (_setting)
         {
             _map = next;
@@ -76,11 +83,32 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
 
         if (isChanged)
         {
-            Reload(state.Revision, next);
+            Reload(state.Revision, next, before);
         }
 
         // A state that the application failed on must not be the one that it starts with later.
         return new(state.Rows, _reloadFailure) { IsCached = _reloadFailure is null && _rejected.IsEmpty, Faults = FaultsInUse() };
+    }
+
+    /// <summary>Null if the options are valid with the new settings and all other sources, or are invalid without the change too.</summary>
+    private ReaderFault? Validate(OptionsValidators.Validated options, SettingsMap next)
+    {
+        bool IsValidWith(SettingsMap map)
+        {
+            _trial = new(Environment.CurrentManagedThreadId, map);
+            var isValid = options.IsValid();
+            _trial = null;
+            return isValid;
+        }
+
+        if (IsValidWith(next) || !options.IsValid())
+        {
+            return null;
+        }
+
+        var changes = next.ChangesSince(_map);
+        var blamed = SettingChange.Blame(changes, one => changes.Count <= MaxTriedChanges && !IsValidWith(_map.With(one.Path, one.Value)));
+        return new($"options {options.TypeName}", $"The application's validation of {options.TypeName} refuses {blamed}.");
     }
 
     /// <summary>Includes later rejections. A callback that throws has no cause: it does not get to a second bad value.</summary>
@@ -110,7 +138,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         Follower.Reporter.Wake();
     }
 
-    private void Reload(long revision, SettingsMap map)
+    private void Reload(long revision, SettingsMap map, SettingsMap before)
     {
         try
         {
@@ -119,15 +147,16 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            _reloadFailure = $"A change callback threw {e.GetBaseException().GetType().Name}; the last change is {map.Newest("")?.ToString() ?? "a delete"}. "
+            var blamed = SettingChange.Blame(map.ChangesSince(before), change => change.IsQuotedBy(e));
+            _reloadFailure = $"A change callback threw {e.GetBaseException().GetType().Name} after {blamed}. "
                 + "Correct it, and use Validate to reject such values.";
             _plan.Logger.ReloadFailed(_plan.Keyspace, revision, _reloadFailure);
         }
     }
 
-    public override bool TryGet(string key, out string? value) => _map.TryGet(key, out value, out _);
+    public override bool TryGet(string key, out string? value) => Visible.TryGet(key, out value, out _);
 
-    public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) => _map.GetChildKeys(earlierKeys, parentPath);
+    public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) => Visible.GetChildKeys(earlierKeys, parentPath);
 
     /// <summary>In this process only, and until the next change.</summary>
     public override void Set(string key, string? value)
@@ -141,6 +170,9 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     public override string ToString() => $"Quicksilver keyspace '{_plan.Keyspace}'";
 
     public void Dispose() => Follower.Dispose();
+
+    /// <summary>Settings that only one thread sees, while it runs the application's validators.</summary>
+    private sealed record Trial(int Thread, SettingsMap Map);
 
     /// <summary>Settings on trial. The binder's message quotes the value, so the key that it failed on is found as the last one that it read.</summary>
     private sealed class Candidate(SettingsMap map) : ConfigurationProvider

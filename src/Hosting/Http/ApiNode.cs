@@ -10,7 +10,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>Gives the API the SDK over this node, in this process: answers, retries and errors are the same in every language.</summary>
-internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDisposable
+internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IWatchedNode, IAsyncDisposable
 {
     /// <summary>Calls in one process cost nothing that merging them could save.</summary>
     private readonly QuicksilverClientOptions _options;
@@ -83,7 +83,20 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IAsyncDispos
     }
 
     /// <inheritdoc/>
-    public void OnWatch(HttpContext request) => request.Features.Get<PrincipalLimits.Admission>()?.CountAsWatch();
+    public void OnWatch(HttpContext request) =>
+        request.Features.Get<PrincipalLimits.Admission>()?.CountAsWatch(WatchStreams.IsSecond(request.Request));
+
+    /// <inheritdoc/>
+    public string Name => _settings.NodeId.Value;
+
+    /// <inheritdoc/>
+    public int MaxWatches => _settings.MaxWaiters;
+
+    /// <inheritdoc/>
+    public string? FindStaleness(HttpContext request) =>
+        (_settings.Role == NodeRole.Hub ? _engines.Monitor.NotReady : _engines.Monitor.NotPreferred) is not { } reason ? null
+        : NodeSecurity.IsTrusted(request, _settings) ? reason
+        : "it is paused or not ready; see 'qs status'";
 
     /// <inheritdoc/>
     public async ValueTask CheckAsync(HttpContext request)

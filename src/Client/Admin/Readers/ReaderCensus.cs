@@ -11,13 +11,22 @@ namespace Quicksilver.Client;
 /// <param name="Age">Of its last report.</param>
 internal sealed record ReaderInstance(
     RegionName Region, string Name, string Principal, string Id, KeyspaceName Keyspace, Revision Revision, bool IsCurrent,
-    ReaderHealth Health, string Problem, TimeSpan Age, string Application);
+    ReaderHealth Health, string Problem, TimeSpan Age, string Application)
+{
+    /// <summary>Of the keys that it reads; null for all.</summary>
+    public string[]? Prefixes { get; init; }
+
+    public bool Reads(string key) => Prefixes?.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal)) != false;
+}
 
 /// <summary>Which instance runs which revision of a keyspace or of its rings, as all nodes that can be reached know it.</summary>
 /// <param name="Instances">By region and name.</param>
 /// <param name="NotAsked">Nodes and regions whose readers may be missing, or may wrongly seem silent.</param>
 internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IReadOnlyList<Unreachable> NotAsked)
 {
+    /// <summary>The revision of the latest change of the keyspace, and of each of its rings.</summary>
+    public IReadOnlyDictionary<KeyspaceName, Revision> Latest { get; init; } = new Dictionary<KeyspaceName, Revision>();
+
     /// <summary>
     /// Walks the cluster, so one call at a time for each connection. Throws <see cref="QuicksilverException"/> if no gateway answers, or
     /// (KeyspaceNotFound) if no node has the keyspace.
@@ -51,10 +60,13 @@ internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IRe
             let isCurrent = latest.TryGetValue(last.Keyspace, out var change) && last.Revision.Value >= change
             select new ReaderInstance(
                 region.Key, last.Name, last.Principal, last.Id, last.Keyspace, last.Revision, isCurrent,
-                reader.Health, reader.Problem, last.Age, reader.Application);
+                reader.Health, reader.Problem, last.Age, reader.Application) { Prefixes = last.Prefixes };
         return new(
             [.. instances.OrderBy(one => one.Region.Value, StringComparer.Ordinal).ThenBy(one => one.Name, StringComparer.Ordinal)],
-            notAsked);
+            notAsked)
+        {
+            Latest = latest.ToDictionary(pair => pair.Key, pair => new Revision(pair.Value)),
+        };
     }
 
     private static async Task<(NodeStatus Node, ReadersAnswer? Answer, string Why)> AskAsync(

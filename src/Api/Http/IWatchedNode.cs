@@ -1,0 +1,15 @@
+using Microsoft.AspNetCore.Http;
+
+namespace Quicksilver.Api;
+
+/// <summary>What a reader with watches at two nodes needs to know of each.</summary>
+internal interface IWatchedNode
+{
+    string Name { get; }
+
+    /// <summary>The most watches that can wait for a change.</summary>
+    int MaxWatches { get; }
+
+    /// <summary>Why the node may lack changes, as the sender of a request may hear it; null if nothing is known to be wrong.</summary>
+    string? FindStaleness(HttpContext request);
+}

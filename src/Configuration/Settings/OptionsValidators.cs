@@ -1,0 +1,61 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace Quicksilver.Configuration;
+
+/// <summary>The options of an application that are bound to its configuration and have a validator. Safe for concurrent use.</summary>
+internal sealed class OptionsValidators
+{
+    private const string Generics = "Options are classes, so these types share their code with those that the application uses.";
+
+    private volatile Validated[] _all = [];
+
+    /// <summary>One named instance of a type of options.</summary>
+    /// <param name="Create">Binds and validates it from the configuration as the calling thread sees it. Throws if that fails.</param>
+    internal sealed record Validated(string TypeName, Action Create)
+    {
+        public bool IsValid()
+        {
+            try
+            {
+                Create();
+                return true;
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                // The message can quote a value.
+                return false;
+            }
+        }
+    }
+
+    /// <summary>Empty until the host starts.</summary>
+    public IReadOnlyList<Validated> All => _all;
+
+    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = Generics)]
+    [UnconditionalSuppressMessage("Trimming", "IL2055", Justification = Generics)]
+    [UnconditionalSuppressMessage("Trimming", "IL2071", Justification = Generics)]
+    public void Find(IServiceCollection registered, IServiceProvider services)
+    {
+        var types = registered.Select(service => service.ServiceType).Where(type => type.IsConstructedGenericType)
+            .ToLookup(type => type.GetGenericTypeDefinition());
+        var validated = types[typeof(IValidateOptions<>)].Select(type => type.GenericTypeArguments[0]).ToHashSet();
+        List<Validated> all = [];
+        foreach (var source in types[typeof(IOptionsChangeTokenSource<>)].Distinct().Where(type => validated.Contains(type.GenericTypeArguments[0])))
+        {
+            var options = source.GenericTypeArguments[0];
+            void Create(string? name)
+            {
+                // A snapshot is made anew in each scope, and leaves the options in use as they are.
+                using var scope = services.CreateScope();
+                ((IOptionsSnapshot<object>)scope.ServiceProvider.GetRequiredService(typeof(IOptionsSnapshot<>).MakeGenericType(options))).Get(name);
+            }
+
+            var names = services.GetServices(source).OfType<IOptionsChangeTokenSource<object>>().Select(one => one.Name).Distinct();
+            all.AddRange(names.Select(name => new Validated(options.Name, () => Create(name))));
+        }
+
+        _all = [.. all];
+    }
+}

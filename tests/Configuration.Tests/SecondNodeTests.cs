@@ -1,0 +1,223 @@
+using System.Globalization;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Primitives;
+using Microsoft.Extensions.Time.Testing;
+using Quicksilver.Cli;
+using Quicksilver.Model;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Configuration.Tests;
+
+/// <summary>
+/// Goal: a change reaches an application while one of its nodes is in trouble, and one command proves it. Method: real nodes behind
+/// proxies. The application's clock stands still, so no timeout can be what delivers the change.
+/// </summary>
+public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<SharedCluster>
+{
+    private static int s_keyspaces;
+
+    private readonly LiveCluster _cluster = shared.Cluster;
+    private readonly FakeTimeProvider _time = new();
+    private readonly string _keyspace = $"flags{Interlocked.Increment(ref s_keyspaces)}";
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData("silent")]
+    [InlineData("stopped")]
+    [InlineData("paused")]
+    public async Task A_change_arrives_without_a_timeout_while_the_first_node_is(string trouble)
+    {
+        await CreateAsync();
+        await using var first = new TcpProxy(_cluster.HttpPort("eu"));
+        using var app = Start($"http://{first.Address},{UrlOf("us")}");
+        await app.UntilAsync(() => FollowerOf(app).HasSecondNode);
+        if (trouble == "paused")
+        {
+            await QsAsync("replication pause --node eu");
+        }
+        else
+        {
+            first.BlackHole();
+            if (trouble == "stopped")
+            {
+                first.Cut();
+            }
+        }
+
+        try
+        {
+            await QsAsync($"put {_keyspace} checkout off");
+            await app.HasAsync("checkout", "off");
+
+            await using var client = _cluster.Connect("hub");
+            await client.Keyspace(_keyspace).PutAsync("large", new string('x', 1_100_000), cancellation: Stop);
+            await app.UntilAsync(() => app.Settings["large"]?.Length == 1_100_000);
+        }
+        finally
+        {
+            await QsAsync("replication resume --node eu");
+        }
+    }
+
+    [Fact]
+    public async Task Behind_one_address_the_second_stream_looks_for_another_node()
+    {
+        await CreateAsync();
+        await using var first = new TcpProxy(_cluster.HttpPort("eu"));
+        await using var balancer = new TcpProxy(int.Parse(first.Address.Split(':')[1], CultureInfo.InvariantCulture));
+        using var app = Start($"http://{balancer.Address}", options => options.ReportState = false);
+        await app.UntilAsync(() => balancer.Accepted == 2);
+        Assert.False(FollowerOf(app).HasSecondNode);
+
+        balancer.Target = _cluster.HttpPort("us");
+        await app.UntilAsync(() => Advance(10) && FollowerOf(app).HasSecondNode);
+        first.BlackHole();
+        await QsAsync($"put {_keyspace} checkout off");
+
+        await app.HasAsync("checkout", "off");
+    }
+
+    [Fact]
+    public async Task Reports_follow_the_node_that_has_the_changes()
+    {
+        await CreateAsync();
+        await using var first = new TcpProxy(_cluster.HttpPort("eu"));
+        using var app = Start($"http://{first.Address},{UrlOf("us")}", options => options.Time = TimeProvider.System);
+        await app.UntilAsync(() => FollowerOf(app).HasSecondNode);
+        first.BlackHole();
+        await QsAsync($"put {_keyspace} checkout off");
+
+        await Eventually.TrueAsync(
+            async () => (await QsAsync($"readers {_keyspace} --json")).Contains("\"region\":\"us\"", StringComparison.Ordinal),
+            "a report at the second node", Stop, found: () => app.Log);
+        Assert.DoesNotContain("No answer for 35 s", app.Log, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_node_of_the_first_ring_does_not_deliver_its_change_to_a_later_ring()
+    {
+        await CreateAsync();
+        await QsAsync($"rollout set {_keyspace} --ring us --ring eu --quiet 0 --bake 1h");
+        await _cluster.LevelAsync("eu", Stop);
+        await using var canary = new TcpProxy(_cluster.HttpPort("us"));
+        using var late = Start($"{UrlOf("eu")},http://{canary.Address}");
+        using var early = Start(UrlOf("us"));
+
+        await QsAsync($"put {_keyspace}.next checkout off");
+        await early.HasAsync("checkout", "off");
+        var attempts = canary.Accepted;
+        await late.UntilAsync(() => Advance(1_000) && canary.Accepted > attempts + 1);
+        await QsAsync($"put {_keyspace} pushed yes --now");
+        await late.HasAsync("pushed", "yes");
+
+        Assert.Equal("on", late.Settings["checkout"]);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Each_state_is_one_of_the_hub_and_none_goes_back_however_the_streams_interleave(int seed)
+    {
+        const int Revisions = 200;
+        await CreateAsync();
+        await using TcpProxy one = new(_cluster.HttpPort("eu")), other = new(_cluster.HttpPort("us"));
+        using var app = Start($"http://{one.Address},http://{other.Address}", options => options.Time = TimeProvider.System);
+        await app.UntilAsync(() => FollowerOf(app).HasSecondNode);
+        List<(int Count, int Keys)> seen = [];
+        using var watching = ChangeToken.OnChange(app.Settings.GetReloadToken, () => seen.Add((
+            int.Parse(app.Settings["count"]!, CultureInfo.InvariantCulture), app.Settings.GetSection("added").GetChildren().Count())));
+
+        var random = new Random(seed);
+        await using var client = _cluster.Connect("hub");
+        for (var count = 1; count <= Revisions; count++)
+        {
+            var proxy = random.Next(2) == 0 ? one : other;
+            proxy.Set(ProxyMode.Open, ProxyMode.Open, TimeSpan.FromMilliseconds(random.Next(30)));
+            if (random.Next(25) == 0)
+            {
+                proxy.Cut();
+            }
+
+            var value = System.Text.Encoding.UTF8.GetBytes($"{count}");
+            await client.Keyspace(_keyspace).CommitAsync([], [Mutation.Put("count", value), Mutation.Put($"added/{count}", value)], cancellation: Stop);
+        }
+
+        await app.HasAsync("count", $"{Revisions}");
+        app.Dispose();
+        Assert.All(seen, state => Assert.Equal(state.Count, state.Keys));
+        Assert.Equal(seen.Distinct().Order(), seen);
+    }
+
+    [Fact]
+    public async Task An_application_whose_only_node_gets_no_changes_says_so()
+    {
+        await CreateAsync();
+        using var app = Start(UrlOf("eu"));
+        await QsAsync("replication pause --node eu");
+        try
+        {
+            await app.IsAsync(HealthStatus.Degraded, "may lack changes");
+        }
+        finally
+        {
+            await QsAsync("replication resume --node eu");
+        }
+
+        await QsAsync($"put {_keyspace} checkout off");
+        await app.IsAsync(HealthStatus.Healthy);
+    }
+
+    [Fact]
+    public async Task The_receipt_succeeds_when_all_instances_have_the_change_and_names_one_that_is_cut_off()
+    {
+        await CreateAsync();
+        var nobody = await _cluster.QsAsync("hub", "readers", _keyspace, "--wait", "0.1");
+        Assert.Equal(ExitCodes.Differs, nobody.ExitCode);
+        Assert.Contains("No instance reports", nobody.Errors, StringComparison.Ordinal);
+
+        await using var proxy = new TcpProxy(_cluster.HttpPort("eu"));
+        using var near = Start(UrlOf("us"), options => (options.Time, options.InstanceName) = (TimeProvider.System, "shop@near"));
+        using var far = Start($"http://{proxy.Address}", options => (options.Time, options.InstanceName) = (TimeProvider.System, "shop@far"));
+        await Eventually.TrueAsync(async () => (await QsAsync($"readers {_keyspace}")).Split("shop@").Length == 3, "both reports", Stop);
+        var done = await _cluster.QsAsync("hub", "flag", "off", _keyspace, "checkout", "--wait", "60s");
+        Assert.True(done.ExitCode == ExitCodes.Ok, done.Errors);
+        Assert.Contains("2 of 2 reporting instances", done.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("on", new[] { near.Settings["checkout"], far.Settings["checkout"] }, StringComparer.Ordinal);
+
+        proxy.BlackHole();
+        var cut = await _cluster.QsAsync("hub", "flag", "on", _keyspace, "checkout", "--wait", "1s");
+        Assert.Equal(ExitCodes.Differs, cut.ExitCode);
+        Assert.Contains("shop@far in region eu lacks the change", cut.Errors, StringComparison.Ordinal);
+    }
+
+    private static KeyspaceFollower FollowerOf(App app) => HostedSource.FollowersOf(app.Get<IServiceProvider>()).Single();
+
+    private string UrlOf(string node) => $"http://127.0.0.1:{_cluster.HttpPort(node)}";
+
+    private bool Advance(int milliseconds)
+    {
+        _time.Advance(TimeSpan.FromMilliseconds(milliseconds));
+        return true;
+    }
+
+    private App Start(string endpoints, Action<QuicksilverConfigurationOptions>? configure = null) => new($"Endpoint={endpoints}", _keyspace, options =>
+    {
+        options.Time = _time;
+        configure?.Invoke(options);
+    });
+
+    private async Task CreateAsync()
+    {
+        await QsAsync($"keyspace create {_keyspace}");
+        await QsAsync($"put {_keyspace} checkout on");
+        await Task.WhenAll(_cluster.LevelAsync("eu", Stop), _cluster.LevelAsync("us", Stop));
+    }
+
+    private async Task<string> QsAsync(string line)
+    {
+        var run = await _cluster.QsAsync("hub", line.Split(' '));
+        Assert.True(run.ExitCode == ExitCodes.Ok, $"{line}: {run.Errors}");
+        return run.Output;
+    }
+}
