@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Quicksilver.Cli.Import;
@@ -18,7 +19,8 @@ internal class InputKind
     public static InputKind Of(InputOptions options, bool isDirectory) => options switch
     {
         { AreFlags: true } or { Format: ImportFormat.Flags or ImportFormat.KvSetFlags } => new FeatureFlags(options.IsRaw),
-        { IsRaw: false } when isDirectory || SettingsFiles.Reads(options.Format) => new Documents(),
+        { IsRaw: false } when isDirectory || SettingsFiles.Reads(options.Format) =>
+            new Documents(areSettings: options.Format == ImportFormat.AppSettings),
         _ => Bytes,
     };
 
@@ -34,13 +36,15 @@ internal class InputKind
     /// Only white space between the tokens of strict JSON has no meaning. The readers are not known, and some depend on the order of
     /// members, on the spelling of a number, or on the removal of a trailing comma.
     /// </summary>
-    private sealed class Documents : InputKind
+    /// <param name="areSettings">True for settings of .NET, which reads <c>false</c> in a file as <c>False</c>, and binds both alike.</param>
+    private sealed class Documents(bool areSettings) : InputKind
     {
         public override bool MeansTheSame(Key key, ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
         {
             if (!IsJson(key.ToString()))
             {
-                return false;
+                return areSettings && Ascii.EqualsIgnoreCase(one, other)
+                    && (Ascii.EqualsIgnoreCase(one, "true"u8) || Ascii.EqualsIgnoreCase(one, "false"u8));
             }
 
             Utf8JsonReader left = new(one), right = new(other);
