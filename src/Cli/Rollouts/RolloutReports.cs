@@ -102,7 +102,7 @@ internal static class RolloutReports
                         return ExitCodes.ConditionFailed;
                 }
 
-                var text = state.Phase == RolloutPhase.Idle ? "the rollout is about to start" : RolloutWords.Describe(state);
+                var text = state is { Phase: RolloutPhase.Idle, Plan.IsFrozen: not true } ? "the rollout is about to start" : RolloutWords.Describe(state);
                 text += RolloutWords.DescribeUntested(state) is { } untested ? $". {untested}" : "";
                 await (text == said ? Task.CompletedTask : run.Errors.WriteLineAsync($"qs: {name}: {said = text}"));
             }
@@ -167,9 +167,10 @@ internal static class RolloutReports
             run.WriteLine(untested);
         }
 
-        if (state is { Phase: RolloutPhase.Baking, Waiting: not null })
+        if (state is { Phase: RolloutPhase.Baking, Waiting: not null, Plan.IsFrozen: not true })
         {
-            run.WriteLine($"To let the ring pass without that, run 'qs rollout next {name}'.");
+            var purpose = state.Waiting == RolloutPlan.Approval ? "approve the change" : "let the ring pass without that";
+            run.WriteLine($"To {purpose}, run 'qs rollout next {name}'.");
         }
 
         if (state.Phase == RolloutPhase.Held)

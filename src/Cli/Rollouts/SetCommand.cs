@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using Quicksilver.Cli.CommandLine;
 using Quicksilver.Cli.Commands;
 using Quicksilver.Client;
@@ -27,11 +28,18 @@ internal static class SetCommand
         var require = ListOption("--require", "APPLICATION", "An application or probe that must be healthy in each ring");
         var ignore = ListOption("--ignore", "APPLICATION", "An application whose reports do not count");
         var reporters = ListOption("--reporters", "PRINCIPAL", "Count the reports of this principal, and not of unnamed ones");
+        var approve = new Option<int>("--approve")
+        {
+            Description = "Keep each change in this ring until 'qs rollout next'; 0 for none", HelpName = "RING",
+            Validators = { Checks.Between(0, RolloutNames.MaxRings) },
+        };
+        var ringBakes = ListOption("--ring-bake", "RING=TIME", "The bake time of one ring, such as 1=30m");
+        var freeze = new Option<bool>("--freeze") { Description = "Let no change but a push enter a further ring; --freeze false ends that" };
         var verb = new Verb(
             "set", Needs.Write, "Stages a keyspace, or changes the options that are given",
             "qs rollout set routes --ring canary --ring '*' --bake 10m")
         {
-            keyspace, rings, bake, quiet, tolerate, timed, require, ignore, reporters,
+            keyspace, rings, bake, quiet, tolerate, timed, require, ignore, reporters, approve, ringBakes, freeze,
         };
         return add(verb, async (parsed, run) =>
         {
@@ -52,6 +60,9 @@ internal static class SetCommand
             {
                 Quiet = TimeSpan.FromSeconds(Choose(quiet, before?.Quiet.TotalSeconds)), Required = NamesOf(require) ?? before?.Required,
                 Ignored = NamesOf(ignore) ?? before?.Ignored, Reporters = NamesOf(reporters) ?? before?.Reporters,
+                ApprovedRing = IsGiven(approve) ? parsed.GetValue(approve) : before?.ApprovedRing,
+                RingBakes = NamesOf(ringBakes) is { } bakes ? ParseBakes(bakes) : before?.RingBakes,
+                IsFrozen = IsGiven(freeze) ? parsed.GetValue(freeze) : null,
             };
             return await SetAsync(run, rollouts, name, plan);
         });
@@ -62,11 +73,31 @@ internal static class SetCommand
     {
         static string Listed(string what, IReadOnlyList<string>? names) =>
             names is null or [] ? "" : $" {what}: {string.Join(", ", names)}.";
-        var bake = plan.Bake == TimeSpan.Zero ? "0s" : Durations.Format(plan.Bake);
+        static string Time(TimeSpan bake) => bake == TimeSpan.Zero ? "0s" : Durations.Format(bake);
+        var bake = Time(plan.Bake) + string.Concat(plan.RingBakes?.OrderBy(one => one.Key).Select(one => $", ring {one.Key} for {Time(one.Value)}") ?? []);
         return $"Each ring bakes for {bake}{(plan.IsTimed ? ", even without readers" : "")}; "
             + $"{plan.ToleratePercent} % of an application's instances in a region may fail."
             + Listed("Required", plan.Required) + Listed("Ignored", plan.Ignored)
-            + Listed("Principals whose reports count", plan.Reporters);
+            + Listed("Principals whose reports count", plan.Reporters)
+            + (plan.ApprovedRing > 0 ? $" A change leaves ring {plan.ApprovedRing} only by 'qs rollout next'." : "")
+            + (plan.IsFrozen == true ? " The keyspace is frozen: only a push reaches its readers." : "");
+    }
+
+    private static Dictionary<int, TimeSpan> ParseBakes(List<string> texts)
+    {
+        Dictionary<int, TimeSpan> bakes = [];
+        foreach (var text in texts)
+        {
+            if (text.Split('=') is not [var number, var time] || !int.TryParse(number, CultureInfo.InvariantCulture, out var ring)
+                || !Durations.TryParse(time, out var bake))
+            {
+                throw new ArgumentException($"--ring-bake is '{text}'. Write the number of a ring and a time, such as 1=30m.");
+            }
+
+            bakes[ring] = bake;
+        }
+
+        return bakes;
     }
 
     private static async Task<int> SetAsync(Invocation run, RolloutClient rollouts, string name, RolloutPlan plan)
@@ -87,6 +118,12 @@ internal static class SetCommand
         {
             await run.Errors.WriteLineAsync(
                 "qs: The hub does not know --require, --ignore and --reporters. Upgrade it, and set them again.");
+            return ExitCodes.ConditionFailed;
+        }
+
+        if (plan.IsSteered && !stored.IsSteered)
+        {
+            await run.Errors.WriteLineAsync("qs: The hub does not know --approve, --ring-bake and --freeze. Upgrade it, and set them again.");
             return ExitCodes.ConditionFailed;
         }
 

@@ -9,6 +9,7 @@ internal static class RolloutWords
     public static string Describe(RolloutState state) => state switch
     {
         { Push: not null } => "pushing keys to all rings",
+        { Phase: RolloutPhase.Idle, Plan.IsFrozen: true } => "frozen, so no rollout starts",
         { Phase: RolloutPhase.Idle } => "no rollout is running",
         { Phase: RolloutPhase.Preparing } => "filling the rings",
         { Phase: RolloutPhase.Copying or RolloutPhase.Finishing, Waiting: { } what } => $"the next copy of the change waits for {what}",

@@ -48,7 +48,7 @@ internal static class WriteOutlook
         var isStable = keys.Count > 0
             ? stable.SequenceEqual(next)
             : !await rollouts.CompareAsync(copies[0], copies[2], cancellation).AnyAsync(cancellation).ConfigureAwait(false);
-        var bake = plan.Bake == TimeSpan.Zero ? "" : $", each of which bakes for {OverviewSummary.Duration(plan.Bake)}";
+        var bake = plan.Bake == TimeSpan.Zero || plan.RingBakes?.Count > 0 ? "" : $", each of which bakes for {OverviewSummary.Duration(plan.Bake)}";
         var course = isStable
             ? $"Readers of '{name}' get no new value from this: it is what the stable copy has."
             : $"Readers of '{name}' get this in one ring after another{bake}.";
@@ -58,6 +58,11 @@ internal static class WriteOutlook
             return await rollouts.IsHoldEndingAsync(name, state, cancellation).ConfigureAwait(false)
                 ? ($"This ends the hold. {course}", advice)
                 : ($"Readers of '{name}' get no change while it is held, because {state.Reason}.", RolloutWords.AdviceFor(name, state));
+        }
+
+        if (plan.IsFrozen == true && !isStable)
+        {
+            return ($"Readers of '{name}' do not get this while it is frozen.", $"To end the freeze, run 'qs rollout set {name} --freeze false'.");
         }
 
         var isRunning = state.Phase == RolloutPhase.Baking || state is { Phase: RolloutPhase.Copying, Ring: > 1 };

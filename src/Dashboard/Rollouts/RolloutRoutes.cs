@@ -69,7 +69,7 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         Phase = JsonNamingPolicy.CamelCase.ConvertName($"{state.Phase}"),
         Text = RolloutWords.Describe(state),
         IsWaiting = state.Waiting is not null,
-        BakeSeconds = state.Plan!.Bake.TotalSeconds,
+        BakeSeconds = state.Plan!.BakeOf(state.Ring).TotalSeconds,
         state.Plan.ToleratePercent,
         state.Plan.IsTimed,
         Rings = state.Plan.Rings.Select((regions, i) => new

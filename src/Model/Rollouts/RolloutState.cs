@@ -55,8 +55,14 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
     /// <summary>From this feature level on, all hub members know the lists of a plan, and no order replaces another.</summary>
     public const int ListsFeatureLevel = 6;
 
+    /// <summary>From this feature level on, all hub members know approvals, the bake times of single rings, and the freeze.</summary>
+    public const int SteeringFeatureLevel = 7;
+
     /// <summary>Stands for the clients that cannot follow their ring, in <see cref="Ignored"/>.</summary>
     public const string OldClients = "old-clients";
+
+    /// <summary>What the <see cref="ApprovedRing"/> waits for after its bake.</summary>
+    public const string Approval = "an approval";
 
     private const int MaxRingLength = 1_000, MaxListed = 20, MaxListedLength = 100;
 
@@ -74,6 +80,21 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
 
     /// <summary>How long writers must be quiet before a rollout starts, so that related writes go together.</summary>
     public TimeSpan Quiet { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>The ring that a change leaves only by an order; 0 for none. In an order, null keeps the present value, as for the next two.</summary>
+    public int? ApprovedRing { get; init; }
+
+    /// <summary>The bake times that replace <see cref="Bake"/>, by ring.</summary>
+    public IReadOnlyDictionary<int, TimeSpan>? RingBakes { get; init; }
+
+    /// <summary>True if no change enters a further ring. A push does.</summary>
+    public bool? IsFrozen { get; init; }
+
+    [JsonIgnore]
+    public bool IsSteered => ApprovedRing > 0 || RingBakes?.Count > 0 || IsFrozen == true;
+
+    /// <param name="ring">From 1.</param>
+    public TimeSpan BakeOf(int ring) => RingBakes?.TryGetValue(ring, out var bake) == true ? bake : Bake;
 
     /// <summary>The first ring that has a region, from 1; null if none has.</summary>
     /// <param name="region">The name of a region, <see cref="Hub"/> or <see cref="NoRegions"/>.</param>
@@ -115,7 +136,13 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
             return $"'{Names.Shown(Rings.First(ring => !IsValid(ring)))}' is not a ring. Name regions, such as canary or 'eu-*,us-1'.";
         }
 
-        if (Bake < TimeSpan.Zero || Bake > TimeSpan.FromDays(7) || Quiet < TimeSpan.Zero || Quiet > TimeSpan.FromMinutes(1))
+        if (ApprovedRing < 0 || ApprovedRing > Rings.Count || RingBakes?.Keys.Any(ring => ring < 1 || ring > Rings.Count) == true)
+        {
+            return $"--approve and --ring-bake name a ring from 1 to {Rings.Count}. To end them, use --approve 0 and --ring-bake -.";
+        }
+
+        if (Enumerable.Range(0, Rings.Count + 1).Select(BakeOf).Any(bake => bake < TimeSpan.Zero || bake > TimeSpan.FromDays(7))
+            || Quiet < TimeSpan.Zero || Quiet > TimeSpan.FromMinutes(1))
         {
             return "The bake time must be at most 7 days, and the quiet time at most a minute.";
         }

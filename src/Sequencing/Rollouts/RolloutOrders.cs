@@ -19,7 +19,8 @@ internal static class RolloutOrders
         return plan with
         {
             Required = plan.Required ?? present?.Required, Ignored = plan.Ignored ?? present?.Ignored,
-            Reporters = plan.Reporters ?? present?.Reporters,
+            Reporters = plan.Reporters ?? present?.Reporters, ApprovedRing = plan.ApprovedRing ?? present?.ApprovedRing,
+            RingBakes = plan.RingBakes ?? present?.RingBakes, IsFrozen = plan.IsFrozen ?? present?.IsFrozen,
         };
     }
 
@@ -38,6 +39,8 @@ internal static class RolloutOrders
             { Kind: OrderKind.Abort } when state.Phase == RolloutPhase.Idle && facts.NextSequence == state.NextSequence =>
                 $"No rollout of '{name}' is running. {Undo(name)}",
             { Kind: OrderKind.Off } when state.Ring > 0 => Running(name),
+            { Kind: OrderKind.Next } when state.Plan!.IsFrozen == true =>
+                $"Keyspace '{name}' is frozen. Run 'qs rollout set {name} --freeze false' first.",
             { Kind: OrderKind.Next, InParts: true } when state.Phase == RolloutPhase.Held => null,
             { Kind: OrderKind.Next } when state.Phase == RolloutPhase.Held => $"Keyspace '{name}' is held. Run 'qs rollout resume {name}' first.",
             { Kind: OrderKind.Next } when state.Phase != RolloutPhase.Baking => $"No rollout of '{name}' is running.",
@@ -85,6 +88,11 @@ internal static class RolloutOrders
         if (facts.FeatureLevel < RolloutPlan.ListsFeatureLevel && plan.Listed.Any())
         {
             return "Not all members of the hub may know --require, --ignore and --reporters yet. Run qs hub upgrade.";
+        }
+
+        if (facts.FeatureLevel < RolloutPlan.SteeringFeatureLevel && plan.IsSteered)
+        {
+            return "Not all members of the hub may know --approve, --ring-bake and --freeze yet. Run qs hub upgrade.";
         }
 
         if (facts.State.Ring > 0 && !plan.Rings.SequenceEqual(facts.State.Plan!.Rings))

@@ -79,7 +79,7 @@ internal sealed class RolloutStateMachine(string name)
         return state.Phase switch
         {
             RolloutPhase.Off => null,
-            RolloutPhase.Idle => AreWritesDue(facts) && KnowsNextRing(facts) ? Advance(facts) : null,
+            RolloutPhase.Idle => state.Plan!.IsFrozen != true && AreWritesDue(facts) && KnowsNextRing(facts) ? Advance(facts) : null,
             RolloutPhase.Baking => Bake(facts),
             RolloutPhase.Held => _hold.Review(facts),
             RolloutPhase.Copying when IsWithdrawn(facts) => Restart(facts),
@@ -192,7 +192,8 @@ internal sealed class RolloutStateMachine(string name)
         }
 
         _correctedAt = null;
-        if (outcome == RolloutGate.Outcome.Advance && KnowsNextRing(facts))
+        reason ??= outcome == RolloutGate.Outcome.Advance ? AwaitedDecision(state) : null;
+        if (outcome == RolloutGate.Outcome.Advance && reason is null && KnowsNextRing(facts))
         {
             return Advance(facts);
         }
@@ -207,6 +208,10 @@ internal sealed class RolloutStateMachine(string name)
             ? null
             : state with { Waiting = reason, Untested = untested, FailedStarts = starts };
     }
+
+    /// <summary>What a ring that has passed its bake needs from an operator, or null.</summary>
+    private static string? AwaitedDecision(RolloutState state) =>
+        state.Plan!.IsFrozen == true ? "the end of the freeze" : state.Plan.ApprovedRing == state.Ring ? RolloutPlan.Approval : null;
 
     private RolloutState Advance(RolloutFacts facts)
     {

@@ -11,7 +11,7 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
 
     private const int MaxFailedStarts = 20;
 
-    private readonly RolloutPlan _plan = state.Plan!;
+    private readonly RolloutPlan _plan = state.Plan! with { Bake = state.Plan.BakeOf(ring) };
     private readonly RingStep _step = state.Steps[ring - 1];
     private readonly string _keyspace = RolloutNames.Ring(name, ring);
     private readonly bool _isCurrent = ring == state.Ring;

@@ -50,11 +50,14 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
         _waiting = waiting == _waiting.Reason ? _waiting : (waiting, now);
         if (waiting is null)
         {
-            return (_rings.TrueForAll(ring => ring.HasPassed) ? Outcome.Advance : Outcome.Bake, null);
+            // The time in which a ring waits for an approval does not use up the patience.
+            var hasPassed = _rings.TrueForAll(ring => ring.HasPassed);
+            _startedAt = hasPassed ? now : _startedAt;
+            return (hasPassed ? Outcome.Advance : Outcome.Bake, null);
         }
 
         // The second limit is for reasons that take turns.
-        var waited = Math.Max(now - _waiting.Since, now - _startedAt.Value - (3 * state.Plan!.Bake.TotalMilliseconds));
+        var waited = Math.Max(now - _waiting.Since, now - _startedAt.Value - (3 * state.Plan!.BakeOf(state.Ring).TotalMilliseconds));
         return waited > Patience.TotalMilliseconds
             ? (Outcome.Abort, $"it has waited {Patience.TotalMinutes} minutes for {waiting}")
             : (Outcome.Wait, waiting);

@@ -34,6 +34,8 @@ internal sealed class FleetHub : IStagedCopies
 
     public RolloutState State => Store.State;
 
+    public int FeatureLevel { get; set; } = RolloutPlan.SteeringFeatureLevel;
+
     public bool IsDiskLow { get; set; }
 
     /// <summary>True if copies take so long that orders come between. A push is never slow.</summary>
@@ -65,12 +67,12 @@ internal sealed class FleetHub : IStagedCopies
     public void Restore(Stored backup) => (_restores, _machine, Store) = (_restores + 1, new(Name), backup);
 
     /// <summary>Makes steps until there is none, or one cannot end.</summary>
-    public void Run(long now, IReadOnlyList<RegionEvidence> evidence)
+    public void Run(long now, IReadOnlyList<RegionEvidence>? evidence)
     {
         RolloutFacts Facts() => new(State, now, $"{_restores}", Store.Revision, this)
         {
             Order = Store.Order, OrderRevision = Store.OrderRevision, NextSequence = Store.NextSequence, Exists = Store.Copies.ContainsKey,
-            Evidence = evidence,
+            Evidence = evidence, FeatureLevel = FeatureLevel,
             SpareBytes = IsDiskLow ? -1 : long.MaxValue,
         };
         while (_machine.Decide(Facts()) is { } state)

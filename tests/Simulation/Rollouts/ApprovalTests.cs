@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using Quicksilver.Contracts;
+using Quicksilver.Hosting;
+using Quicksilver.Model;
+
+namespace Quicksilver.Simulation.Rollouts;
+
+/// <summary>
+/// Goal: an approval, the bake time of one ring and a freeze decide when a change moves on. Method: the product's state machine on
+/// virtual time, with two timed rings.
+/// </summary>
+public sealed class ApprovalTests
+{
+    private const string Key = "banner", Switch = "switch";
+
+    private static readonly RolloutPlan s_plan = new(["canary", "eu"], TimeSpan.FromMinutes(1), IsTimed: true);
+
+    private readonly FleetHub _hub = new(ImmutableDictionary<string, int>.Empty.Add(Key, 1).Add(Switch, 1));
+    private long _now = 1_000_000;
+
+    [Fact]
+    public void Each_change_waits_for_one_approval_however_long_that_takes()
+    {
+        Order(new(OrderKind.Set) { Plan = s_plan with { ApprovedRing = 1 } });
+        for (var value = 2; value <= 3; value++)
+        {
+            _hub.Write(Key, value);
+            Pass(minutes: 120);
+            _hub.Run(_now, null);
+            Pass(minutes: 1);
+            Assert.Equal(((value, value - 1, value - 1), RolloutPlan.Approval), (Values(Key), _hub.State.Waiting));
+
+            Order(new(OrderKind.Next) { Step = _hub.State.Steps[^1] });
+            Pass(minutes: 2);
+            Assert.Equal((value, value, value), Values(Key));
+        }
+    }
+
+    [Fact]
+    public void A_ring_bakes_for_its_own_time()
+    {
+        Order(new(OrderKind.Set) { Plan = s_plan with { RingBakes = new Dictionary<int, TimeSpan> { [1] = TimeSpan.FromMinutes(20) } } });
+        _hub.ChangeLeader();
+        _hub.Write(Key, 2);
+        Pass(minutes: 19);
+        Assert.Equal((2, 1, 1), Values(Key));
+        Pass(minutes: 4);
+        Assert.Equal((2, 2, 2), Values(Key));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_freeze_keeps_a_change_where_it_is_and_lets_a_kill_switch_pass(bool isRunning)
+    {
+        Order(new(OrderKind.Set) { Plan = s_plan });
+        _hub.Write(Key, 2);
+        Pass(isRunning ? 0.5 : 0);
+        Order(new(OrderKind.Set) { Plan = s_plan with { IsFrozen = true } });
+
+        // A pipeline that repeats the plan does not end the freeze.
+        Order(new(OrderKind.Set) { Plan = s_plan });
+        _hub.Write(Switch, 2);
+        Order(new(OrderKind.Push) { Keys = [new("switch"u8.ToArray(), _hub.Store.Revision)] });
+        Pass(minutes: 60);
+        Assert.Equal(((isRunning ? 2 : 1, 1, 1), (2, 2, 2)), (Values(Key), Values(Switch)));
+
+        Order(new(OrderKind.Set) { Plan = s_plan with { IsFrozen = false } });
+        Pass(minutes: 4);
+        Assert.Equal((2, 2, 2), Values(Key));
+    }
+
+    [Fact]
+    public void A_hub_that_may_have_older_members_refuses_them()
+    {
+        _hub.FeatureLevel = RolloutPlan.SteeringFeatureLevel - 1;
+        _hub.Send(new(OrderKind.Set) { Plan = s_plan with { ApprovedRing = 1 } });
+        Pass(minutes: 0.1);
+        Assert.Contains("qs hub upgrade", _hub.State.Refusal, StringComparison.Ordinal);
+    }
+
+    private (int Ring1, int Ring2, int Stable) Values(string key) =>
+        (_hub.RowsOf("routes.ring1")[key], _hub.RowsOf("routes.ring2")[key], _hub.RowsOf(FleetHub.Name)[key]);
+
+    private void Order(RolloutOrder order)
+    {
+        _hub.Send(order);
+        Step();
+        Assert.Null(_hub.State.Refusal);
+    }
+
+    private void Pass(double minutes)
+    {
+        for (var end = _now + (minutes * 60_000); _now < end; _now += 2_000)
+        {
+            Step();
+        }
+    }
+
+    private void Step() => _hub.Run(_now, [.. s_plan.Rings.Select(region => RolloutEvidence.Of(
+        region, _now, default, true, new(_hub.Store.Revision), new ReaderSummary([], TimeSpan.FromDays(1), true)))]);
+}
