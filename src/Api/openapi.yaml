@@ -321,6 +321,10 @@ paths:
                   description: A fixed name for each thing that is wrong, such as a key. Leave it out if one problem can hide another
                 starting: { type: boolean, default: false, description: True from the first load until the application has started }
                 crashed: { type: boolean, default: false, description: True in the last report of a reader that ends because of a failure }
+                requests: { type: integer, format: int64, default: 0, description: How many requests the application has answered since it began to count }
+                failedRequests: { type: integer, format: int64, default: 0, description: How many of them have failed }
+                recentRequests: { type: integer, format: int64, default: 0, description: The requests of the last hour }
+                recentFailedRequests: { type: integer, format: int64, default: 0, description: How many of those have failed }
               additionalProperties: false
       responses:
         "200":
@@ -331,6 +335,7 @@ paths:
                 type: object
                 properties:
                   reload: { type: boolean, description: "True if the name now stands for another ring, so that the reader should load it again" }
+                  countRequests: { type: boolean, description: "Present if the reader is in a ring, so that a rollout uses its counts of requests" }
         default: { $ref: "#/components/responses/Problem" }
   /v1:
     get:

@@ -44,6 +44,12 @@ public class QuicksilverSourceOptions
     public bool ReportState { get; set; } = true;
 
     /// <summary>
+    /// While the keyspace is staged, also report how many requests of the ASP.NET Core host fail, so that a change which makes more of
+    /// them fail is stopped. Default true.
+    /// </summary>
+    public bool ReportRequests { get; set; } = true;
+
+    /// <summary>
     /// The name of this instance in its reports. A rollout compares the instances whose names are equal before the <c>@</c>. Null, the
     /// default: <c>APPLICATION@MACHINE</c>.
     /// </summary>

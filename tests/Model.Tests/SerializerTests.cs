@@ -126,8 +126,11 @@ public sealed class SerializerTests : IDisposable
         new AdminCall("hub-0:30000", "qs.IHub/Repair", "0", [new(new byte[] { 1, 2 })]),
         new ReaderReport("id", "Shop@web-1", new(Cluster, new(3), Context.Position), true, "problem", true)
         {
-            Application = "Shop", Prefixes = ["shop/"], Causes = ["key a"], IsStarting = true, IsCrashed = true,
+            Application = "Shop", Prefixes = ["shop/"], Causes = ["key a"], IsStarting = true, IsCrashed = true, Requests = new(9, 2),
+            RecentRequests = new(5, 1),
         },
+        new RequestCount(9, 2), Reader with { Requests = new(9, 2), RecentRequests = new(5, 1) },
+        Application with { Requests = new(9, 2), RecentRequests = new(5, 1) },
         new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, new([Bytes], Bytes), [Below]),
     ];
 

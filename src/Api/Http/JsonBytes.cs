@@ -109,6 +109,10 @@ internal sealed class JsonFields
         _ => throw Wrong(name, "true or false"),
     };
 
+    public long Count(string name) => Take(name) is not { } value ? 0
+        : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var count) && count >= 0 ? count
+        : throw Wrong(name, "a count");
+
     public Revision? Revision(string name) => Take(name) is not { } value
         ? null
         : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) ? new(number) : throw Wrong(name, "a revision");

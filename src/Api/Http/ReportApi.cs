@@ -11,6 +11,9 @@ internal interface IReportNode
     /// <summary>True if the reader should load again. Throws <see cref="QuicksilverException"/> for a rejected report.</summary>
     ValueTask<bool> ReportAsync(NodeCaller caller, KeyspaceName keyspace, ReaderReport report, CancellationToken cancellation);
 
+    /// <summary>True if a rollout judges a change by the readers of this keyspace.</summary>
+    bool IsRing(KeyspaceId keyspace);
+
     /// <summary>A .NET client that can neither report nor follow its ring looks a name up.</summary>
     /// <param name="client">Equal for all its calls.</param>
     void OnReleasedResolve(object client, string name);
@@ -47,7 +50,14 @@ internal static class ReportApi
         var keyspace = KeyspaceName.Parse(target[..^ReaderReport.Route.Length]);
         var report = Read(await RequestBody.ReadJsonAsync(context, MaxBodyBytes).ConfigureAwait(false));
         var reload = await reports.ReportAsync(caller, keyspace, report, context.RequestAborted).ConfigureAwait(false);
-        await HttpApi.WriteJsonAsync(context, HttpApi.Json, json => json.WriteBoolean("reload", reload)).ConfigureAwait(false);
+        await HttpApi.WriteJsonAsync(context, HttpApi.Json, json =>
+        {
+            json.WriteBoolean("reload", reload);
+            if (reports.IsRing(report.Cursor.Keyspace))
+            {
+                json.WriteBoolean("countRequests", true);
+            }
+        }).ConfigureAwait(false);
     }
 
     private static ReaderReport Read(ReadOnlyMemory<byte> body)
@@ -65,6 +75,8 @@ internal static class ReportApi
                 Application = fields.Text("application") ?? "", IsStarting = fields.Flag("starting"), IsCrashed = fields.Flag("crashed"),
                 Prefixes = [.. fields.Texts("prefixes", ReaderReport.MaxPrefixes)],
                 Causes = [.. fields.Texts("causes", ReaderReport.MaxCauses)],
+                Requests = new(fields.Count("requests"), fields.Count("failedRequests")),
+                RecentRequests = new(fields.Count("recentRequests"), fields.Count("recentFailedRequests")),
             };
             fields.ThrowIfUnknown();
             return report;

@@ -1,3 +1,5 @@
+using System.Diagnostics.Metrics;
+
 namespace Quicksilver.Model;
 
 /// <summary>What reports need from the application's host: when it runs, its health checks, and how it ends. Thread-safe.</summary>
@@ -15,6 +17,9 @@ internal sealed class ReportingHost
 
     /// <summary>True if the application has a host. To be set before the first report.</summary>
     public bool IsExpected { get; set; }
+
+    /// <summary>Of the host's metrics; null until it starts.</summary>
+    public IMeterFactory? Meters { get; set; }
 
     /// <summary>Meanwhile a report would be healthy without the health checks.</summary>
     public bool IsStarting => IsExpected && _findFailingChecks is null;

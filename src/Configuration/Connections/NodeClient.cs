@@ -43,13 +43,13 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
         return await response.Content.ReadAsByteArrayAsync(stop).ConfigureAwait(false);
     }
 
-    /// <summary>True if the keyspace is to be loaded again.</summary>
-    public async Task<bool> ReportAsync(string json, CancellationToken stop)
+    /// <summary>Returns whether the keyspace is to be loaded again, and whether the node wants the counts of requests.</summary>
+    public async Task<(bool MustReload, bool WantsRequests)> ReportAsync(string json, CancellationToken stop)
     {
         using var report = new StringContent(json, null, "application/json");
         using var response = await SendAsync(":report", "application/json", stop, report).ConfigureAwait(false);
         using var answer = await ReadJsonAsync(response, stop).ConfigureAwait(false);
-        return answer.RootElement.GetProperty("reload").GetBoolean();
+        return (answer.RootElement.GetProperty("reload").GetBoolean(), answer.RootElement.TryGetProperty("countRequests", out _));
     }
 
     private async Task<HttpResponseMessage> SendAsync(

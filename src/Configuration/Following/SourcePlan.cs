@@ -19,6 +19,8 @@ internal sealed record SourcePlan(
 
     public bool Reports { get; private init; }
 
+    public bool ReportsRequests { get; private init; }
+
     public bool HasSecondNode { get; private init; }
 
     public string? InstanceName { get; private init; }
@@ -51,7 +53,7 @@ internal sealed record SourcePlan(
         {
             Token = TokenOf(connection, options),
             Configured = configured, Reports = options.ReportState, ReportPeriod = options.ReportPeriod,
-            InstanceName = options.InstanceName, HasSecondNode = options.SecondNode,
+            InstanceName = options.InstanceName, HasSecondNode = options.SecondNode, ReportsRequests = options.ReportRequests,
         };
     }
 

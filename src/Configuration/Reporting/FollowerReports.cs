@@ -18,10 +18,12 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
     // Of the reporter's loop.
     private NodeClient? _client;
+    private RequestMeter? _requests;
     private long _openedAt;
     private long? _reloadedAt;
     private bool _isFailing;
     private bool _isOldNode;
+    private bool _takesRequests = true;
     private bool _isLogged;
 
     /// <param name="reload">Makes the follower load the keyspace again.</param>
@@ -71,6 +73,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
             {
                 _client?.Dispose();
                 (_client, _openedAt, _isOldNode, _isFailing) = (_access.Open(node), _plan.Time.GetTimestamp(), false, false);
+                _takesRequests = true;
             }
 
             if (_isOldNode && report.IsStarting)
@@ -79,8 +82,11 @@ internal sealed class FollowerReports : IReportSource, IDisposable
                 return ReportDelivery.Skipped;
             }
 
+            var (mustReload, wantsRequests) = await _client.ReportAsync(ToJson(report), limit).ConfigureAwait(false);
+            CountRequests(wantsRequests && _plan.ReportsRequests);
+
             // Once in a period at most: a load balancer may have nodes that resolve the name differently.
-            if (await _client.ReportAsync(ToJson(report), limit).ConfigureAwait(false) && !report.IsShutdown
+            if (mustReload && !report.IsShutdown
                 && (_reloadedAt is not { } at || _plan.Time.GetElapsedTime(at) >= _plan.ReportPeriod))
             {
                 _reloadedAt = _plan.Time.GetTimestamp();
@@ -91,8 +97,8 @@ internal sealed class FollowerReports : IReportSource, IDisposable
         }
         catch (RefusedException e) when (!_isOldNode && e.Message.Contains("a field that does not belong", StringComparison.Ordinal))
         {
-            // Version 0.3 says this of the fields that it does not know.
-            _isOldNode = true;
+            // A node says this of the fields that it does not know. Version 0.4 lacks only those of requests.
+            (_isOldNode, _takesRequests) = (_requests is null || !_takesRequests, false);
             return await SendAsync(node, report, limit).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -106,6 +112,16 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
             return e is RefusedException { Status: < HttpStatusCode.TooManyRequests } ? ReportDelivery.Refused : ReportDelivery.Failed;
         }
+    }
+
+    private void CountRequests(bool isWanted)
+    {
+        if (!isWanted)
+        {
+            _requests?.Dispose();
+        }
+
+        _requests = isWanted && _plan.Host.Meters is { } meters ? _requests ?? new(meters, _plan.Time) : null;
     }
 
     /// <summary>Without the fields that have their default: each costs the node time, for thousands of readers.</summary>
@@ -128,10 +144,20 @@ internal sealed class FollowerReports : IReportSource, IDisposable
             fields["crashed"] = Flag(report.IsCrashed);
         }
 
+        if (_takesRequests && _requests?.Window.Read() is { Total: > 0 } counted)
+        {
+            (fields["requests"], fields["failedRequests"]) = (counted.Total, counted.Failed);
+            (fields["recentRequests"], fields["recentFailedRequests"]) = (counted.Recent, counted.RecentFailed);
+        }
+
         return new JsonObject(fields.Where(field => field.Value is not null)).ToJsonString();
     }
 
-    public void Dispose() => _client?.Dispose();
+    public void Dispose()
+    {
+        _client?.Dispose();
+        _requests?.Dispose();
+    }
 
     private sealed record Node(FollowerReports Reports, Uri Endpoint) : IReportTarget
     {

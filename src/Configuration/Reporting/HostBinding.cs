@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -21,6 +22,7 @@ internal sealed class HostBinding(ReportingHost host, IServiceProvider services)
     private HostBinding Bind()
     {
         host.OnStarting(() => Array.Find(_workers, worker => worker.ExecuteTask is { IsFaulted: true })?.GetType().Name);
+        host.Meters = services.GetService<IMeterFactory>();
         var lifetime = services.GetService<IHostApplicationLifetime>();
         lifetime?.ApplicationStarted.Register(() => host.OnStarted(FindFailingChecksAsync));
 

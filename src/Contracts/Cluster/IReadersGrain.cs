@@ -61,6 +61,14 @@ internal sealed record ReaderRecord(
     /// <summary>Of the report of <see cref="StartAge"/>.</summary>
     [Id(19)]
     public Revision StartRevision { get; init; }
+
+    /// <inheritdoc cref="ReaderReport.Requests"/>
+    [Id(20)]
+    public RequestCount Requests { get; init; }
+
+    /// <inheritdoc cref="ReaderReport.RecentRequests"/>
+    [Id(21)]
+    public RequestCount RecentRequests { get; init; }
 }
 
 /// <summary>The state of a node's table of readers.</summary>

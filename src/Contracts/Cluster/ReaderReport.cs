@@ -47,4 +47,10 @@ internal sealed record ReaderReport(
 
     /// <summary>True for the last report of a reader that ends because of a failure.</summary>
     [Id(10)] public bool IsCrashed { get; init; }
+
+    /// <summary>All that its application has answered since the reader began to count.</summary>
+    [Id(11)] public RequestCount Requests { get; init; }
+
+    /// <summary>Those of the last hour.</summary>
+    [Id(12)] public RequestCount RecentRequests { get; init; }
 }

@@ -131,6 +131,13 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IWatchedNode
     }
 
     /// <inheritdoc/>
+    public bool IsRing(KeyspaceId keyspace)
+    {
+        using var view = _engines.Node.Store.AcquireView();
+        return view.FindKeyspace(keyspace)?.Name is { } name && RolloutNames.AsRing(name.Value) is not null;
+    }
+
+    /// <inheritdoc/>
     public void OnReleasedResolve(object client, string name) => _engines.Node.Released.OnResolve(client, name);
 
     /// <inheritdoc/>

@@ -17,6 +17,9 @@ internal sealed record ApplicationBaseline(int Ring, string Name, string[] Prefi
     /// <summary>By region and cause: how many instances had a problem. Null if none had.</summary>
     public Dictionary<string, Dictionary<int, int>>? Problems { get; init; }
 
+    /// <summary>Of the hour before the change, in all regions of the ring. Null if it has reported none.</summary>
+    public RequestCount? Requests { get; init; }
+
     /// <summary>True if it is from before a change that was taken back. What that change broke must not pass as an old problem.</summary>
     public bool IsKept { get; init; }
 

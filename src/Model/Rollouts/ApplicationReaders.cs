@@ -74,4 +74,12 @@ internal sealed record ApplicationReaders(
     /// <summary>That the instance of <see cref="StartAge"/> started with.</summary>
     [Id(9)]
     public long StartRevision { get; init; }
+
+    /// <summary>The sum of what each instance has counted since its start, with those that have ended.</summary>
+    [Id(10)]
+    public RequestCount Requests { get; init; }
+
+    /// <summary>Those of about the last hour.</summary>
+    [Id(11)]
+    public RequestCount RecentRequests { get; init; }
 }

@@ -65,7 +65,7 @@ internal static class ReportCheck
         [.. (readers.Troubles ?? []).Where(one => one is { Causes.Length: > 0, Ages.Length: > 0 }).Take(ApplicationTally.MaxTroubles)
             .Select(Clean)])
     {
-        StartRevision = readers.StartRevision,
+        StartRevision = readers.StartRevision, Requests = readers.Requests.Bounded(), RecentRequests = readers.RecentRequests.Bounded(),
     };
 
     private static ReaderTrouble Clean(ReaderTrouble trouble) => new(

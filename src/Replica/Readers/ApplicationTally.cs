@@ -60,9 +60,11 @@ internal static class ApplicationTally
     {
         var (running, witnesses, revision, quiet, start) = (0, 0, long.MaxValue, TimeSpan.Zero, (ReaderRecord?)null);
         List<Trouble> troubles = [];
+        RequestCount requests = default, recent = default;
         foreach (var reader in readers)
         {
             var (last, trouble) = (reader.Last, TroubleOf(reader));
+            (requests, recent) = (requests + last.Requests, recent + (last.Age < RequestWindow.Length ? last.RecentRequests : default));
             var isUnconfirmed = trouble is { Kind: TroubleKind.Unhealthy or TroubleKind.Worsened }
                 && !IsConfirmed(reader, trouble.Value.Age);
             if (trouble is not null && !isUnconfirmed)
@@ -88,7 +90,7 @@ internal static class ApplicationTally
 
         return new(name, principal, prefixes, running, witnesses, revision, quiet, start?.StartAge, troubles is [] ? [] : Group(troubles))
         {
-            StartRevision = start?.StartRevision.Value ?? 0,
+            StartRevision = start?.StartRevision.Value ?? 0, Requests = requests, RecentRequests = recent,
         };
     }
 

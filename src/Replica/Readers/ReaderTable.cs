@@ -93,6 +93,8 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
             Prefixes = ApplicationTally.Bound(report.Prefixes), StartAge = before.StartAge ?? (report.IsStarting ? TimeSpan.Zero : null),
             StartRevision = before.StartAge is null ? report.Cursor.Position.Revision : before.StartRevision,
             IsStarting = report.IsStarting, IsCrashed = report.IsCrashed,
+            Requests = report.Requests.Total > 0 ? report.Requests.Bounded() : before.Requests,
+            RecentRequests = report.Requests.Total > 0 ? report.RecentRequests.Bounded() : before.RecentRequests,
         };
         if (record.IsShutDown)
         {

@@ -56,6 +56,7 @@ internal sealed class RingCensus(string name)
             var baseline = new ApplicationBaseline(ring, group.Key.Name, group.First().Readers.Prefixes, running)
             {
                 Problems = problems.Count == 0 ? null : problems,
+                Requests = RequestCount.Sum(group.Select(one => one.Readers.RecentRequests)) is { Total: > 0 } requests ? requests : null,
             };
 
             // Those in the most regions come last: they need it least, because not all regions lose their reports together.

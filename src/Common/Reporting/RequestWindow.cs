@@ -1,0 +1,40 @@
+namespace Quicksilver.Model;
+
+/// <summary>The requests that an instance has answered, and how many of them have failed.</summary>
+/// <param name="Total">Since the instance began to count.</param>
+/// <param name="Recent">Within <see cref="RequestWindow.Length"/>.</param>
+internal readonly record struct RequestFigures(long Total, long Failed, long Recent, long RecentFailed);
+
+/// <summary>Counts requests, and remembers the counts of the last hour. Any thread may count; one at a time may read.</summary>
+internal sealed class RequestWindow(TimeProvider time)
+{
+    /// <summary>Long enough that a short outage of a dependency says little about the usual rate of failures.</summary>
+    public static readonly TimeSpan Length = TimeSpan.FromHours(1);
+
+    private readonly Queue<(long At, long Total, long Failed)> _earlier = new([(time.GetTimestamp(), 0, 0)]);
+    private long _total;
+    private long _failed;
+
+    public void Count(bool hasFailed)
+    {
+        Interlocked.Increment(ref _total);
+        if (hasFailed)
+        {
+            Interlocked.Increment(ref _failed);
+        }
+    }
+
+    public RequestFigures Read()
+    {
+        // In this order, so that there are never more failures than requests.
+        var (failed, total) = (Interlocked.Read(ref _failed), Interlocked.Read(ref _total));
+        _earlier.Enqueue((time.GetTimestamp(), total, failed));
+        while (time.GetElapsedTime(_earlier.Peek().At) > Length)
+        {
+            _earlier.Dequeue();
+        }
+
+        var first = _earlier.Peek();
+        return new(total, failed, total - first.Total, failed - first.Failed);
+    }
+}
