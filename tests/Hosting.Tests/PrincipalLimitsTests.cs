@@ -35,13 +35,25 @@ public sealed class PrincipalLimitsTests
 
         var watches = Enumerable.Range(0, 8_192).Select(_ => Watch("web")).ToList();
         using var request = limits.Take("web", null, writes: 0);
-        Assert.Contains("8192 watches", Assert.Throws<QuicksilverException>(request.CountAsWatch).Message, StringComparison.Ordinal);
+        Assert.Contains("8192 watches", Assert.Throws<QuicksilverException>(() => request.CountAsWatch()).Message, StringComparison.Ordinal);
         watches[0].Dispose();
         request.CountAsWatch();
 
         var rule = new AccessRule { MaxCalls = 1 };
         using var only = Watch("small", rule);
         Assert.Throws<QuicksilverException>(() => Watch("small", rule));
+    }
+
+    [Fact]
+    public void Second_streams_get_only_half_of_a_limit()
+    {
+        var (limits, rule) = (new PrincipalLimits(TimeProvider.System), new AccessRule { MaxCalls = 2 });
+        using var accepted = limits.Take("web", rule, writes: 0);
+        accepted.CountAsWatch(isSecond: true);
+
+        using var further = limits.Take("web", rule, writes: 0);
+        Assert.Throws<QuicksilverException>(() => further.CountAsWatch(isSecond: true));
+        further.CountAsWatch();
     }
 
     [Fact]
