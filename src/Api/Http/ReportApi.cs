@@ -53,7 +53,7 @@ internal static class ReportApi
         await HttpApi.WriteJsonAsync(context, HttpApi.Json, json =>
         {
             json.WriteBoolean("reload", reload);
-            if (reports.IsRing(report.Cursor.Keyspace))
+            if (!reload && reports.IsRing(report.Cursor.Keyspace))
             {
                 json.WriteBoolean("countRequests", true);
             }
