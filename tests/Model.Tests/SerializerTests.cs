@@ -102,7 +102,7 @@ public sealed class SerializerTests : IDisposable
         Restore, Status with { Restore = Restore, DismissedRestores = [Position.History], AccessPosition = Position },
         Status with { Holds = ["routes why"] },
         Context with { Dismissed = Position.History },
-        new SourceDescription(Node, Cluster, Position, new(4), null, []) { Dismissed = [Position.History], Corrections = "5 6", LogTime = new(99), FeatureLevel = 7 },
+        new SourceDescription(Node, Cluster, Position, new(4), null, []) { Dismissed = [Position.History], Corrections = "5 6", LogTime = new(99), FeatureLevel = 7, IsFarAhead = true },
         new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [], Chain)
         {
             Dismissed = [Position.History], IsRestoreUnconfirmed = true, FeatureLevel = 7,

@@ -41,6 +41,7 @@ internal static class AdminMethods
         .. Of<IOverviewGrain>(Unspecified, "Report", "Wanted"),
         .. Of<IHubGrain>(Unspecified, "Join", "JoinAs", "Progress"),
         .. Of<IReadersGrain>(Unspecified, "OfRings"),
+        .. Of<ILogHeadGrain>(Unspecified, "After"),
         .. Of<IAccessGrain>(Unspecified, "Wait", "Read"),
         .. Of<ICommitGrain>(Unspecified, "CommitMany"),
         .. Of<IPeerGrain>(Unspecified, "Open"),

@@ -143,6 +143,9 @@ public sealed record SourceDescription(
 
     /// <inheritdoc cref="OpenPullAnswer.FeatureLevel"/>
     [Id(23)] internal int FeatureLevel { get; init; }
+
+    /// <summary>Only in the answer to a replica that has named its revision: it lacks more than a few small records.</summary>
+    [Id(24)] internal bool IsFarAhead { get; init; }
 }
 
 /// <summary>Asks for the next page of a session. Requests are numbered from 0 and answered in the order of their numbers.</summary>

@@ -41,7 +41,7 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
         _logger = loggers.CreateLogger<UpstreamLink>();
         _policy = new(self, neighbours.Upstreams, store.Fence, _cluster, new(sources, random), time, IsNeighbour)
         {
-            IsDownstream = neighbours.IsDownstream,
+            IsDownstream = neighbours.IsDownstream, Logger = _logger,
         };
         _link = new(options, _policy, new GatewayDialer(options, time, loggers), time, loggers);
         _writes = new(_link, options, time, loggers, _cluster) { Newest = () => store.Fence.Newest };

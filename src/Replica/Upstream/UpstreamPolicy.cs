@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -7,7 +9,7 @@ using Quicksilver.Storage;
 namespace Quicksilver.Hosting;
 
 /// <summary>Lets <see cref="UpstreamChooser"/> decide for the link of a replica. Safe for concurrent use: the replica says at any time what it hears.</summary>
-internal sealed class UpstreamPolicy(
+internal sealed partial class UpstreamPolicy(
     NodeId self, Func<IReadOnlyList<string>> candidates, HistoryFence fence, Func<ClusterUuid> cluster, SourceSelector choice, TimeProvider time,
     Func<string, bool>? isNeighbour = null)
     : GatewayPolicy(candidates, time)
@@ -29,6 +31,8 @@ internal sealed class UpstreamPolicy(
     /// <summary>Asks the node of a session how it is as a source.</summary>
     public Func<LinkSession, Task<SourceDescription>> Describe { get; init; } =
         static session => session.Grains.GetGrain<ILogSourceGrain>(session.Hello.Node.Value).Describe().AsTask();
+
+    public ILogger Logger { get; init; } = NullLogger.Instance;
 
     /// <summary>Names the node whose snapshot is being received. The link stays with that node, or returns to it. Set before the start.</summary>
     public Func<NodeId?> SnapshotSource { get; set; } = static () => null;
@@ -88,7 +92,9 @@ internal sealed class UpstreamPolicy(
     public override IReadOnlyList<string> TakeProbes(bool isFit)
     {
         _ = AskCurrentAsync(isUrgent: false);
-        return Locked(() => WithSnapshot().TakeProbes(Gateways, IsDownstream, Now));
+        return Locked(() => WithSnapshot().TakeProbes(Gateways, IsDownstream, Now) is { Count: > 0 } probes
+            ? probes
+            : _chooser.TakeStandbys(IsDownstream, Now));
     }
 
     private UpstreamChooser WithSnapshot()
@@ -127,12 +133,18 @@ internal sealed class UpstreamPolicy(
     /// <inheritdoc/>
     public override async Task<bool> IsBetterAsync(LinkSession other, CancellationToken stop)
     {
+        if (IsStandby(other) && await RaceAsync(other, stop).ConfigureAwait(false))
+        {
+            LogRelayLags(Logger, other.Gateway);
+            Locked(() => _chooser.OnRaceLost(other.Gateway, Now));
+            return true;
+        }
+
         var look = new SourceLook(other.Gateway, other.Hello.Role == NodeRole.Hub, Now);
-        while (true)
+        while (!other.Lost.IsCancellationRequested)
         {
             var seen = await Describe(other).WaitOrAbandonAsync(DescribeTimeout, Time, stop).ConfigureAwait(false);
-            _fence.HearDismissed(seen.Cluster, seen.Dismissed);
-            if (!History.Learn(other, seen.Cluster, seen.Position.History) || _fence.Excludes(seen.Cluster, seen.Position.History))
+            if (!Believes(other, seen))
             {
                 return false;
             }
@@ -149,7 +161,80 @@ internal sealed class UpstreamPolicy(
                 await asked.WaitAsync(look.Patience, Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
+
+        return false;
     }
+
+    private bool Believes(LinkSession other, SourceDescription seen)
+    {
+        _fence.HearDismissed(seen.Cluster, seen.Dismissed);
+        return History.Learn(other, seen.Cluster, seen.Position.History) && !_fence.Excludes(seen.Cluster, seen.Position.History);
+    }
+
+    private bool IsStandby(LinkSession other) =>
+        !other.Lost.IsCancellationRequested && Locked(() => WithSnapshot().IsStandby(other.Gateway, Gateways, Now));
+
+    /// <summary>Waits for as long as a source is the standby. True if it has a revision that the relay does not deliver.</summary>
+    private async Task<bool> RaceAsync(LinkSession standby, CancellationToken stop)
+    {
+        LogPosition Relay() => Locked(() => _chooser.Position);
+        var race = new StandbyRace(self, Locked(() => _session!.Hello.Node));
+        LogStandby(Logger, standby.Gateway);
+        for (var asking = DescribeStandbyAsync(standby); IsStandby(standby); _ = AskCurrentAsync(isUrgent: false))
+        {
+            await ((Task)asking).WaitAsync(UpstreamChooser.Tick, Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            stop.ThrowIfCancellationRequested();
+            if (!asking.IsCompleted)
+            {
+                continue;
+            }
+
+            var seen = asking.IsCompletedSuccessfully && Believes(standby, asking.Result) ? asking.Result : null;
+            if (seen is not null && race.OnDescribed(seen, Relay(), cluster()))
+            {
+                return true;
+            }
+
+            await Task.Delay(seen is { IsFarAhead: false } ? StandbyRace.Step : UpstreamChooser.Tick, Time, stop).ConfigureAwait(false);
+            for (; race.IsRunning; await Task.Delay(StandbyRace.Step, Time, stop).ConfigureAwait(false))
+            {
+                if (race.OnStep(Relay()))
+                {
+                    return true;
+                }
+
+                // If this node is paused or busy, no page tells that the relay has advanced.
+                _ = race.IsRunning ? AskCurrentAsync(isUrgent: true) : null;
+            }
+
+            asking = AwaitChangeAsync(standby, Relay().Revision, stop);
+        }
+
+        return false;
+    }
+
+    /// <summary>A node of version 0.4 or older cannot wait for a change. It stays connected for the slower rules.</summary>
+    private async Task<SourceDescription> AwaitChangeAsync(LinkSession standby, Revision revision, CancellationToken stop)
+    {
+        if (standby.Has(ILogHeadGrain.Type))
+        {
+            return await standby.Grains.GetGrain<ILogHeadGrain>(standby.Hello.Node.Value).After(revision, CancellationToken.None).AsTask()
+                .WaitOrAbandonAsync(standby).ConfigureAwait(false);
+        }
+
+        await Task.Delay(DescribeTimeout, Time, stop).ConfigureAwait(false);
+        return await DescribeStandbyAsync(standby).ConfigureAwait(false);
+    }
+
+    /// <summary>A plain description does not say how much the relay lacks, so it starts no race.</summary>
+    private async Task<SourceDescription> DescribeStandbyAsync(LinkSession standby) =>
+        await Describe(standby).WaitOrAbandonAsync(standby).ConfigureAwait(false) with { IsFarAhead = true };
+
+    [LoggerMessage(4, LogLevel.Information, "Keeping a second connection to {Gateway}, in case the relay fails")]
+    private static partial void LogStandby(ILogger logger, string gateway);
+
+    [LoggerMessage(5, LogLevel.Information, "The relay has not delivered a change that {Gateway} has; replicating from there")]
+    private static partial void LogRelayLags(ILogger logger, string gateway);
 
     private void Locked(Action action)
     {

@@ -60,6 +60,9 @@ public sealed class SourceSelector(SourceOptions options, Random random)
     /// <summary>The source that is linked, or null.</summary>
     public string? Current => _selector.Current;
 
+    /// <summary>What the current source has said last.</summary>
+    internal LogPosition Position => _position;
+
     /// <summary>How many sources there are beside the current one.</summary>
     public int Others => _selector.Others;
 

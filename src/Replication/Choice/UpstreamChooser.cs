@@ -37,12 +37,16 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
     /// <summary>The same for the successor of a stalled relay, which notices the stall when this node does.</summary>
     private static readonly TimeSpan WatchSuccessorFor = TimeSpan.FromSeconds(3);
 
+    /// <summary>Between two attempts to connect to a standby.</summary>
+    private static readonly TimeSpan StandbyPause = TimeSpan.FromSeconds(5);
+
     private readonly SourcePulse _pulse = new();
     private readonly RelayStall _stall = new();
     private IReadOnlyList<string> _candidates = [];
     private bool _isAtHub;
     private bool _isAtNeighbour;
     private bool _looksInTrouble;
+    private TimeSpan _standbyAt;
 
     // The upstream that was left with SourceFault.DivergedLast, until it is linked again.
     private string? _divergedLast;
@@ -121,6 +125,7 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
     {
         (_isAtHub, _isAtNeighbour) = (isHub, !isHub && IsNeighbour(gateway));
         _divergedLast = gateway == _divergedLast ? null : _divergedLast;
+        _standbyAt = now + Tick;
         _pulse.OnUp(now);
         _stall.OnUp(now);
         choice.OnUp(gateway, now);
@@ -184,6 +189,35 @@ internal sealed class UpstreamChooser(NodeId self, SourceSelector choice, Func<s
 
         return [.. probes.Where(gateway => !Excludes(gateway) && !isDownstream(gateway))];
     }
+
+    /// <summary>What the current source has said last.</summary>
+    public LogPosition Position => choice.Position;
+
+    /// <summary>The sources to connect to now, of which the first that answers becomes the standby of a <see cref="StandbyRace"/>.</summary>
+    public IReadOnlyList<string> TakeStandbys(Func<string, bool> isDownstream, TimeSpan now)
+    {
+        IReadOnlyList<string> due = now < _standbyAt ? [] : [.. Usable(isDownstream, now).Where(gateway => IsStandby(gateway, now))];
+        _standbyAt = due.Count > 0 ? now + StandbyPause : _standbyAt;
+        return due;
+    }
+
+    /// <summary>
+    /// True for the source after the relay, as long as that relay is the first choice and the slower rules find no fault with it. Only
+    /// the relay's successor has an upstream in that place, so a region has one standby over the WAN.
+    /// </summary>
+    private bool IsStandby(string gateway, TimeSpan now) =>
+        _isAtNeighbour && Pin is null && Snapshot is null && _candidates is [var first, var second, ..] && first == choice.Current
+        && (IsNeighbour(second) ? gateway == second : !IsNeighbour(gateway)) && !IsInTrouble(now) && !choice.IsStale(now);
+
+    /// <summary>The candidates may change while the link waits at a standby.</summary>
+    public bool IsStandby(string gateway, IReadOnlyList<string> candidates, TimeSpan now)
+    {
+        SetCandidates(candidates);
+        return IsStandby(gateway, now);
+    }
+
+    /// <summary>The relay has lost the race, and the link moves to the standby.</summary>
+    public void OnRaceLost(string standby, TimeSpan now) => choice.OnFailover(standby, now);
 
     /// <summary>
     /// True if the link is to move to the source that was described. Null if that is still open: then, after a <see cref="Tick"/>, the current source

@@ -43,6 +43,10 @@ public sealed class LogSource(
     NodeId self, NodeStore store, ILogClock clock, LogSourceOptions options, TimeProvider time, Func<NodeId[]>? upstream = null,
     Func<NodeId, PeerProof?, bool>? isAdmitted = null) : ILogSource, IDisposable
 {
+    /// <summary>A link of 2 Mbit/s carries this much in the time that a <see cref="StandbyRace"/> gives a relay.</summary>
+    private const int NearBytes = 32 * 1024;
+
+    private readonly TimeSpan _maxWait = options.MaxWait;
     private readonly CancellationTokenSource _stop = new();
     private readonly PullServer _server = new(self, new StoreFence(store), clock, options, time, upstream, isAdmitted);
     private readonly NodeStore _store = store;
@@ -69,6 +73,29 @@ public sealed class LogSource(
 
     /// <inheritdoc/>
     public ValueTask<SourceDescription> DescribeAsync(CancellationToken cancellation) => new(Describe());
+
+    /// <summary>As <see cref="Describe"/>, once this node is beyond a revision or <see cref="LogSourceOptions.MaxWait"/> has passed.</summary>
+    internal async ValueTask<SourceDescription> DescribeAfterAsync(Revision revision, CancellationToken cancellation)
+    {
+        using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stop.Token);
+        await _store.Polls.WaitAsync(revision.Next, _maxWait, _time, bound.Token).ConfigureAwait(false);
+
+        // Off the caller's scheduler: the records may come from disk.
+        return await Task.Run(() => Describe() with { IsFarAhead = IsFarAhead(revision) }, cancellation).ConfigureAwait(false);
+    }
+
+    private bool IsFarAhead(Revision revision)
+    {
+        using var view = _store.AcquireView();
+        using var cursor = view.OpenLog();
+        var bytes = 0L;
+        for (var more = cursor.Seek(revision.Next); more && bytes <= NearBytes; more = cursor.Next())
+        {
+            bytes += cursor.Record.Length;
+        }
+
+        return bytes > NearBytes || revision.Next < view.Progress.Oldest;
+    }
 
     /// <inheritdoc/>
     public ValueTask<OpenPullAnswer> OpenAsync(OpenPullRequest request, CancellationToken cancellation)
