@@ -1,6 +1,12 @@
+using System.Net;
+using Grpc.Core;
+using Grpc.Health.V1;
+using Grpc.Net.Client;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Testing;
@@ -42,8 +48,46 @@ public sealed class FailingRequestTests(Node node) : IClassFixture<Node>
         }
 
         await MoreReportsAsync(recorder);
+        await CountedAsync(recorder, expected);
+    }
+
+    [Fact]
+    public async Task Failures_of_grpc_calls_and_grain_calls_are_counted()
+    {
+        await node.PutAsync("calls", ("Banner", "tea"));
+        await node.QsAsync("rollout", "set", "calls", "--ring", "hub");
+        await using var recorder = await ReportRecorder.StartAsync(node);
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.ConfigureKestrel(server => server.Listen(IPAddress.Loopback, 0, port => port.Protocols = HttpProtocols.Http2));
+        builder.Configuration.AddInMemoryCollection([new("ConnectionStrings:quicksilver", recorder.Url)]);
+        builder.AddQuicksilverConfiguration("calls", options =>
+            (options.StartTimeout, options.ReportPeriod) = (Eventually.Deadline, TimeSpan.FromMilliseconds(200)));
+        builder.UseOrleans(silo => silo.UseLocalhostClustering(Ports.Free(), Ports.Free()));
+        builder.Services.AddGrpc();
+        await using var app = builder.Build();
+        app.MapGrpcService<Checks>();
+        await app.StartAsync(Stop);
+        await MoreReportsAsync(recorder);
+
+        using var channel = GrpcChannel.ForAddress(app.Urls.Single());
+        foreach (var service in (string[])["works", "throws", "absent"])
+        {
+            await Record.ExceptionAsync(() => new Health.HealthClient(channel).CheckAsync(new() { Service = service }, cancellationToken: Stop).ResponseAsync);
+        }
+
+        await CountedAsync(recorder, "3 1");
+        var grain = app.Services.GetRequiredService<IGrainFactory>().GetGrain<IDivisionGrain>(0);
+        Assert.Equal(3, await grain.Divide(6, 2));
+        await Assert.ThrowsAsync<DivideByZeroException>(() => grain.Divide(6, 0));
+        await CountedAsync(recorder, "5 2");
+        await app.StopAsync(Stop);
+    }
+
+    private static Task CountedAsync(ReportRecorder recorder, string? expected)
+    {
         string? Counted() => recorder.Reports[^1] is var last && last["requests"] is { } requests ? $"{requests} {last["failedRequests"]}" : null;
-        await Eventually.TrueAsync(() => Counted() == expected, $"the counts {expected}", Stop, found: () => $"{recorder.Reports[^1]}");
+        return Eventually.TrueAsync(() => Counted() == expected, $"the counts {expected}", Stop, found: () => $"{recorder.Reports[^1]}");
     }
 
     private static Task MoreReportsAsync(ReportRecorder recorder)
@@ -51,4 +95,24 @@ public sealed class FailingRequestTests(Node node) : IClassFixture<Node>
         var count = recorder.Reports.Length;
         return Eventually.TrueAsync(() => recorder.Reports.Length > count + 2, "further reports", Stop);
     }
+
+    private sealed class Checks : Health.HealthBase
+    {
+        public override Task<HealthCheckResponse> Check(HealthCheckRequest request, ServerCallContext context) => request.Service switch
+        {
+            "works" => Task.FromResult(new HealthCheckResponse()),
+            "absent" => throw new RpcException(new(StatusCode.NotFound, "")),
+            _ => throw new InvalidOperationException(),
+        };
+    }
+}
+
+public interface IDivisionGrain : IGrainWithIntegerKey
+{
+    Task<int> Divide(int number, int divisor);
+}
+
+public sealed class DivisionGrain : Grain, IDivisionGrain
+{
+    public Task<int> Divide(int number, int divisor) => Task.FromResult(number / divisor);
 }

@@ -191,6 +191,67 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
         Assert.Contains("shop@far in region eu lacks the change", cut.Errors, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_receipt_fails_for_an_instance_that_has_rejected_the_change()
+    {
+        await CreateAsync();
+        using var app = Start(UrlOf("us"), options =>
+        {
+            (options.Time, options.InstanceName) = (TimeProvider.System, "shop@strict");
+            options.Validate<Dictionary<string, int>>("Limits", limits => limits.Values.All(limit => limit > 0));
+        });
+        await QsAsync($"put {_keyspace} Limits/Rate 0");
+        await QsAsync($"put {_keyspace} Limits/Size 5");
+        await app.IsAsync(HealthStatus.Degraded, "because of key 'Limits/Rate'");
+
+        var receipt = "";
+        await Eventually.TrueAsync(
+            async () => await _cluster.QsAsync("hub", "flag", "off", _keyspace, "checkout", "--wait", "0.1") is var run
+                && (receipt = $"{run.ExitCode} {run.Errors}").Contains("shop@strict in region us has received", StringComparison.Ordinal),
+            "a receipt that names the instance", Stop, found: () => receipt);
+        Assert.StartsWith($"{ExitCodes.Differs} ", receipt, StringComparison.Ordinal);
+        Assert.Equal("on", app.Settings["checkout"]);
+    }
+
+    [Fact]
+    public async Task A_renewed_stream_does_not_return_to_a_node_that_is_still_silent()
+    {
+        await CreateAsync();
+        await using TcpProxy first = new(_cluster.HttpPort("eu")), second = new(_cluster.HttpPort("us"));
+        using var app = Start($"http://{first.Address},http://{second.Address}", options => options.ReportState = false);
+        await app.UntilAsync(() => FollowerOf(app).HasSecondNode);
+        first.BlackHole();
+        await using var client = _cluster.Connect("hub");
+
+        // Each change also keeps the stream from its limit of silence.
+        for (var step = 0; step < 2 * KeyspaceFollower.StreamLife / TimeSpan.FromSeconds(30); step++)
+        {
+            await client.Keyspace(_keyspace).PutAsync("step", $"{step}", cancellation: Stop);
+            var began = _time.GetTimestamp();
+            await app.UntilAsync(() => app.Settings["step"] == $"{step}" || (_time.GetElapsedTime(began).TotalSeconds < 1 && !Advance(50)));
+            Advance(30_000);
+        }
+    }
+
+    [Fact]
+    public async Task An_instance_that_reads_a_ring_by_name_keeps_working_when_staging_ends()
+    {
+        await CreateAsync();
+        await QsAsync($"rollout set {_keyspace} --ring - --ring eu");
+        await _cluster.LevelAsync("eu", Stop);
+        App StartCanary() => new(UrlOf("eu"), $"{_keyspace}.ring1", options => options.InstanceName = "shop@canary");
+        using var canary = StartCanary();
+
+        var off = await _cluster.QsAsync("hub", "rollout", "off", _keyspace);
+        await QsAsync($"put {_keyspace} checkout off");
+
+        Assert.Contains("shop@canary", off.Errors, StringComparison.Ordinal);
+        await canary.HasAsync("checkout", "off");
+        using var restarted = StartCanary();
+        Assert.Equal("off", restarted.Settings["checkout"]);
+        await QsAsync($"readers {_keyspace} --wait 60s");
+    }
+
     private static KeyspaceFollower FollowerOf(App app) => HostedSource.FollowersOf(app.Get<IServiceProvider>()).Single();
 
     private string UrlOf(string node) => $"http://127.0.0.1:{_cluster.HttpPort(node)}";

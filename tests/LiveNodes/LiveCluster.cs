@@ -89,6 +89,9 @@ public sealed class LiveCluster : IAsyncDisposable
     /// <summary>Of the nodes that start from now on.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
+    /// <summary>The categories of which nodes that start later also log information.</summary>
+    public List<string> Verbose { get; } = [];
+
     /// <summary>The hub node that leads, or null.</summary>
     public string? Leader => Hubs.FirstOrDefault(name => _running.TryGetValue(name, out var node) && node.Status.RaftRole == RaftRole.Leader);
 
@@ -165,6 +168,7 @@ public sealed class LiveCluster : IAsyncDisposable
         if (_log is not null)
         {
             logging.AddProvider(_log).AddFilter("Quicksilver.Audit", LogLevel.Information);
+            Verbose.ForEach(category => logging.AddFilter(category, LogLevel.Information));
         }
     }
 

@@ -92,6 +92,31 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         }
     }
 
+    [Theory(Explicit = true)]
+    [InlineData("04-afb51be3")]
+    [InlineData("05-a72a8c43")]
+    public async Task Released_packages_pass_a_rollout_and_confirm_a_kill_switch_beside_todays(string release)
+    {
+        await _cluster.StartAsync(Stop);
+        await QsAsync($"keyspace create {Keyspace}");
+        await QsAsync($"flag on {Keyspace} sale");
+        await QsAsync($"rollout set {Keyspace} --ring eu --bake 1s --quiet 0");
+        await Eventually.TrueAsync(() => IsStagedAsync("eu"), "a region that knows the rings", Stop);
+        await using var build = new ReleasedBuild(release);
+        using var released = PackageHost.Build(build, _cluster.Http("eu"), Keyspace);
+        using var todays = PackageHost.Build(null, _cluster.Http("eu"), Keyspace);
+        await Task.WhenAll(released.StartAsync(Stop), todays.StartAsync(Stop));
+
+        await QsAsync($"put {Keyspace}.next is-new on");
+        await QsAsync($"rollout wait {Keyspace}");
+        await QsAsync($"flag off {Keyspace} sale --now --wait 60s");
+
+        foreach (var flags in new[] { released, todays }.Select(host => host.Services.GetRequiredService<IFeatureManager>()))
+        {
+            Assert.Equal((true, false), (await flags.IsEnabledAsync("is-new"), await flags.IsEnabledAsync("sale")));
+        }
+    }
+
     [Fact(Explicit = true)]
     public async Task Todays_packages_follow_a_released_node_that_rejects_their_reports()
     {

@@ -34,7 +34,8 @@ internal static class RolloutCommands
         return add(new Verb(word, Needs.Write, description, $"qs rollout {word} routes") { keyspace }, async (parsed, run) =>
         {
             var name = parsed.GetRequiredValue(keyspace);
-            await ReadAsync(run, name);
+            var plan = (await ReadAsync(run, name)).Plan;
+            var chosen = kind == OrderKind.Off ? await StagingCheck.FindChosenAsync(run, name, plan!) : null;
 
             // The state after a resume is "no rollout is running" for a moment, which would mislead.
             var done = kind switch
@@ -43,7 +44,13 @@ internal static class RolloutCommands
                 OrderKind.Discard => await DescribeDiscardAsync(run, name),
                 _ => null,
             };
-            return await OrderAsync(run, name, new(kind), done);
+            var code = await OrderAsync(run, name, new(kind), done);
+            if (code == ExitCodes.Ok && chosen is not null)
+            {
+                run.Warn(chosen);
+            }
+
+            return code;
         });
     }
 

@@ -1,3 +1,4 @@
+using Quicksilver.Cli.Commands;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -88,6 +89,25 @@ internal static class StagingCheck
         {
             run.Warn($"{row.Key.Split('/', 2)[^1]} may write '{name}', but not '{next}'. Grant that, or {upgrade}.");
         }
+    }
+
+    /// <summary>Before <c>off</c>: a warning about the instances that read a ring by its name, or null if there are none.</summary>
+    public static async Task<string?> FindChosenAsync(Invocation run, string name, RolloutPlan plan)
+    {
+        if (!plan.Rings.Contains(RolloutPlan.NoRegions) || !await run.MaySeeClusterAsync())
+        {
+            return null;
+        }
+
+        await using var connection = run.Connect();
+        var census = await ReaderCensus.TakeAsync(connection, KeyspaceName.Parse(name), run.Deadline, run.Cancellation);
+        var chosen = census.Instances
+            .Where(one => RolloutNames.AsRing(one.Keyspace.Value) is { } ring && plan.Rings.ElementAtOrDefault(ring.Number - 1) == RolloutPlan.NoRegions)
+            .Select(one => NamedFlag.Shown($"{one.Name} ({one.Keyspace})")).ToList();
+        return chosen.Count == 0 ? null
+            : $"These instances read a ring by its name: {string.Join(", ", chosen.Take(NodeReach.MaxNamed))}"
+                + $"{(chosen.Count > NodeReach.MaxNamed ? " and more" : "")}. Settings and flags of version 0.5 go on with '{name}'. "
+                + "Change that name in all other programs.";
     }
 
     /// <summary>A key to push that neither the writers nor a ring have, and that is therefore misspelt; or null.</summary>

@@ -85,14 +85,16 @@ internal static class Wire
     {
         Keyspace = keyspace.Value, Id = report.Id, Name = report.Name, Cursor = report.Cursor, Healthy = report.Problem is null,
         Problem = report.Problem ?? "", Shutdown = report.IsShutdown, Application = report.Application, Prefixes = { report.Prefixes },
-        Causes = { report.Causes }, Starting = report.IsStarting, Crashed = report.IsCrashed,
+        Causes = { report.Causes }, Starting = report.IsStarting, Crashed = report.IsCrashed, Requests = report.Requests.Total,
+        FailedRequests = report.Requests.Failed, RecentRequests = report.Requests.Recent, RecentFailedRequests = report.Requests.RecentFailed,
     };
 
     public static ReaderReport ToReport(this ReportRequest report) => WatchCursor.TryParse(report.Cursor, out var cursor)
         ? new(report.Id, report.Name, cursor, report.Healthy, report.Problem, report.Shutdown)
         {
             Application = report.Application, Prefixes = [.. report.Prefixes], Causes = [.. report.Causes], IsStarting = report.Starting,
-            IsCrashed = report.Crashed,
+            IsCrashed = report.Crashed, Requests = new(report.Requests, report.FailedRequests),
+            RecentRequests = new(report.RecentRequests, report.RecentFailedRequests),
         }
         : throw new MalformedDataException("The report has no valid cursor.");
 

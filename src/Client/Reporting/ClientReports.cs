@@ -24,6 +24,8 @@ internal sealed class ClientReports(
     /// <summary>The newest position at which the application may have read.</summary>
     public LogPosition? Position => replica is null ? client.Session?.Position : replica.Position;
 
+    public bool CountsRequests => options.ReportRequests;
+
     public IReportTarget? FindTarget(KeyspaceName keyspace) =>
         (replica is null ? client.Connection : replica.Upstream) is { } session ? new Target(this, session, keyspace) : null;
 

@@ -29,6 +29,8 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
 
     public IReportTarget? Target => reports.FindTarget(keyspace.Name);
 
+    public bool CountsRequests => _isStaged && reports.CountsRequests;
+
     public ReaderState? Newest
     {
         get

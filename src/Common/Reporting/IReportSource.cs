@@ -9,6 +9,9 @@ internal interface IReportSource
     /// <summary>The newest state of which the application may have seen a part; null if there is nothing to report.</summary>
     ReaderState? Newest { get; }
 
+    /// <summary>True while a rollout uses the counts of the application's requests.</summary>
+    bool CountsRequests => false;
+
     /// <summary>The newest state that the whole application can use; null if that is not known now. Throws only if cancelled.</summary>
     ValueTask<ReaderState?> ReadAsync(CancellationToken cancellation);
 }
@@ -45,4 +48,11 @@ internal sealed record ReaderState(string Cursor, long Revision, IEnumerable<Rea
 /// <summary>One thing that is wrong with a reader. It never contains a value.</summary>
 /// <param name="Cause">The same in all instances and at all revisions; null for a fault that can hide others.</param>
 /// <param name="Text">Sentences for operators.</param>
-internal sealed record ReaderFault(string? Cause, string Text);
+internal sealed record ReaderFault(string? Cause, string Text)
+{
+    /// <summary>A problem starts with this if the reader uses none of a revision. Receipts rely on it, also for released packages.</summary>
+    public const string RejectedRevision = "Revision ";
+
+    /// <summary>A problem starts with this if only health checks fail.</summary>
+    public const string FailingChecks = "Failing health checks: ";
+}

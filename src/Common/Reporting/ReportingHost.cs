@@ -15,6 +15,11 @@ internal sealed class ReportingHost
 
     public event Action? Stopping;
 
+    /// <summary>With true for a call that has thrown.</summary>
+    public event Action<bool>? GrainCallEnded;
+
+    public bool CountsGrainCalls => GrainCallEnded is not null;
+
     /// <summary>True if the application has a host. To be set before the first report.</summary>
     public bool IsExpected { get; set; }
 
@@ -40,6 +45,8 @@ internal sealed class ReportingHost
         Started?.Invoke();
     }
 
+    public void OnGrainCallEnded(bool hasFailed) => GrainCallEnded?.Invoke(hasFailed);
+
     public void OnStopping()
     {
         _isStopping = true;
@@ -59,7 +66,8 @@ internal sealed class ReportingHost
         try
         {
             var failing = await find(limit.Token).WaitAsync(limit.Token).ConfigureAwait(false);
-            return [.. failing.Select(name => new ReaderFault($"check {name}", $"Failing health checks: {string.Join(", ", failing)}."))];
+            var text = $"{ReaderFault.FailingChecks}{string.Join(", ", failing)}.";
+            return [.. failing.Select(name => new ReaderFault($"check {name}", text))];
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -20,13 +20,15 @@ internal sealed class RequestWindow(TimeProvider time)
         Interlocked.Increment(ref _total);
         if (hasFailed)
         {
-            Interlocked.Increment(ref _failed);
+            CountFailure();
         }
     }
 
+    /// <summary>For a request that is counted as one that has not failed.</summary>
+    public void CountFailure() => Interlocked.Increment(ref _failed);
+
     public RequestFigures Read()
     {
-        // In this order, so that there are never more failures than requests.
         var (failed, total) = (Interlocked.Read(ref _failed), Interlocked.Read(ref _total));
         _earlier.Enqueue((time.GetTimestamp(), total, failed));
         while (time.GetElapsedTime(_earlier.Peek().At) > Length)

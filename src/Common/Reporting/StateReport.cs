@@ -31,6 +31,8 @@ internal sealed record StateReport(string Id, string Name, string Application, s
 
     public bool IsShutdown { get; init; }
 
+    public RequestFigures Requests { get; init; }
+
     /// <summary>What all reports of a new reader have in common.</summary>
     /// <param name="instance">Null for the default.</param>
     public static StateReport Of(string? instance, string[] prefixes)

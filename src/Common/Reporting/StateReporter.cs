@@ -33,6 +33,7 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
     private IReportTarget? _acceptedBy;
     private HashSet<string?> _causes = [];
     private ReaderState? _blamed;
+    private RequestMeter? _requests;
     private bool _isStarting = true;
     private volatile bool _isFailing;
 
@@ -92,6 +93,7 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
         finally
         {
             _first.TrySetResult();
+            _requests?.Dispose();
             (source as IDisposable)?.Dispose();
         }
     }
@@ -117,6 +119,7 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
 
         if (!state.IsReported)
         {
+            CountRequests();
             return (period / 10, period);
         }
 
@@ -125,7 +128,8 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
         var failing = _isStarting ? [] : await host.CheckAsync(_stop.Token).ConfigureAwait(false);
         _stop.Token.ThrowIfCancellationRequested();
         var (report, hasNewCause) = Describe(state, failing);
-        var delivery = await SendAsync(node, report).ConfigureAwait(false);
+        var delivery = await SendAsync(node, report with { Requests = _requests?.Window.Read() ?? default }).ConfigureAwait(false);
+        CountRequests();
         _first.TrySetResult();
         if (delivery == ReportDelivery.Refused && _acceptedBy is null)
         {
@@ -136,6 +140,17 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
         // If only the answer to the first report was lost, the node would take a short program for a start that has failed.
         _acceptedBy = delivery == ReportDelivery.Accepted || (isFirst && delivery == ReportDelivery.Failed) ? node : _acceptedBy;
         return (period / 10, isFirst && !IsStarting ? period / 10 : hasNewCause ? period / 5 : NextAfter(period, time.GetUtcNow()));
+    }
+
+    private void CountRequests()
+    {
+        var isWanted = source.CountsRequests && host.Meters is not null;
+        if (!isWanted)
+        {
+            _requests?.Dispose();
+        }
+
+        _requests = isWanted ? _requests ?? new(host, time) : null;
     }
 
     /// <summary>

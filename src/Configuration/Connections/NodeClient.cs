@@ -14,11 +14,35 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
     /// <summary>What the token of an outside issuer had left at the last request; null without one.</summary>
     public TimeSpan? TokenLife { get; private set; }
 
-    /// <param name="cursor">Null to begin with the whole state.</param>
-    public Task<HttpResponseMessage> WatchAsync(string? cursor, bool isSecond, CancellationToken stop) => SendAsync(
+    /// <summary>Starts a watch with the whole state, and so finds out which <see cref="FollowedName"/> exists.</summary>
+    public async Task<HttpResponseMessage> LoadAsync(CancellationToken stop)
+    {
+        try
+        {
+            var response = await WatchAsync(plan.Keyspace, null, isSecond: false, stop).ConfigureAwait(false);
+            plan.Name.IsReplaced = false;
+            return response;
+        }
+        catch (RefusedException e) when (e.Status is HttpStatusCode.NotFound or HttpStatusCode.Forbidden && plan.Name.Staged is { } staged)
+        {
+            var response = await WatchAsync(staged, null, isSecond: false, stop).ConfigureAwait(false);
+            if (!plan.Name.IsReplaced)
+            {
+                plan.Logger.RingIsGone(plan.Keyspace, staged);
+            }
+
+            plan.Name.IsReplaced = true;
+            return response;
+        }
+    }
+
+    public Task<HttpResponseMessage> WatchAsync(string cursor, bool isSecond, CancellationToken stop) =>
+        WatchAsync(plan.Name.Current, cursor, isSecond, stop);
+
+    private Task<HttpResponseMessage> WatchAsync(string keyspace, string? cursor, bool isSecond, CancellationToken stop) => SendAsync(
         $"?watch&{(cursor is null ? "initial" : $"cursor={Uri.EscapeDataString(cursor)}")}"
             + (plan.Prefixes.Contains("") ? "" : string.Concat(plan.Prefixes.Distinct().Select(prefix => $"&prefix={Uri.EscapeDataString(prefix)}"))),
-        "application/x-ndjson", stop, stream: isSecond ? WatchHeaders.Second : WatchHeaders.First);
+        "application/x-ndjson", stop, stream: isSecond ? WatchHeaders.Second : WatchHeaders.First, keyspace: keyspace);
 
     /// <summary>The name of the node that answers a watch; null if it runs version 0.4 or older.</summary>
     public static string? NodeOf(HttpResponseMessage watch) => watch.Headers.TryGetValues(WatchHeaders.Node, out var names) ? names.First() : null;
@@ -53,10 +77,10 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
     }
 
     private async Task<HttpResponseMessage> SendAsync(
-        string rest, string contentType, CancellationToken stop, HttpContent? body = null, string? stream = null)
+        string rest, string contentType, CancellationToken stop, HttpContent? body = null, string? stream = null, string? keyspace = null)
     {
         // A key can be "..".
-        var uri = new Uri($"{endpoint.AbsoluteUri}v1/{Uri.EscapeDataString(plan.Keyspace)}{rest}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
+        var uri = new Uri($"{endpoint.AbsoluteUri}v1/{Uri.EscapeDataString(keyspace ?? plan.Name.Current)}{rest}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true });
         using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, uri) { Content = body };
         if (stream is not null)
         {

@@ -10,7 +10,7 @@ namespace Quicksilver.Configuration;
 /// Loads the selected keys and follows their changes at whichever node answers, and at a <see cref="SecondStream"/>. It hands whole revisions
 /// to its consumer, one call at a time. No failure ends it, and none takes a state away from the consumer.
 /// </summary>
-internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Applied> consumer) : IFollowedState, IDisposable
+internal sealed class KeyspaceFollower : IDisposable
 {
     /// <summary>A node sends an empty line every 15 s; two are missed.</summary>
     internal static readonly TimeSpan SilenceLimit = TimeSpan.FromSeconds(35);
@@ -20,88 +20,60 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
 
     private static readonly TimeSpan s_stopLimit = TimeSpan.FromSeconds(5);
 
-    /// <summary>After the second stream has been ahead for this long, the first one moves to its endpoint, and the reports follow.</summary>
-    internal static readonly TimeSpan LagLimit = TimeSpan.FromSeconds(1);
-
-    /// <summary>Revisions that have already arrived are applied together, up to this number.</summary>
-    internal const int MaxBatchedRevisions = 1_000;
-
-    private readonly NodeAccess _access = new(plan);
-    private readonly StateCache? _cache = plan.CacheFile is null ? null : new(plan);
+    private readonly SourcePlan _plan;
+    private readonly NodeAccess _access;
+    private readonly FollowerReports _reports;
+    private readonly FollowedState _state;
+    private readonly SecondStream _second;
+    private readonly string?[] _causes;
     private readonly CancellationTokenSource _stop = new();
     private readonly CatchUpRequests _catchUps = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly string?[] _causes = new string?[plan.Connection.Endpoints.Length];
-    private readonly object _handing = new();
-    private KeyspaceState? _handed;
     private Task _loop = Task.CompletedTask;
     private int _isDisposed;
-
-    // Under _handing. Invariant: _rows are exactly those at _cursor, also if the consumer rejected them.
-    private RowSet _rows = new();
-    private string? _cursor;
-    private long _revision;
-    private int _unpublished;
 
     // Of the loop.
     private bool _needsLoad = true;
     private bool _isForeign;
     private int _failures;
 
-    // The last revision of the first stream, and the endpoint that was ahead of it, or -1.
-    private long _firstRevision;
+    // The endpoint at which the second stream is ahead, or -1.
     private int _betterEndpoint = -1;
-    private int _isTimingLag;
 
     // Written by the loop, read by others.
     private volatile string? _outage = "No node has answered yet.";
-    private volatile string? _problem;
     private volatile string? _staleness;
-    private volatile bool _isRejected;
-    private long _served = -1;
     private long _contact = -1;
-    private int _consumerThread;
 
-    public StateReporter Reporter => Reports.Reporter;
+    public KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Applied> consumer)
+    {
+        (_plan, _access, _causes) = (plan, new(plan), new string?[plan.Connection.Endpoints.Length]);
+        _reports = new(plan, _catchUps.Reload);
+        _state = new(plan, consumer, _reports, _stop.Token);
+        _second = new(plan, _state, endpoint =>
+        {
+            Volatile.Write(ref _betterEndpoint, endpoint);
+            _catchUps.Interrupt();
+        });
+    }
 
-    private FollowerReports Reports => field ?? Interlocked.CompareExchange(ref field, new(plan, _catchUps.Reload), null) ?? field;
+    public StateReporter Reporter => _reports.Reporter;
 
     /// <summary>True while a second node can deliver changes.</summary>
-    internal bool HasSecondNode => Second.IsCurrent;
-
-    private SecondStream Second => field ?? Interlocked.CompareExchange(ref field, new(plan, this), null) ?? field;
-
-    (string Cursor, long Revision) IFollowedState.Position => Position;
-
-    private (string Cursor, long Revision) Position
-    {
-        get
-        {
-            lock (_handing)
-            {
-                return (_cursor!, _revision);
-            }
-        }
-    }
+    internal bool HasSecondNode => _second.IsCurrent;
 
     /// <summary>Blocks until the consumer has a state. If it throws, the follower is disposed.</summary>
     public void Start()
     {
-        if (plan.Connection.IsNone)
+        if (_plan.Connection.IsNone)
         {
             _outage = null;
             _stop.Cancel();
-            plan.Logger.NotConnected(plan.Keyspace);
+            _plan.Logger.NotConnected(_plan.Keyspace);
             return;
         }
 
-        if (_cache?.Read() is { } cached)
-        {
-            // Nothing reads it yet. It is the last valid state if the first one from a node is rejected.
-            Array.ForEach(cached.Rows, _rows.Put);
-            (_cursor, _revision) = (cached.Cursor, cached.Revision);
-            Hand(cached);
-        }
+        _state.ReadCache();
 
         // The stream outlives the scopes and the trace of its caller.
         using (ExecutionContext.SuppressFlow())
@@ -109,15 +81,15 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
             _loop = Task.Run(RunAsync);
         }
 
-        if (plan.Reports)
+        if (_plan.Reports)
         {
             Reporter.Start(isLoading: true);
         }
 
-        _started.Task.Wait(plan.StartTimeout);
-        var (served, outage) = (Volatile.Read(ref _served), _outage);
-        var cause = outage is null ? _problem : Volatile.Read(ref _failures) == 0 ? $"{string.Join<Uri>(", ", plan.Connection.Endpoints)}: no complete answer yet." : outage;
-        if (plan.Reports && outage is null)
+        _started.Task.Wait(_plan.StartTimeout);
+        var (served, outage) = (_state.Served, _outage);
+        var cause = outage is null ? _state.Problem : Volatile.Read(ref _failures) == 0 ? $"{string.Join<Uri>(", ", _plan.Connection.Endpoints)}: no complete answer yet." : outage;
+        if (_plan.Reports && outage is null)
         {
             // The node must know of this start before the application can crash on a value.
             Reporter.FirstReport.Wait(StateReporter.WaitLimit);
@@ -125,18 +97,18 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
 
         if (served >= 0 && outage is not null)
         {
-            plan.Logger.StartedFromCache(plan.Keyspace, served, cause);
+            _plan.Logger.StartedFromCache(_plan.Keyspace, served, cause);
         }
-        else if (served < 0 && plan.Optional)
+        else if (served < 0 && _plan.Optional)
         {
-            plan.Logger.StartedEmpty(plan.Keyspace, cause);
+            _plan.Logger.StartedEmpty(_plan.Keyspace, cause);
         }
         else if (served < 0)
         {
             Reporter.Stop("The application cannot start.");
             Dispose();
             throw new InvalidOperationException(
-                $"Cannot load keyspace '{plan.Keyspace}' from Quicksilver within {plan.StartTimeout.TotalSeconds} s (StartTimeout). {cause} "
+                $"Cannot load keyspace '{_plan.Keyspace}' from Quicksilver within {_plan.StartTimeout.TotalSeconds} s (StartTimeout). {cause} "
                 + $"To start without it, set CacheFile or Optional; in a test, set the connection string to {ConnectionSettings.None}.");
         }
 
@@ -147,9 +119,9 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     public HealthCheckResult Health()
     {
         var outage = _outage ?? (HasSecondNode ? null : _staleness);
-        var (served, contact, cause) = (Volatile.Read(ref _served), Volatile.Read(ref _contact), $"{outage} {_problem}".Trim());
+        var (served, contact, cause) = (_state.Served, Volatile.Read(ref _contact), $"{outage} {_state.Problem}".Trim());
         var data = new Dictionary<string, object>();
-        var text = $"Keyspace '{plan.Keyspace}' {(served < 0 ? "is not loaded" : $"is at revision {served}")}";
+        var text = $"Keyspace '{_plan.Keyspace}' {(served < 0 ? "is not loaded" : $"is at revision {served}")}";
         if (served >= 0)
         {
             data["revision"] = served;
@@ -157,7 +129,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
 
         if (contact != -1)
         {
-            var seconds = Math.Round(plan.Time.GetElapsedTime(contact).TotalSeconds);
+            var seconds = Math.Round(_plan.Time.GetElapsedTime(contact).TotalSeconds);
             data["secondsSinceContact"] = seconds;
             text += $"; last contact {seconds} s ago";
         }
@@ -175,7 +147,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         {
             if (!_stop.IsCancellationRequested)
             {
-                await _catchUps.WaitAsync(revision, timeout, plan.Time, cancellation).ConfigureAwait(false);
+                await _catchUps.WaitAsync(revision, timeout, _plan.Time, cancellation).ConfigureAwait(false);
             }
         }
         catch (TimeoutException)
@@ -204,8 +176,9 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                 Fail(node, cause);
                 (node, _isForeign) = ((node + 1) % count, false);
             }
-            else if (!_needsLoad && _outage is null)
+            else if (!_needsLoad && _outage is null && !_second.IsLost)
             {
+                // Without a second stream, an attempt at a node that is still in trouble would delay changes.
                 node = 0;
             }
 
@@ -213,22 +186,22 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
 
             // 50 ms to 5 s, spread so that the applications of a restarted node do not return at once.
             var pause = _failures % count != 0 ? 0 : Math.Min(100 << Math.Min(_failures / count, 6), 5_000);
-            await Task.Delay(TimeSpan.FromMilliseconds(RandomNumberGenerator.GetInt32(pause / 2, pause + 1)), plan.Time, end.Token)
+            await Task.Delay(TimeSpan.FromMilliseconds(RandomNumberGenerator.GetInt32(pause / 2, pause + 1)), _plan.Time, end.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     private void Fail(int node, string cause)
     {
-        var text = $"{plan.Connection.Endpoints[node]}: {cause.TrimEnd('.')}.";
+        var text = $"{_plan.Connection.Endpoints[node]}: {cause.TrimEnd('.')}.";
         if (_causes[node] != text)
         {
             _causes[node] = text;
-            plan.Logger.CannotFollow(plan.Keyspace, text);
+            _plan.Logger.CannotFollow(_plan.Keyspace, text);
         }
 
         _outage = string.Join(' ', _causes.OfType<string>());
-        if (Interlocked.Increment(ref _failures) >= _causes.Length && _served >= 0)
+        if (Interlocked.Increment(ref _failures) >= _causes.Length && _state.Served >= 0)
         {
             // Every node has failed, and there is a cache.
             _started.TrySetResult();
@@ -240,27 +213,27 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
     {
         // With several nodes, a silent one must leave the next one time within the start. A slow one gets more in each round.
         var patience = TimeSpan.FromSeconds(_causes.Length == 1 ? 10 : 2 << Math.Min(_failures / _causes.Length, 3));
-        using var silence = new CancellationTokenSource(patience, plan.Time);
+        using var silence = new CancellationTokenSource(patience, _plan.Time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(silence.Token, interrupt);
-        var (isResuming, isFollowing, isFetching, begun) = (!_needsLoad, false, false, plan.Time.GetTimestamp());
+        var (isResuming, isFollowing, isFetching, begun) = (!_needsLoad, false, false, _plan.Time.GetTimestamp());
         if (!isResuming)
         {
-            Second.Close();
+            _second.Close();
         }
 
-        var (endpoint, from) = (plan.Connection.Endpoints[offset], Position);
-        Volatile.Write(ref _firstRevision, from.Revision);
+        var (endpoint, from) = (_plan.Connection.Endpoints[offset], _state.BeginFirst(isLoad: !isResuming));
         try
         {
             using var node = _access.Open(endpoint);
-            using var response = await node.WatchAsync(isResuming ? from.Cursor : null, isSecond: false, stop.Token).ConfigureAwait(false);
+            using var response = await (isResuming ? node.WatchAsync(from.Cursor, isSecond: false, stop.Token) : node.LoadAsync(stop.Token))
+                .ConfigureAwait(false);
             using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(stop.Token).ConfigureAwait(false), bufferSize: 16 * 1024);
             var loading = isResuming ? null : new RowSet();
             patience = SilenceLimit;
 
             // An outside token is renewed before its end, so a later stream finds a new one.
             var life = node.TokenLife is { } left ? new(Math.Clamp(left.Ticks / 2, TimeSpan.TicksPerSecond, StreamLife.Ticks)) : StreamLife;
-            for (var isStalled = false; !isFollowing || plan.Time.GetElapsedTime(begun) < life;)
+            for (var isStalled = false; !isFollowing || _plan.Time.GetElapsedTime(begun) < life;)
             {
                 if (!isStalled)
                 {
@@ -268,9 +241,9 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                 }
 
                 var next = reader.ReadLineAsync(stop.Token);
-                if (!next.IsCompleted || _unpublished >= MaxBatchedRevisions)
+                if (!next.IsCompleted || _state.IsBatchFull)
                 {
-                    var published = PublishAll();
+                    var published = Publish();
                     if (isFollowing)
                     {
                         _catchUps.Reached(published);
@@ -278,7 +251,7 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                 }
 
                 var text = await next.ConfigureAwait(false) ?? throw new IOException("The node ended the stream.");
-                Volatile.Write(ref _contact, plan.Time.GetTimestamp());
+                Volatile.Write(ref _contact, _plan.Time.GetTimestamp());
                 using var json = JsonDocument.Parse(text.Length == 0 ? "{}" : text);
                 var told = json.RootElement;
                 _staleness = WatchLine.StalenessOf(told) is { } why ? $"{endpoint} may lack changes: {why.TrimEnd('.')}." : null;
@@ -303,15 +276,20 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                 {
                     var line = new WatchLine(told);
                     (isMove, isFetching) = (line.IsMove, true);
-                    if (isMove || line.Revision > Position.Revision)
+                    if (isMove || line.Revision > _state.Position.Revision)
                     {
                         await line.FetchLargeValuesAsync(node, silence, stop.Token).ConfigureAwait(false);
                     }
 
                     isFetching = false;
-                    if (!ApplyFromFirst(line))
+                    if (!_state.ApplyFromFirst(line))
                     {
                         return null;
+                    }
+
+                    if (isMove)
+                    {
+                        Reporter.Wake();
                     }
                 }
                 else if (!await LoadAsync(told, loading, node, silence, stop.Token).ConfigureAwait(false))
@@ -323,11 +301,13 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
                 {
                     (loading, isFollowing) = (null, true);
                     OnFollowing();
-                    Reports.OnFollowing(endpoint);
-                    Second.Open(offset, NodeClient.NodeOf(response), _stop.Token);
+                    _reports.OnFollowing(endpoint);
+                    _second.Open(offset, NodeClient.NodeOf(response), _stop.Token);
                 }
             }
 
+            // The ring may exist again.
+            _needsLoad |= _plan.Name.IsReplaced;
             return null;
         }
         catch (RefusedException e)
@@ -377,8 +357,8 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
             return true;
         }
 
-        var (revision, cursor) = (told.GetProperty("revision").GetInt64(), told.GetProperty("cursor").GetString());
-        if (revision < Position.Revision && !_isForeign)
+        var (revision, cursor) = (told.GetProperty("revision").GetInt64(), told.GetProperty("cursor").GetString()!);
+        if (revision < _state.Position.Revision && !_isForeign)
         {
             // Invariant: never go back within one history. This node lags, or has another history: its answer to the cursor tells which.
             (_needsLoad, _outage) = (false, $"The node that answers is at revision {revision}, behind the one in use.");
@@ -386,95 +366,9 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         }
 
         (await node.FetchAsync(rows.LeftOut, revision, silence, stop).ConfigureAwait(false)).ForEach(rows.Put);
-        lock (_handing)
-        {
-            (_rows, _cursor, _revision, _needsLoad, _isForeign) = (rows, cursor, revision, false, false);
-            _unpublished++;
-        }
-
-        Volatile.Write(ref _firstRevision, revision);
+        _state.Load(rows, cursor, revision);
+        (_needsLoad, _isForeign) = (false, false);
         return true;
-    }
-
-    /// <summary>False if the stream must start again from the current cursor.</summary>
-    private bool ApplyFromFirst(WatchLine line)
-    {
-        if (line.IsMove)
-        {
-            Second.Close();
-        }
-
-        lock (_handing)
-        {
-            // A move is the difference to the state that this stream has delivered.
-            if (line.IsMove && _firstRevision < _revision)
-            {
-                return false;
-            }
-
-            Volatile.Write(ref _firstRevision, line.Revision);
-            if (line.IsMove || line.Revision > _revision || (line.Revision == _revision && !line.HasChanges))
-            {
-                Apply(line);
-            }
-        }
-
-        if (line.IsMove)
-        {
-            Reporter.Wake();
-        }
-
-        return true;
-    }
-
-    void IFollowedState.ApplyFromSecond(WatchLine line, int endpoint, CancellationToken closed)
-    {
-        lock (_handing)
-        {
-            if (closed.IsCancellationRequested || line.Revision <= _revision)
-            {
-                return;
-            }
-
-            Apply(line);
-        }
-
-        if (Interlocked.Exchange(ref _isTimingLag, 1) == 0)
-        {
-            _ = LeaveLaggingNodeAsync(line.Revision, endpoint, closed);
-        }
-    }
-
-    private async Task LeaveLaggingNodeAsync(long revision, int endpoint, CancellationToken closed)
-    {
-        await Task.Delay(LagLimit, plan.Time, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!closed.IsCancellationRequested && Volatile.Read(ref _firstRevision) < revision)
-        {
-            Volatile.Write(ref _betterEndpoint, endpoint);
-            _catchUps.Interrupt();
-        }
-
-        Volatile.Write(ref _isTimingLag, 0);
-    }
-
-    /// <summary>Under <see cref="_handing"/>.</summary>
-    private void Apply(WatchLine line)
-    {
-        line.ApplyTo(_rows);
-        (_cursor, _revision) = (line.Cursor, line.Revision);
-        _unpublished += line.HasChanges ? 1 : 0;
-        if (_unpublished > 0)
-        {
-            return;
-        }
-
-        if (!_isRejected)
-        {
-            Volatile.Write(ref _served, _revision);
-        }
-
-        _handed = _handed is null ? null : _handed with { Cursor = _cursor, Revision = _revision };
-        Reports.OnProgress(_cursor, _revision);
     }
 
     private void OnFollowing()
@@ -482,86 +376,29 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         Publish();
         if (_failures > 0)
         {
-            plan.Logger.Following(plan.Keyspace, _revision);
+            _plan.Logger.Following(_plan.Keyspace, _state.Position.Revision);
         }
 
         Array.Clear(_causes);
         _outage = null;
         Volatile.Write(ref _failures, 0);
-        if (_served >= 0)
+        Publish();
+    }
+
+    /// <summary>Returns the revision that the consumer has been given.</summary>
+    private long Publish()
+    {
+        var revision = _state.Publish();
+        if (_state.Served >= 0 && _outage is null)
         {
             _started.TrySetResult();
         }
+
+        return revision;
     }
 
-    /// <inheritdoc/>
-    public void Publish() => PublishAll();
-
-    /// <summary>Returns the revision that the consumer has been given.</summary>
-    private long PublishAll()
-    {
-        lock (_handing)
-        {
-            if (_unpublished > 0 && !_stop.IsCancellationRequested)
-            {
-                _unpublished = 0;
-                HandAndCache(new(_cursor!, _revision, _rows.ToArray()));
-                if (_served >= 0 && _outage is null)
-                {
-                    _started.TrySetResult();
-                }
-            }
-
-            return _revision;
-        }
-    }
-
-    /// <summary>Changes the consumer between two states, and then hands it the newest one again. After <see cref="Start"/>.</summary>
-    public void ApplyAgain(Action change)
-    {
-        lock (_handing)
-        {
-            change();
-            if (_handed is { } state)
-            {
-                HandAndCache(state);
-            }
-        }
-    }
-
-    private void HandAndCache(KeyspaceState state)
-    {
-        lock (_handing)
-        {
-            if (Hand(state) is { InUse: { } inUse, IsCached: true })
-            {
-                _cache?.Offer(state with { Rows = inUse });
-            }
-        }
-    }
-
-    private Applied Hand(KeyspaceState state)
-    {
-        _handed = state;
-        Reports.OnHanding(state);
-        Volatile.Write(ref _consumerThread, Environment.CurrentManagedThreadId);
-        try
-        {
-            var applied = consumer(state);
-            (_problem, _isRejected) = (applied.Problem, applied.InUse is null);
-            if (!_isRejected)
-            {
-                Volatile.Write(ref _served, state.Revision);
-            }
-
-            Reports.OnHanded(applied.Faults);
-            return applied;
-        }
-        finally
-        {
-            Volatile.Write(ref _consumerThread, 0);
-        }
-    }
+    /// <inheritdoc cref="FollowedState.ApplyAgain"/>
+    public void ApplyAgain(Action change) => _state.ApplyAgain(change);
 
     /// <summary>Stops, and writes the cache. May be called twice, and from a callback of a change.</summary>
     public void Dispose()
@@ -574,11 +411,11 @@ internal sealed class KeyspaceFollower(SourcePlan plan, Func<KeyspaceState, Appl
         // The source is not disposed: the loop can outlive the wait, if a callback of the application blocks.
         _stop.Cancel();
         Reporter.Stop();
-        if (Volatile.Read(ref _consumerThread) != Environment.CurrentManagedThreadId)
+        if (!_state.IsCalledByConsumer)
         {
             Task.WaitAny([_loop], s_stopLimit);
         }
 
-        _cache?.Dispose();
+        _state.Dispose();
     }
 }

@@ -47,6 +47,9 @@ internal static partial class Log
     [LoggerMessage(14, LogLevel.Information, "Cannot report keyspace '{Keyspace}' to {Node}, which may run an older version. {Cause}")]
     public static partial void CannotReport(this ILogger logger, string keyspace, Uri node, string cause);
 
+    [LoggerMessage(15, LogLevel.Warning, "Cannot find the ring '{Ring}'; reading keyspace '{Keyspace}' until it exists again")]
+    public static partial void RingIsGone(this ILogger logger, string ring, string keyspace);
+
     [LoggerMessage(20, LogLevel.Warning, "Keyspace '{Keyspace}' is read from {Endpoints}; a later connection string is ignored")]
     public static partial void ConnectionStringIgnored(this ILogger logger, string keyspace, string endpoints);
 }

@@ -4,27 +4,16 @@ using System.Text.Json;
 
 namespace Quicksilver.Configuration;
 
-/// <summary>The state that a <see cref="SecondStream"/> adds changes to. Safe for concurrent use.</summary>
-internal interface IFollowedState
-{
-    /// <summary>Of the newest revision that either stream has applied.</summary>
-    (string Cursor, long Revision) Position { get; }
-
-    /// <summary>Applies a line unless the first stream has done so, or <paramref name="closed"/> is cancelled.</summary>
-    /// <param name="endpoint">The offset of the stream's endpoint in the connection string.</param>
-    void ApplyFromSecond(WatchLine line, int endpoint, CancellationToken closed);
-
-    /// <summary>Hands the applied revisions to the application.</summary>
-    void Publish();
-}
-
 /// <summary>
 /// A watch at another node than that of the first stream, so that a change arrives while one node hangs or lags
 /// (docs/internals/design/readers.md). It never loads, moves to a ring or follows a restore. Only the follower's loop opens and closes it.
 /// </summary>
+/// <param name="onAhead">Gets the offset of this stream's endpoint, when the first stream has lagged for <see cref="LagLimit"/>.</param>
 [SuppressMessage("Design", "CA1001", Justification = "Close cancels and disposes the token source.")]
-internal sealed class SecondStream(SourcePlan plan, IFollowedState state)
+internal sealed class SecondStream(SourcePlan plan, FollowedState state, Action<int> onAhead)
 {
+    internal static readonly TimeSpan LagLimit = TimeSpan.FromSeconds(1);
+
     /// <summary>After this many nodes that were of no use, at each endpoint, the next attempts are a minute apart.</summary>
     private const int QuickAttempts = 3;
 
@@ -33,38 +22,45 @@ internal sealed class SecondStream(SourcePlan plan, IFollowedState state)
     private readonly NodeAccess _access = new(plan);
     private CancellationTokenSource? _open;
     private volatile Run? _run;
+    private int _isTimingLag;
 
-    private enum Ending
+    private enum Standing
     {
-        /// <summary>The node cannot be reached, or has ended the stream. It may be back soon.</summary>
+        /// <summary>The node cannot be reached, has ended the stream, or says that it may lack changes. It may be back soon.</summary>
         Lost,
 
         /// <summary>It is the node of the first stream, has another ring or history, or refuses a second stream.</summary>
         Unsuitable,
+
+        Current,
     }
 
     /// <summary>True while it follows a node that has not said that it may lack changes.</summary>
-    public bool IsCurrent => _run is { IsCurrent: true };
+    public bool IsCurrent => _run is { Standing: Standing.Current };
 
-    /// <summary>Replaces the stream with one that avoids the node of the first stream.</summary>
+    /// <summary>True if the node of the first stream may be the only one that works.</summary>
+    public bool IsLost => _run is { Standing: Standing.Lost };
+
+    /// <summary>The first stream follows a node. This stream stays where it is if that is another node, and otherwise looks for one.</summary>
     /// <param name="node">Null for a node of version 0.4 or older, which does not name itself.</param>
     public void Open(int firstEndpoint, string? node, CancellationToken stop)
     {
-        Close();
-        var count = plan.Connection.Endpoints.Length;
-        if (!plan.HasSecondNode || (count == 1 && node is null))
+        var first = new Place(firstEndpoint, node);
+        if (_run is { Standing: Standing.Current, Own: { } own } kept && kept.Epoch == state.Position.Epoch && !own.IsSameNode(first))
         {
+            kept.First = first;
             return;
         }
 
-        // One address may lead to several nodes.
-        int[] endpoints = [.. Enumerable.Range(1, Math.Max(1, count - 1)).Select(step => (firstEndpoint + step) % count)];
-        _open = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var run = _run = new(node, _open.Token);
-        _ = Task.Run(() => RunAsync(run, endpoints), CancellationToken.None);
+        Close();
+        if (plan.HasSecondNode && (plan.Connection.Endpoints.Length > 1 || node is not null))
+        {
+            _open = CancellationTokenSource.CreateLinkedTokenSource(stop);
+            var run = _run = new(state.Position.Epoch, _open.Token) { First = first };
+            _ = Task.Run(() => RunAsync(run), CancellationToken.None);
+        }
     }
 
-    /// <summary>The stream applies no line after this, unless it is in <see cref="IFollowedState.ApplyFromSecond"/> already.</summary>
     public void Close()
     {
         _open?.Cancel();
@@ -72,20 +68,22 @@ internal sealed class SecondStream(SourcePlan plan, IFollowedState state)
         (_open, _run) = (null, null);
     }
 
-    private async Task RunAsync(Run run, int[] endpoints)
+    private async Task RunAsync(Run run)
     {
+        // One address may lead to several nodes.
+        var count = plan.Connection.Endpoints.Length;
+        var others = Math.Max(1, count - 1);
         for (var (attempt, unsuitable) = (0, 0); !run.Closed.IsCancellationRequested; attempt++)
         {
-            var ending = await FollowAsync(run, endpoints[attempt % endpoints.Length]).ConfigureAwait(false);
-            run.IsCurrent = false;
-            unsuitable = ending == Ending.Unsuitable ? unsuitable + 1 : 0;
-            var pause = unsuitable >= QuickAttempts * endpoints.Length ? 60_000 : 100 << Math.Min(run.Failures++ / endpoints.Length, 5);
+            run.Standing = await FollowAsync(run, (run.First.Endpoint + 1 + (attempt % others)) % count).ConfigureAwait(false);
+            unsuitable = run.Standing == Standing.Unsuitable ? unsuitable + 1 : 0;
+            var pause = unsuitable >= QuickAttempts * others ? 60_000 : 100 << Math.Min(run.Failures++ / others, 5);
             await Task.Delay(TimeSpan.FromMilliseconds(RandomNumberGenerator.GetInt32(pause / 2, pause + 1)), plan.Time, run.Closed)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task<Ending> FollowAsync(Run run, int endpoint)
+    private async Task<Standing> FollowAsync(Run run, int endpoint)
     {
         using var silence = new CancellationTokenSource(s_connectLimit, plan.Time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(silence.Token, run.Closed);
@@ -93,45 +91,48 @@ internal sealed class SecondStream(SourcePlan plan, IFollowedState state)
         {
             using var node = _access.Open(plan.Connection.Endpoints[endpoint]);
             using var response = await node.WatchAsync(state.Position.Cursor, isSecond: true, stop.Token).ConfigureAwait(false);
-            if (run.FirstNode is not null && NodeClient.NodeOf(response) == run.FirstNode)
+            if ((run.Own = new(endpoint, NodeClient.NodeOf(response))).IsSameNode(run.First))
             {
-                return Ending.Unsuitable;
+                return Standing.Unsuitable;
             }
 
             using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(stop.Token).ConfigureAwait(false));
-            for (var lines = 1; ; lines++)
+            while (true)
             {
                 silence.CancelAfter(KeyspaceFollower.SilenceLimit);
                 var next = reader.ReadLineAsync(stop.Token);
-                if (!next.IsCompleted || lines % KeyspaceFollower.MaxBatchedRevisions == 0)
+                if (!next.IsCompleted || state.IsBatchFull)
                 {
                     state.Publish();
                 }
 
                 if (await next.ConfigureAwait(false) is not { } text)
                 {
-                    return Ending.Lost;
+                    return Standing.Lost;
                 }
 
                 using var json = JsonDocument.Parse(text.Length == 0 ? "{}" : text);
                 if (json.RootElement.TryGetProperty("end", out _) || json.RootElement.TryGetProperty("moved", out _))
                 {
-                    return Ending.Unsuitable;
+                    return Standing.Unsuitable;
                 }
 
-                (run.IsCurrent, run.Failures) = (WatchLine.StalenessOf(json.RootElement) is null, 0);
+                (run.Standing, run.Failures) = (WatchLine.StalenessOf(json.RootElement) is null ? Standing.Current : Standing.Lost, 0);
                 if (json.RootElement.TryGetProperty("changes", out _) && new WatchLine(json.RootElement) is var line
                     && line.Revision > state.Position.Revision)
                 {
                     await line.FetchLargeValuesAsync(node, silence, stop.Token).ConfigureAwait(false);
-                    state.ApplyFromSecond(line, endpoint, run.Closed);
+                    if (state.ApplyFromSecond(line, run.Epoch) && Interlocked.Exchange(ref _isTimingLag, 1) == 0)
+                    {
+                        _ = TimeLagAsync(line.Revision, endpoint, run.Closed);
+                    }
                 }
             }
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // The first stream logs a fault that all nodes have.
-            return e is RefusedException { Status: < System.Net.HttpStatusCode.InternalServerError } ? Ending.Unsuitable : Ending.Lost;
+            return e is RefusedException { Status: < System.Net.HttpStatusCode.InternalServerError } ? Standing.Unsuitable : Standing.Lost;
         }
         finally
         {
@@ -139,16 +140,39 @@ internal sealed class SecondStream(SourcePlan plan, IFollowedState state)
         }
     }
 
-    private sealed class Run(string? firstNode, CancellationToken closed)
+    private async Task TimeLagAsync(long revision, int endpoint, CancellationToken closed)
     {
-        private volatile bool _isCurrent;
+        await Task.Delay(LagLimit, plan.Time, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!closed.IsCancellationRequested && state.FirstRevision < revision)
+        {
+            onAhead(endpoint);
+        }
 
-        public string? FirstNode => firstNode;
+        Volatile.Write(ref _isTimingLag, 0);
+    }
+
+    /// <param name="Endpoint">An offset in the connection string.</param>
+    private sealed record Place(int Endpoint, string? Node)
+    {
+        public bool IsSameNode(Place other) => Node is null && other.Node is null ? Endpoint == other.Endpoint : Node == other.Node;
+    }
+
+    private sealed class Run(int epoch, CancellationToken closed)
+    {
+        private volatile Standing _standing;
+        private volatile Place? _first;
+
+        public int Epoch => epoch;
 
         public CancellationToken Closed => closed;
 
         public int Failures { get; set; }
 
-        public bool IsCurrent { get => _isCurrent; set => _isCurrent = value; }
+        /// <summary>Is set before <see cref="Standing"/>.</summary>
+        public Place? Own { get; set; }
+
+        public Place First { get => _first!; set => _first = value; }
+
+        public Standing Standing { get => _standing; set => _standing = value; }
     }
 }

@@ -27,6 +27,8 @@ internal sealed record SourcePlan(
 
     public TimeSpan ReportPeriod { get; private init; }
 
+    public FollowedName Name { get; } = new(Keyspace);
+
     public ReportingHost Host { get; } = new();
 
     public OptionsValidators Validators { get; } = new();

@@ -18,7 +18,6 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
     // Of the reporter's loop.
     private NodeClient? _client;
-    private RequestMeter? _requests;
     private long _openedAt;
     private long? _reloadedAt;
     private bool _isFailing;
@@ -38,6 +37,8 @@ internal sealed class FollowerReports : IReportSource, IDisposable
     public IReportTarget? Target => _node;
 
     public ReaderState? Newest => _node is null ? null : _newest;
+
+    public bool CountsRequests { get; private set; }
 
     public ValueTask<ReaderState?> ReadAsync(CancellationToken cancellation) => new(_handed);
 
@@ -83,7 +84,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
             }
 
             var (mustReload, wantsRequests) = await _client.ReportAsync(ToJson(report), limit).ConfigureAwait(false);
-            CountRequests(wantsRequests && _plan.ReportsRequests);
+            CountsRequests = wantsRequests && _plan.ReportsRequests;
 
             // Once in a period at most: a load balancer may have nodes that resolve the name differently.
             if (mustReload && !report.IsShutdown
@@ -98,7 +99,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
         catch (RefusedException e) when (!_isOldNode && e.Message.Contains("a field that does not belong", StringComparison.Ordinal))
         {
             // A node says this of the fields that it does not know. Version 0.4 lacks only those of requests.
-            (_isOldNode, _takesRequests) = (_requests is null || !_takesRequests, false);
+            (_isOldNode, _takesRequests) = (report.Requests.Total == 0 || !_takesRequests, false);
             return await SendAsync(node, report, limit).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -112,16 +113,6 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
             return e is RefusedException { Status: < HttpStatusCode.TooManyRequests } ? ReportDelivery.Refused : ReportDelivery.Failed;
         }
-    }
-
-    private void CountRequests(bool isWanted)
-    {
-        if (!isWanted)
-        {
-            _requests?.Dispose();
-        }
-
-        _requests = isWanted && _plan.Host.Meters is { } meters ? _requests ?? new(meters, _plan.Time) : null;
     }
 
     /// <summary>Without the fields that have their default: each costs the node time, for thousands of readers.</summary>
@@ -144,7 +135,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
             fields["crashed"] = Flag(report.IsCrashed);
         }
 
-        if (_takesRequests && _requests?.Window.Read() is { Total: > 0 } counted)
+        if (_takesRequests && report.Requests is { Total: > 0 } counted)
         {
             (fields["requests"], fields["failedRequests"]) = (counted.Total, counted.Failed);
             (fields["recentRequests"], fields["recentFailedRequests"]) = (counted.Recent, counted.RecentFailed);
@@ -153,11 +144,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
         return new JsonObject(fields.Where(field => field.Value is not null)).ToJsonString();
     }
 
-    public void Dispose()
-    {
-        _client?.Dispose();
-        _requests?.Dispose();
-    }
+    public void Dispose() => _client?.Dispose();
 
     private sealed record Node(FollowerReports Reports, Uri Endpoint) : IReportTarget
     {

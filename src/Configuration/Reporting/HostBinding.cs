@@ -16,8 +16,14 @@ internal sealed class HostBinding(ReportingHost host, IServiceProvider services)
     private volatile BackgroundService[] _workers = [];
 
     /// <summary>As the first hosted service, so that it learns of a start that fails in the constructor of another one.</summary>
-    public static void Add(IServiceCollection services, Func<IServiceProvider, ReportingHost> host) =>
+    public static void Add(IServiceCollection services, Func<IServiceProvider, ReportingHost> host)
+    {
         services.Insert(0, ServiceDescriptor.Singleton<IHostedService, HostBinding>(all => new HostBinding(host(all), all).Bind()));
+        if (GrainCallCounter.FilterType is { } filter)
+        {
+            services.AddSingleton(filter, all => GrainCallCounter.Create(host(all)));
+        }
+    }
 
     private HostBinding Bind()
     {

@@ -126,9 +126,6 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
         return children.Concat(earlier).Order(ConfigurationKeyComparer.Instance);
     }
 
-    /// <summary>The key of a section that was changed last.</summary>
-    public Row? Newest(string section) => Within(section)._settings.Values.Select(setting => setting.Row).MaxBy(row => row?.Revision);
-
     /// <summary>A setting and all that are below it.</summary>
     public SettingsMap Within(string section) => section.Length == 0 ? this : new(new(
         _settings.Where(pair => $"{pair.Key}:".StartsWith($"{section}:", StringComparison.OrdinalIgnoreCase)),

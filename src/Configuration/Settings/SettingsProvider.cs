@@ -52,7 +52,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         var ignored = new HashSet<string>();
         var faults = new List<ReaderFault>();
         var next = SettingsMap.Of(_plan, state.Rows, _map.Count, ignored, faults);
-        faults.AddRange(_checks.Select(check => Candidate.Check(next, check)).OfType<ReaderFault>());
+        faults.AddRange(_checks.Select(check => Check(check, next)).OfType<ReaderFault>());
         var (before, isChanged) = (_map, !next.HasSameValues(_map));
         faults.AddRange(faults.Count == 0 && isChanged ? [.. _plan.Validators.All.Select(options => Validate(options, next)).OfType<ReaderFault>()] : []);
         if (faults is [var first, ..])
@@ -62,7 +62,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
                 _plan.Logger.Rejected(state.Revision, _plan.Keyspace, _rejection = first.Text);
             }
 
-            faults[0] = first with { Text = $"Revision {state.Revision} is not applied. {first.Text}" };
+            faults[0] = first with { Text = $"{ReaderFault.RejectedRevision}{state.Revision} is not applied. {first.Text}" };
             return new(null, faults[0].Text) { Faults = faults.Concat(FaultsInUse()) };
         }
 
@@ -106,10 +106,17 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
             return null;
         }
 
-        var changes = next.ChangesSince(_map);
-        var blamed = SettingChange.Blame(changes, one => changes.Count <= MaxTriedChanges && !IsValidWith(_map.With(one.Path, one.Value)));
+        var blamed = Blame(next.ChangesSince(_map), IsValidWith);
         return new($"options {options.TypeName}", $"The application's validation of {options.TypeName} refuses {blamed}.");
     }
+
+    private ReaderFault? Check(SectionCheck check, SettingsMap next) => Candidate.Check(next, check, () => Blame(
+        next.Within(check.Section).ChangesSince(_map.Within(check.Section)), map => Candidate.Check(map, check, () => "") is null));
+
+    /// <summary>Names the changes that are invalid by themselves.</summary>
+    private string Blame(List<SettingChange> changes, Func<SettingsMap, bool> isValid) => changes.Count == 0
+        ? "the absence of its settings"
+        : SettingChange.Blame(changes, one => changes.Count <= MaxTriedChanges && !isValid(_map.With(one.Path, one.Value)));
 
     /// <summary>Includes later rejections. A callback that throws has no cause: it does not get to a second bad value.</summary>
     private IEnumerable<ReaderFault> FaultsInUse() =>
@@ -179,7 +186,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     {
         private Row? _lastRead;
 
-        public static ReaderFault? Check(SettingsMap map, SectionCheck check)
+        public static ReaderFault? Check(SettingsMap map, SectionCheck check, Func<string> blame)
         {
             var cause = $"section {check.Section} as {check.TypeName}";
             var candidate = new Candidate(map);
@@ -202,7 +209,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
                 }
             }
 
-            return new(cause, $"Section '{check.Section}' fails the check of {check.TypeName}; its newest is {map.Newest(check.Section)}.");
+            return new(cause, $"Section '{check.Section}' fails the check of {check.TypeName} because of {blame()}.");
         }
 
         public override bool TryGet(string key, out string? value)

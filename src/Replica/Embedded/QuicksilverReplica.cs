@@ -54,6 +54,7 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
         var reporting = new QuicksilverClientOptions
         {
             InstanceName = options.InstanceName, ReportPeriod = options.ReportPeriod, Host = options.Host,
+            ReportRequests = options.ReportRequests,
         };
         _client.Reports = options.ReportState ? new(_client, reporting, _logger, new ReplicaReports(this)) : null;
     }

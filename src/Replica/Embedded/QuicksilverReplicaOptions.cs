@@ -106,6 +106,12 @@ public sealed class QuicksilverReplicaOptions
     public bool ReportState { get; set; } = true;
 
     /// <summary>
+    /// Reports how many HTTP requests, gRPC calls and grain calls of the application fail, so that a rollout stops a change that makes
+    /// more of them fail. Default true. Nothing is counted unless the application reads a staged keyspace.
+    /// </summary>
+    public bool ReportRequests { get; set; } = true;
+
+    /// <summary>
     /// The name of this instance in its reports. A rollout compares the instances whose names are equal before the <c>@</c>. Null, the
     /// default: <c>APPLICATION@MACHINE</c>.
     /// </summary>

@@ -26,6 +26,7 @@ public sealed class TourTests(Installation installation, Release release) : ICla
         await cluster.RunAsync();
         await new PipelineChapter(company, github).RunAsync();
         await new ShopChapter(company).RunAsync();
+        await new FailingRequestChapter(company).RunAsync();
         await silo.RunAsync();
         await new OnCallChapter(company, cluster).RunAsync();
         await new PersonChapter(company, entra).RunAsync();

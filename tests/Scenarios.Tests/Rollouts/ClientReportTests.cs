@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -42,6 +43,13 @@ public sealed class ClientReportTests(SharedCluster shared)
         await Cluster.QsAsync("eu", "get", kind, "a");
         await RingReaders.ReachAsync(Cluster, kind, "a", "1");
         await UntilAsync(kind, reader => reader.Keyspace.Value == $"{kind}.ring{ring}" && reader.HealthyAge is not null);
+
+        // The host of ASP.NET Core records its requests like this.
+        var requests = host.Services.GetRequiredService<IMeterFactory>().Create("Microsoft.AspNetCore.Hosting")
+            .CreateHistogram<double>("http.server.request.duration");
+        await Eventually.TrueAsync(() => requests.Enabled, "a listener", Stop);
+        Array.ForEach([200, 404, 503], status => requests.Record(1, KeyValuePair.Create("http.response.status_code", (object?)status)));
+        await UntilAsync(kind, reader => reader.Requests == new RequestCount(3, 1));
 
         keyspace.Reject("a", entry, "It is odd.");
         health = HealthStatus.Unhealthy;

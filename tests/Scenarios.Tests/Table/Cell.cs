@@ -15,6 +15,9 @@ internal enum Caller
     Ofrep,
     Configuration,
 
+    /// <summary>The watch that the packages for settings and flags keep at a second node.</summary>
+    SecondStream,
+
     /// <summary>An embedded replica whose upstream is the node.</summary>
     Embedded,
 }
@@ -147,6 +150,7 @@ internal readonly record struct Cell(Caller Caller, Operation Operation, Credent
         Caller.Consul => !NeedsLeader && Operation is not (Operation.GetElsewhere or Operation.History),
         Caller.Ofrep or Caller.Configuration when Operation == Operation.GetStaged => true,
         Caller.Ofrep => Operation is Operation.Get or Operation.GetAbsent or Operation.GetUnread or Operation.Scan or Operation.LoadAndFollow,
+        Caller.SecondStream => Operation is Operation.Watch,
         Caller.Configuration => Operation is Operation.Get or Operation.GetLarge or Operation.GetUnread or Operation.LoadAndFollow,
 
         // It has its own data, so it does not depend on the subset of its upstream.

@@ -158,6 +158,7 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
             Caller.SdkWithCredentials => SdkCaller.WithCredentials(at, identity),
             Caller.SdkOverFrames => SdkCaller.OverFrames(at, identity),
             Caller.Http => new HttpCaller(at, identity),
+            Caller.SecondStream => new HttpCaller(at, identity) { Stream = WatchHeaders.Second },
             Caller.Grpc => new GrpcCaller(at, identity),
             Caller.Consul => new ConsulCaller(at, identity),
             Caller.Ofrep => new OfrepCaller(at, identity),

@@ -16,6 +16,9 @@ internal sealed record ReaderInstance(
     /// <summary>Of the keys that it reads; null for all.</summary>
     public string[]? Prefixes { get; init; }
 
+    /// <summary>The hashes of what is wrong with it; null unless it has named that.</summary>
+    public int[]? Causes { get; init; }
+
     public bool Reads(string key) => Prefixes?.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal)) != false;
 }
 
@@ -60,7 +63,10 @@ internal sealed record ReaderCensus(IReadOnlyList<ReaderInstance> Instances, IRe
             let isCurrent = latest.TryGetValue(last.Keyspace, out var change) && last.Revision.Value >= change
             select new ReaderInstance(
                 region.Key, last.Name, last.Principal, last.Id, last.Keyspace, last.Revision, isCurrent,
-                reader.Health, reader.Problem, last.Age, reader.Application) { Prefixes = last.Prefixes };
+                reader.Health, reader.Problem, last.Age, reader.Application)
+            {
+                Prefixes = last.Prefixes, Causes = last.NamesCauses ? reader.Causes : null,
+            };
         return new(
             [.. instances.OrderBy(one => one.Region.Value, StringComparer.Ordinal).ThenBy(one => one.Name, StringComparer.Ordinal)],
             notAsked)

@@ -15,6 +15,9 @@ internal abstract class WebCaller : IAsyncDisposable
         _http.DefaultRequestHeaders.Add(header, credential);
     }
 
+    /// <summary>Marks its watches as those of the packages for settings and flags.</summary>
+    public string Stream { init => _http.DefaultRequestHeaders.Add(WatchHeaders.Stream, value); }
+
     /// <summary>Throws for every error, except for a 404 that <see cref="IsAbsentKey"/> accepts. The body is read on demand.</summary>
     protected async Task<HttpResponseMessage> SendAsync(HttpMethod method, string target, string? body, CancellationToken stop)
     {

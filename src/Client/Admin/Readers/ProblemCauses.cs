@@ -2,7 +2,7 @@ using System.IO.Hashing;
 using System.Text;
 using Quicksilver.Contracts;
 
-namespace Quicksilver.Grains;
+namespace Quicksilver.Client;
 
 /// <summary>Numbers by which the same problem is recognized in other instances, and at other nodes.</summary>
 internal static class ProblemCauses

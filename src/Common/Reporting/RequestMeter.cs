@@ -1,0 +1,78 @@
+using System.Diagnostics.Metrics;
+using System.Diagnostics.Tracing;
+
+namespace Quicksilver.Model;
+
+/// <summary>
+/// Counts the requests of one host, and those that fail, from what the host already measures. While nothing listens, ASP.NET Core and
+/// gRPC do not measure.
+/// </summary>
+internal sealed class RequestMeter : IDisposable
+{
+    private readonly MeterListener _requests = new();
+    private readonly GrpcFailures _grpc = new();
+    private readonly ReportingHost _host;
+
+    public RequestMeter(ReportingHost host, TimeProvider time)
+    {
+        var window = _grpc.Window = Window = new(time);
+        _host = host;
+        _host.GrainCallEnded += window.Count;
+        _requests.InstrumentPublished = (instrument, listener) =>
+        {
+            // A process may have several hosts.
+            if (instrument is { Name: "http.server.request.duration", Meter.Name: "Microsoft.AspNetCore.Hosting" }
+                && instrument.Meter.Scope == host.Meters)
+            {
+                listener.EnableMeasurementEvents(instrument);
+            }
+        };
+        _requests.SetMeasurementEventCallback<double>((_, _, tags, _) => window.Count(HasFailed(tags)));
+        _requests.Start();
+    }
+
+    public RequestWindow Window { get; }
+
+    private static bool HasFailed(ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    {
+        foreach (var (name, value) in tags)
+        {
+            if (name == "http.response.status_code")
+            {
+                return value is >= 500;
+            }
+        }
+
+        return false;
+    }
+
+    public void Dispose()
+    {
+        _host.GrainCallEnded -= Window.Count;
+        _requests.Dispose();
+        _grpc.Dispose();
+    }
+
+    /// <summary>A gRPC call that fails has the HTTP status 200, so the metric counts it as a request, and this as a failure.</summary>
+    private sealed class GrpcFailures : EventListener
+    {
+        public RequestWindow? Window { get; set; }
+
+        protected override void OnEventSourceCreated(EventSource eventSource)
+        {
+            if (eventSource.Name == "Grpc.AspNetCore.Server")
+            {
+                EnableEvents(eventSource, EventLevel.Error);
+            }
+        }
+
+        protected override void OnEventWritten(EventWrittenEventArgs eventData)
+        {
+            // Unknown, DeadlineExceeded, Unimplemented, Internal, Unavailable and DataLoss: the errors of a server in OpenTelemetry.
+            if (eventData is { EventName: "CallFailed", Payload: [int and (2 or 4 or (>= 12 and <= 15))] })
+            {
+                Window?.CountFailure();
+            }
+        }
+    }
+}
