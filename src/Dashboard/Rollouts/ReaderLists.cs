@@ -1,17 +1,21 @@
 using System.Text.Json;
+using Microsoft.AspNetCore.Http;
 using Quicksilver.Client;
 using Quicksilver.Model;
 
 namespace Quicksilver.Dashboard;
 
 /// <summary>
-/// Which instance uses which revision, as <c>qs readers</c>: <c>GET /api/readers/KEYSPACE</c>. A census asks every node, so there is one
-/// at a time, and its viewers share it. Safe for concurrent use.
+/// Which instance uses which revision, as <c>qs readers</c>: <c>GET /api/readers/KEYSPACE</c> and <c>/api/receipt/KEYSPACE</c>.
+/// A census asks every node, so there is one at a time, and its viewers share it. Safe for concurrent use.
 /// </summary>
-internal sealed class ReaderLists(ClusterClients clients, TimeProvider time) : IDisposable, IRoutes
+internal sealed class ReaderLists(ClusterClients clients, KeyspaceSummaries summaries, TimeProvider time) : IDisposable, IRoutes
 {
     public IEnumerable<Route> Routes =>
-        [Route.Json("/api/readers/{keyspace}", AdminOperation.SeeCluster, c => GetAsync(KeyspaceName.Parse(c.First), c.Cancellation))];
+    [
+        Route.Json("/api/readers/{keyspace}", AdminOperation.SeeCluster, c => GetAsync(KeyspaceName.Parse(c.First), c.Cancellation)),
+        Route.Json("/api/receipt/{keyspace}", AdminOperation.Connect, c => GetReceiptAsync(c.Context, KeyspaceName.Parse(c.First))),
+    ];
 
     private const int MaxInstances = 500;
     private const int MaxNotAsked = 20;
@@ -21,27 +25,46 @@ internal sealed class ReaderLists(ClusterClients clients, TimeProvider time) : I
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(2);
 
     private readonly SemaphoreSlim _gate = new(1);
-    private readonly List<(KeyspaceName Keyspace, long At, object Answer)> _kept = [];
+    private readonly List<(KeyspaceName Keyspace, long Began, long At, ReaderCensus Census)> _kept = [];
 
-    public async Task<object> GetAsync(KeyspaceName keyspace, CancellationToken cancellation)
+    public async Task<object> GetAsync(KeyspaceName keyspace, CancellationToken cancellation) =>
+        Describe(await TakeAsync(keyspace, since: long.MinValue, cancellation).ConfigureAwait(false));
+
+    /// <summary>For all who have the keyspace. Only those who steer its rollouts get the names of instances and nodes.</summary>
+    private async Task<object> GetReceiptAsync(HttpContext context, KeyspaceName keyspace)
+    {
+        var client = await clients.OpenAsync(context, null, writes: 0).ConfigureAwait(false);
+        var summary = await summaries.GetAsync(context, client, keyspace).ConfigureAwait(false);
+
+        // An earlier census may not know the change yet, and would confirm the one before it.
+        var census = await TakeAsync(keyspace, time.GetTimestamp(), context.RequestAborted).ConfigureAwait(false);
+        var receipt = ReaderReceipt.Of(census, context.Request.Query["key"], []);
+        return new
+        {
+            receipt.IsComplete, Summary = receipt.Summary(keyspace), NotAskedCount = census.NotAsked.Count,
+            Details = receipt.Details().Take(summary.MaySteer ? MaxNotAsked : 0).ToList(),
+        };
+    }
+
+    private async Task<ReaderCensus> TakeAsync(KeyspaceName keyspace, long since, CancellationToken cancellation)
     {
         await _gate.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            _kept.RemoveAll(kept => time.GetElapsedTime(kept.At) > MaxAge);
-            if (_kept.Find(kept => kept.Keyspace == keyspace).Answer is { } known)
+            _kept.RemoveAll(kept => time.GetElapsedTime(kept.At) > MaxAge || (kept.Keyspace == keyspace && kept.Began <= since));
+            if (_kept.Find(kept => kept.Keyspace == keyspace).Census is { } known)
             {
                 return known;
             }
 
+            var began = time.GetTimestamp();
             var census = await ReaderCensus.TakeAsync(clients.Connection, keyspace, ConnectTimeout, cancellation).ConfigureAwait(false);
-            var answer = Describe(census);
             if (_kept.Count < MaxKept)
             {
-                _kept.Add((keyspace, time.GetTimestamp(), answer));
+                _kept.Add((keyspace, began, time.GetTimestamp(), census));
             }
 
-            return answer;
+            return census;
         }
         finally
         {

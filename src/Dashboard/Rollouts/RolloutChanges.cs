@@ -18,7 +18,7 @@ internal sealed class RolloutChanges(ClusterClients clients, AuditLog log, TimeP
     public static string[] OrdersFor(RolloutState state) => state.Phase switch
     {
         RolloutPhase.Copying => ["abort"],
-        RolloutPhase.Baking => ["abort", "next"],
+        RolloutPhase.Baking => state.Plan!.IsFrozen == true ? ["abort"] : ["abort", "next"],
         RolloutPhase.Held => ["resume"],
         _ => [],
     };

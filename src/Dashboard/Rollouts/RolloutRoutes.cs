@@ -69,12 +69,16 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         Phase = JsonNamingPolicy.CamelCase.ConvertName($"{state.Phase}"),
         Text = RolloutWords.Describe(state),
         IsWaiting = state.Waiting is not null,
-        BakeSeconds = state.Plan!.BakeOf(state.Ring).TotalSeconds,
+        BakeSeconds = state.Plan!.Bake.TotalSeconds,
+        NeedsApproval = state.Waiting == RolloutPlan.Approval,
+        ApprovedRing = state.Plan.ApprovedRing ?? 0,
+        IsFrozen = state.Plan.IsFrozen == true,
         state.Plan.ToleratePercent,
         state.Plan.IsTimed,
         Rings = state.Plan.Rings.Select((regions, i) => new
         {
             Regions = regions,
+            BakeSeconds = state.Plan.BakeOf(i + 1).TotalSeconds,
             Keyspace = RolloutNames.Ring(keyspace.Name, i + 1),
             State = RolloutWords.Describe(state, i + 1),
             Since = i < state.Ring ? WallTime(keyspace, state.Steps[i].Began) : (long?)null,

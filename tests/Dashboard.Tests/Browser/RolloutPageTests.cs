@@ -56,6 +56,42 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
     }
 
     [Fact]
+    public async Task A_change_waits_for_the_button_that_approves_it_and_a_kill_switch_passes_a_freeze_with_a_receipt()
+    {
+        await StageAsync("steered");
+        await QsAsync("flag on steered sale --now", "rollout set steered --approve 1 --ring-bake 1=0s --ring-bake 2=1h --timed");
+        await QsAsync("put steered.next tea free");
+        await using var site = await EnterAsync(mayWrite: true);
+        var page = await browser.EnterAsync(site, "/rollouts");
+        await page.ClickAsync("steered");
+        await page.ClickAsync("Approve");
+        await page.TypeAsync("Type steered to confirm", "steered");
+        await page.ClickAsync("Approve the change");
+        await WaitForBakeAsync(site, "steered", ring: 2);
+        await QsAsync("rollout set steered --freeze");
+        await page.SeeAsync("This keyspace is frozen");
+
+        await ReportAsync("steered", "<i>shop-2</i>", "Failing health checks: price.");
+        await page.GoAsync("/keyspaces/steered/flag/sale");
+        await page.ClickAsync("Off everywhere now: sale");
+        await page.ClickAsync("Switch it off");
+        await page.SeeAsync("<i>shop-2</i> in region eu lacks the change");
+        await ReportAsync("steered", "<i>shop-2</i>", "Failing health checks: price.");
+        await page.SeeAsync("1 of 1 reporting instances of 'steered' have the change.");
+        await page.EndAsync();
+        await QsAsync("rollout discard steered");
+
+        async Task QsAsync(params string[] lines)
+        {
+            foreach (var line in lines)
+            {
+                var run = await own.Cluster.QsAsync("hub", line.Split(' '));
+                Assert.True(run.ExitCode == 0, run.Errors);
+            }
+        }
+    }
+
+    [Fact]
     public async Task Orders_need_the_right_to_write_a_confirmation_and_the_step_that_was_seen_and_the_difference_is_bounded()
     {
         await StageAsync("routes");

@@ -26,7 +26,7 @@ public sealed class SignInTests(IssuerCluster cluster, Browser browser) : IClass
     private static readonly string[] s_ofDashboard =
     [
         "GET /api/overview", "GET /api/overview?stream", "GET /api/regions/eu", "GET /api/regions/eu/eu", "GET /api/compare",
-        "GET /api/everywhere/part/other/k", "GET /api/readers/part", "GET /api/access", "GET /api/new-route",
+        "GET /api/everywhere/part/other/k", "GET /api/readers/part", "GET /api/receipt/hidden", "GET /api/access", "GET /api/new-route",
         """POST /api/hub/remove {"node":"hub","confirm":"hub"}""", """POST /api/replication/pause {"region":"eu"}""",
         "GET /api/rollouts", "GET /api/rollouts/hidden/difference", """POST /api/orders/hidden/abort {"confirm":"hidden"}""",
         """POST /api/keys/part/find {"prefix":"","find":"k","start":"","limit":9}""",

@@ -5,7 +5,7 @@ import { readRings, type Served, type View } from './flags/routes';
 import { many } from './format';
 import type { Delay, Keyspace, OpenKeyspace } from './keyspace';
 import { useLoaded } from './load';
-import { regionsOfRing, secondsUntil, timeLeft } from './rollouts';
+import { dueOf, regionsOfRing } from './rollouts';
 import { Shown } from './shown';
 
 const maxNamed = 3;
@@ -56,11 +56,9 @@ export interface Standing extends Served {
 /** Empty until the answer is for the present rings. */
 export function standingsOf(keyspace: OpenKeyspace, served: Served[]): Standing[] {
     const copies = copiesOf(keyspace);
-    const rollout = keyspace.rollout!;
-    const dueOf = (ring: number) => rollout.isHeld ? 'after the hold'
-        : rollout.isWaiting ? 'when the rollout goes on' : timeLeft(secondsUntil(rollout, ring, served[0]!.isLatest));
     return copies.length !== served.length ? [] : served.map((one, i) => ({
-        ...one, ...copies[i]!, lack: lackOf(keyspace, (i + 1) % served.length, one.revision), due: one.isLatest ? null : dueOf(i + 1),
+        ...one, ...copies[i]!, lack: lackOf(keyspace, (i + 1) % served.length, one.revision),
+        due: one.isLatest ? null : dueOf(keyspace.rollout!, i + 1, served[0]!.isLatest),
     }));
 }
 

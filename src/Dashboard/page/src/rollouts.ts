@@ -11,6 +11,7 @@ export interface Ring {
     regions: string;
     keyspace: string;
     state: string;
+    bakeSeconds: number;
 
     /** When it got the change, in milliseconds; null if it does not have it. */
     since: number | null;
@@ -24,6 +25,11 @@ export interface Rollout {
     text: string;
     isWaiting: boolean;
     isHeld: boolean;
+    isFrozen: boolean;
+    needsApproval: boolean;
+
+    /** The ring that a change leaves only by an approval; 0 for none. */
+    approvedRing: number;
 
     /** In milliseconds. */
     stagedAt: number;
@@ -84,17 +90,27 @@ export const regionsOfRing = ({ regions }: Ring): string =>
  * @param isRunning False for a change that waits for the next rollout.
  */
 export function secondsUntil(of: Rollout, ring: number, isRunning = true): number {
-    const since = of.rings[of.ring - 1]?.since ?? null;
+    const bakes = (from: number, to: number) => of.rings.slice(from, to).reduce((sum, one) => sum + one.bakeSeconds, 0);
+    const { since = null, bakeSeconds = 0 } = of.rings[of.ring - 1] ?? {};
     if (since === null) {
-        return (ring - 1) * of.bakeSeconds;
+        return bakes(0, ring - 1);
     }
 
-    const left = Math.min(of.bakeSeconds, Math.max(0, of.bakeSeconds - (serverTime() - since) / 1000));
-    const bakes = ring - of.ring - 1 + (isRunning ? 0 : of.rings.length);
-    return bakes < 0 ? 0 : left + bakes * of.bakeSeconds;
+    const left = Math.min(bakeSeconds, Math.max(0, bakeSeconds - (serverTime() - since) / 1000));
+    return !isRunning ? left + bakes(of.ring, of.rings.length) + bakes(0, ring - 1)
+        : ring <= of.ring ? 0 : left + bakes(of.ring, ring - 1);
 }
 
-export function timeLeft(seconds: number): string {
+/** When a ring gets a change, in words. The parameters are those of `secondsUntil`. */
+export function dueOf(of: Rollout, ring: number, isRunning = true): string {
+    const isApprovalAhead = of.approvedRing > 0 && (isRunning
+        ? of.approvedRing >= of.ring && of.approvedRing < ring
+        : of.approvedRing < ring || (of.ring > 0 && of.approvedRing >= of.ring));
+    return of.isHeld ? 'after the hold' : of.isFrozen ? 'after the freeze' : isApprovalAhead ? 'after an approval'
+        : of.isWaiting ? 'when the rollout goes on' : timeLeft(secondsUntil(of, ring, isRunning));
+}
+
+function timeLeft(seconds: number): string {
     const minutes = Math.round(seconds / 60);
     const rest = minutes > 120 && minutes < 24 * 60 && minutes % 60 > 0 ? ` ${minutes % 60} min` : '';
     return seconds < 10 ? 'next' : `in about ${duration(seconds < 120 ? seconds : minutes * 60)}${rest}`;
@@ -103,5 +119,5 @@ export function timeLeft(seconds: number): string {
 /** The state, with the time left while that is known. */
 export function sentenceOf(of: Rollout): string {
     const left = of.phase === 'baking' && !of.isWaiting ? secondsUntil(of, of.rings.length + 1) : 0;
-    return `${of.text[0]!.toUpperCase()}${of.text.slice(1)}.${left >= 10 ? ` The rollout ends ${timeLeft(left)}.` : ''}`;
+    return `${of.text[0]!.toUpperCase()}${of.text.slice(1)}.${left >= 10 ? ` The rollout ends ${dueOf(of, of.rings.length + 1)}.` : ''}`;
 }

@@ -8,6 +8,7 @@ import { mayEdit, type OpenKeyspace } from '../keyspace';
 import { regionsOf, type Standing } from '../live';
 import { Command, Confirm } from '../parts';
 import { plainKey } from '../shown';
+import { Receipt } from './receipt';
 
 export interface Killed {
     /** What became of its other edits. */
@@ -85,11 +86,14 @@ function AskForRight({ keyspace, flag }: { keyspace: string; flag: string }) {
 }
 
 /** It goes by what the rings have and the regions report, not by the answer to the click. */
-export function KilledNotice({ of, standings }: { of: Killed; standings: Standing[] }) {
+export function KilledNotice({ keyspace, id, of, standings }: { keyspace: string; id: KeyId; of: Killed; standings: Standing[] }) {
     const lacks = [...new Set(standings.map(one => one.lack).filter(lack => lack !== null))];
     return standings.length === 0 || !standings.every(isOff) ? null : (
-        <p class={`notice ${lacks.length > 0 ? 'attention' : 'ok'}`} role="status">
-            {lacks.length > 0 ? `Switched off in all rings, but ${lacks.join(', and ')}.` : 'Switched off in all rings.'} {of.note}
-        </p>
+        <>
+            <p class={`notice ${lacks.length > 0 ? 'attention' : 'ok'}`} role="status">
+                {lacks.length > 0 ? `Switched off in all rings, but ${lacks.join(', and ')}.` : 'Switched off in all rings.'} {of.note}
+            </p>
+            <Receipt keyspace={keyspace} id={id} />
+        </>
     );
 }

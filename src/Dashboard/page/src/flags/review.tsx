@@ -9,6 +9,7 @@ import { Outlook } from '../live';
 import { Failure } from '../parts';
 import { Shown } from '../shown';
 import type { Draft } from './draft';
+import { Receipt } from './receipt';
 import type { View } from './routes';
 
 const lowered = (sentence: string) => sentence[0]!.toLowerCase() + sentence.slice(1);
@@ -42,6 +43,8 @@ export function Review(props: ReviewProps) {
     return (
         <div class="preview">
             {draft.isOpen ? <Unsaved {...props} /> : draft.written !== null && <Saved {...props} />}
+            {!draft.isOpen && draft.written?.previous != null && !props.keyspace.isStaged && draft.preview?.saved?.isOn === false
+                && <Receipt key={draft.written.revision} keyspace={props.keyspace.name} id={props.id} />}
             {failure !== null && isConflict(failure.problem)
                 ? <p class="notice attention" role="alert">
                     The flag was changed again after your change, so nothing was undone. Its history has all versions.

@@ -47,7 +47,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
                 <KillButton keyspace={keyspace} id={id} standings={standings} done={onKilled} />
             </div>
             <Notices of={keyspace} />
-            {killed !== null && <KilledNotice of={killed} standings={standings} />}
+            {killed !== null && <KilledNotice keyspace={name} id={id} of={killed} standings={standings} />}
             <Failure problem={draft.problem ?? problem} />
             {preview === null ? draft.problem === null && <p class="none">Reading …</p> : (
                 <div class="flag">

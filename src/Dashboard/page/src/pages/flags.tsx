@@ -180,7 +180,7 @@ function FlagRow({ keyspace, flag, summary, user, refresh }: RowProps) {
                         <Failure problem={draft.problem} />
                         {hasReview(draft)
                             ? <Review keyspace={keyspace} id={id} draft={draft} />
-                            : killed !== null && <KilledNotice of={killed} standings={standings} />}
+                            : killed !== null && <KilledNotice keyspace={keyspace.name} id={id} of={killed} standings={standings} />}
                     </td>
                 </tr>
             )}

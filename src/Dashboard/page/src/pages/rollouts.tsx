@@ -11,7 +11,7 @@ import { regionsOf } from '../live';
 import { type Loaded, useLoaded } from '../load';
 import { Command, Confirm, Failure, LevelMark, NameCell } from '../parts';
 import {
-    type Differences, type Order, type Readers, regionsOfRing, type Rollout, secondsUntil, sentenceOf, type Side, timeLeft, useReaders,
+    type Differences, dueOf, type Order, type Readers, regionsOfRing, type Rollout, secondsUntil, sentenceOf, type Side, useReaders,
 } from '../rollouts';
 import { to } from '../router';
 import { Shown, ShownKey } from '../shown';
@@ -21,7 +21,8 @@ const refreshSeconds = 2;
 const maxFailing = 20;
 
 const isStopped = (rollout: Rollout) => rollout.phase === 'held' || rollout.phase === 'aborting';
-const levelOf = (rollout: Rollout): Level => isStopped(rollout) ? 'attention' : rollout.phase !== 'idle' ? 'unspecified' : 'ok';
+const levelOf = (rollout: Rollout): Level => isStopped(rollout) || rollout.needsApproval ? 'attention'
+    : rollout.phase !== 'idle' ? 'unspecified' : 'ok';
 
 const orders: Record<Order, { button: string; action: string; title: (of: Rollout) => string; text: (of: Rollout) => string }> = {
     abort: {
@@ -38,6 +39,14 @@ const orders: Record<Order, { button: string; action: string; title: (of: Rollou
             + 'whatever its readers report.',
     },
 };
+
+const approval: typeof orders.next = {
+    button: 'Approve', action: 'Approve the change', title: of => `Approve the change of ${of.name}`,
+    text: of => `Ring ${of.ring} has passed its bake. `
+        + `The change ${of.ring < of.rings.length ? `goes to ring ${of.ring + 1}` : 'becomes the stable copy'} now.`,
+};
+
+const wordsOf = (order: Order, of: Rollout) => order === 'next' && of.needsApproval ? approval : orders[order];
 
 export function RolloutsPage() {
     const { value, problem } = useLoaded(stop => get<{ rollouts: Rollout[] }>('api/rollouts', stop), [], refreshSeconds);
@@ -89,7 +98,7 @@ export function RolloutPage({ keyspace }: { keyspace: OpenKeyspace }) {
                         <span class="grow" />
                         {me.value?.mayWrite && rollout.orders.map(order => (
                             <button key={order} type="button"
-                                onClick={() => setAsked({ order, of: rollout })}>{orders[order].button}</button>
+                                onClick={() => setAsked({ order, of: rollout })}>{wordsOf(order, rollout).button}</button>
                         ))}
                     </div>
                     {rollout.phase === 'held' && (
@@ -101,16 +110,24 @@ export function RolloutPage({ keyspace }: { keyspace: OpenKeyspace }) {
                             </p>
                         </div>
                     )}
+                    {rollout.isFrozen && (
+                        <div class="notice attention">
+                            <p>
+                                This keyspace is frozen: only a kill switch reaches its readers.
+                                To end that: <Command line={`qs rollout set ${name} --freeze false`} />
+                            </p>
+                        </div>
+                    )}
                     <Rings of={rollout} reach={keyspace.reach} readers={readers.value} />
                     {keyspace.seesRings && keyspace.source.endsWith('.next') && <Change name={name} version={rollout.version} />}
                     {may('SeeCluster') && <Failing name={name} readers={readers} />}
                 </>
             )}
             {asked && (
-                <Confirm title={orders[asked.order].title(asked.of)} word={name} action={orders[asked.order].action}
+                <Confirm title={wordsOf(asked.order, asked.of).title(asked.of)} word={name} action={wordsOf(asked.order, asked.of).action}
                     close={() => setAsked(null)}
                     act={() => post(`api/orders/${name}/${asked.order}`, { confirm: name, step: asked.of.step ?? '' }).finally(again)}>
-                    <p>{orders[asked.order].text(asked.of)}</p>
+                    <p>{wordsOf(asked.order, asked.of).text(asked.of)}</p>
                     <p>The same as <Command line={`qs rollout ${asked.order} ${name}`} /></p>
                 </Confirm>
             )}
@@ -141,19 +158,22 @@ function Rings({ of, reach, readers }: { of: Rollout; reach: OpenKeyspace['reach
                             <td>
                                 {ring.state}{delayOf(i + 1)}
                                 {isRunning && i + 1 === of.ring && (
-                                    <progress aria-label="Bake" max={of.bakeSeconds} value={of.bakeSeconds - secondsUntil(of, i + 2)} />
+                                    <progress aria-label="Bake" max={ring.bakeSeconds} value={ring.bakeSeconds - secondsUntil(of, i + 2)} />
                                 )}
                             </td>
                             <td>{ring.since !== null ? `since ${moment(ring.since)}`
-                                : isRunning ? timeLeft(secondsUntil(of, i + 1)) : '-'}</td>
+                                : isRunning ? dueOf(of, i + 1) : '-'}</td>
                             {may('SeeCluster') && <td class="more">{healthOf(ring.keyspace)}</td>}
                         </tr>
                     ))}
                 </tbody>
             </table>
             <p class="soft">
-                Each ring bakes for {duration(of.bakeSeconds)}{of.isTimed && ', also without readers'}. The change is taken back if more
-                than {of.toleratePercent} % of an application's instances fail in a region.
+                Each ring bakes for {duration(of.bakeSeconds)}
+                {of.rings.map((ring, i) => ring.bakeSeconds !== of.bakeSeconds && `, ring ${i + 1} for ${duration(ring.bakeSeconds)}`)}
+                {of.isTimed && ', also without readers'}. The change is taken back if more than {of.toleratePercent} % of an
+                application's instances fail in a region, or if more of its requests fail than before.
+                {of.approvedRing > 0 && ` It leaves ring ${of.approvedRing} only with an approval.`}
             </p>
         </section>
     );
