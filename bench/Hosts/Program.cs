@@ -4,7 +4,9 @@ using Quicksilver.Testing.Hosts;
 
 var rounds = new Option<int>("--rounds") { Description = "How often each fault is injected.", DefaultValueFactory = _ => 5 };
 var store = new Option<bool>("--store") { Description = "With Redis as the membership store." };
-var root = new RootCommand("Measures how long clients pause when hosts or connections go silent. Needs root.") { rounds, store };
+var killSwitch = new Option<bool>("--kill-switch") { Description = "Instead: how soon applications get a write while one node is in trouble." };
+var oneNode = new Option<bool>("--one-node") { Description = "With --kill-switch: the applications have SecondNode = false." };
+var root = new RootCommand("Measures how long clients pause when hosts or connections go silent. Needs root.") { rounds, store, killSwitch, oneNode };
 root.SetAction(async (parsed, stop) =>
 {
     if (HostCluster.Missing(parsed.GetValue(store)) is { } missing)
@@ -14,7 +16,15 @@ root.SetAction(async (parsed, stop) =>
     }
 
     var count = parsed.GetValue(rounds);
-    await using var cluster = await HostCluster.CreateAsync(parsed.GetValue(store), Console.Error.WriteLine, stop);
+    var nodes = parsed.GetValue(killSwitch) ? KillSwitch.Nodes : null;
+    await using var cluster = await HostCluster.CreateAsync(parsed.GetValue(store), Console.Error.WriteLine, stop, nodes);
+    if (nodes is not null)
+    {
+        (await new KillSwitch(cluster, !parsed.GetValue(oneNode), stop).MeasureAsync(count))
+            .Print("From the acknowledgement to the last application (goal: median 0.25 s, maximum 1 s; 40 s is the limit of a round)");
+        return 0;
+    }
+
     await cluster.StartAsync(stop);
     (await DroppedLeader.MeasureAsync(cluster, count, stop))
         .Print("Host of the leader dropped, longest pause of writes (goal: 4 s through regions)");

@@ -11,9 +11,10 @@ using Quicksilver.Hosting;
 using Quicksilver.Model;
 
 const int Port = 24_700;
-if (!int.TryParse(args.FirstOrDefault("120"), CultureInfo.InvariantCulture, out var seconds) || seconds < 1)
+var ofRequests = args is ["--requests", ..];
+if (!int.TryParse(args.Skip(ofRequests ? 1 : 0).FirstOrDefault("120"), CultureInfo.InvariantCulture, out var seconds) || seconds < 1)
 {
-    Console.WriteLine("usage: bench/settings.sh [SECONDS]");
+    Console.WriteLine("usage: bench/settings.sh [--requests] [SECONDS]");
     return;
 }
 
@@ -28,6 +29,12 @@ try
         },
         time, logging => logging.SetMinimumLevel(LogLevel.None), default);
     using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{hub.Settings.Ports.Http}/v1/") };
+    if (ofRequests)
+    {
+        await Quicksilver.Settings.Requests.MeasureAsync(http, $"127.0.0.1:{hub.Settings.Ports.Gateway}", pairs: Math.Max(1, seconds / 2));
+        return;
+    }
+
     await MeasureAsync(http, 10_000);
     await MeasureAsync(http, 100_000);
 }

@@ -1,0 +1,66 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Quicksilver.Settings;
+
+/// <summary>What the count of failing requests costs: two web applications with the README's line, of which one has a staged keyspace.</summary>
+internal static class Requests
+{
+    public static async Task MeasureAsync(HttpClient node, string gateway, int pairs)
+    {
+        foreach (var keyspace in (string[])["plain", "staged"])
+        {
+            (await node.PutAsync(keyspace, null)).EnsureSuccessStatusCode();
+            (await node.PutAsync($"{keyspace}/Banner", new StringContent("tea"))).EnsureSuccessStatusCode();
+        }
+
+        await RunAsync("artifacts/bin/Quicksilver.Cli/release/qs", $"rollout set staged --ring hub --gateway {gateway}");
+        await using WebApplication plain = await StartAsync(node, "plain"), staged = await StartAsync(node, "staged");
+        await RateAsync(plain, seconds: 10);
+        await RateAsync(staged, seconds: 10);
+        List<(double Plain, double Staged)> rates = [];
+        for (var pair = 0; pair < pairs; pair++)
+        {
+            var (one, other) = pair % 2 == 0 ? (plain, staged) : (staged, plain);
+            var (first, second) = (await RateAsync(one, seconds: 1), await RateAsync(other, seconds: 1));
+            rates.Add(pair % 2 == 0 ? (first, second) : (second, first));
+        }
+
+        var ratios = rates.Select(rate => rate.Staged / rate.Plain).Order().ToList();
+        Console.WriteLine(
+            $"Requests, staged to plain: {ratios[pairs / 2]:F3} ({ratios[pairs / 4]:F2} to {ratios[pairs * 3 / 4]:F2}; goal: 0.97) "
+            + $"of {rates.Average(rate => rate.Plain):F0}/s");
+    }
+
+    private static async Task<WebApplication> StartAsync(HttpClient node, string keyspace)
+    {
+        var builder = WebApplication.CreateBuilder();
+        builder.Logging.SetMinimumLevel(LogLevel.Warning);
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        builder.AddQuicksilverConfiguration(keyspace, options => options.ConnectionString = node.BaseAddress!.GetLeftPart(UriPartial.Authority));
+        var app = builder.Build();
+        app.MapGet("/", (IConfiguration settings) => settings["Banner"]);
+        await app.StartAsync();
+        return app;
+    }
+
+    private static async Task<double> RateAsync(WebApplication app, int seconds)
+    {
+        var output = await RunAsync("wrk", $"--threads 1 --connections 64 --duration {seconds}s {app.Urls.Single()}");
+        return double.Parse(Regex.Match(output, @"Requests/sec:\s*(\S+)").Groups[1].Value, CultureInfo.InvariantCulture);
+    }
+
+    private static async Task<string> RunAsync(string program, string arguments)
+    {
+        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
+        var output = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        return process.ExitCode == 0 ? output : throw new InvalidOperationException($"{program} has exited with {process.ExitCode}.");
+    }
+}
