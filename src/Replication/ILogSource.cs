@@ -25,7 +25,11 @@ public interface ILogSource
 /// <param name="Node">The node it leads to.</param>
 /// <param name="Gateway">For people: whom it leads to.</param>
 /// <param name="Lost">Cancelled when the link is known to be lost; calls in flight will not be answered then.</param>
-public sealed record UpstreamConnection(ILogSource Source, ISnapshotSource Snapshots, NodeId Node, string Gateway, CancellationToken Lost);
+public sealed record UpstreamConnection(ILogSource Source, ISnapshotSource Snapshots, NodeId Node, string Gateway, CancellationToken Lost)
+{
+    /// <summary>Known for a connection that was a standby, so that a failover does not wait for a measurement.</summary>
+    internal TimeSpan? RoundTrip { get; init; }
+}
 
 /// <summary>Where a replica finds its source.</summary>
 public interface IUpstream

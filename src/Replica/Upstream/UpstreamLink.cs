@@ -129,7 +129,10 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
                 if (!await DropForNeighbourAsync(session, cancellation).ConfigureAwait(false) && !DropIfExcluded(session))
                 {
                     return new(
-                        new GrainLogSource(session), new GrainSnapshotSource(session), session.Hello.Node, session.Gateway, session.Lost);
+                        new GrainLogSource(session), new GrainSnapshotSource(session), session.Hello.Node, session.Gateway, session.Lost)
+                    {
+                        RoundTrip = _policy.RoundTripOf(session),
+                    };
                 }
 
                 // The link notices in a moment that the session was dropped.

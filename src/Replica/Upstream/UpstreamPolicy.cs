@@ -21,6 +21,7 @@ internal sealed partial class UpstreamPolicy(
     private readonly HistoryFence _fence = fence;
     private TimeSpan _connectedAt;
     private LinkSession? _session;
+    private (LinkSession? Session, TimeSpan RoundTrip) _standby;
 
     /// <summary>Which sources are of the newest history.</summary>
     public UpstreamHistory History { get; } = new(fence, isNeighbour ?? (static _ => false), time);
@@ -40,6 +41,10 @@ internal sealed partial class UpstreamPolicy(
     public TimeSpan ConnectedFor => Locked(() => Now - _connectedAt);
 
     public int Others => Locked(() => _chooser.Others);
+
+    /// <inheritdoc cref="UpstreamConnection.RoundTrip"/>
+    public TimeSpan? RoundTripOf(LinkSession session) =>
+        Locked(() => ReferenceEquals(_standby.Session, session) ? _standby.RoundTrip : (TimeSpan?)null);
 
     /// <inheritdoc cref="UpstreamChooser.StandingOf"/>
     public SourceStanding StandingOf(string linked) => Locked(() => _chooser.StandingOf(linked, IsDownstream, Now));
@@ -227,8 +232,15 @@ internal sealed partial class UpstreamPolicy(
     }
 
     /// <summary>A plain description does not say how much the relay lacks, so it starts no race.</summary>
-    private async Task<SourceDescription> DescribeStandbyAsync(LinkSession standby) =>
-        await Describe(standby).WaitOrAbandonAsync(standby).ConfigureAwait(false) with { IsFarAhead = true };
+    private async Task<SourceDescription> DescribeStandbyAsync(LinkSession standby)
+    {
+        // The first call also compiles code.
+        await Describe(standby).WaitOrAbandonAsync(standby).ConfigureAwait(false);
+        var began = Now;
+        var seen = await Describe(standby).WaitOrAbandonAsync(standby).ConfigureAwait(false);
+        Locked(() => _standby = (standby, Now - began));
+        return seen with { IsFarAhead = true };
+    }
 
     [LoggerMessage(4, LogLevel.Information, "Keeping a second connection to {Gateway}, in case the relay fails")]
     private static partial void LogStandby(ILogger logger, string gateway);

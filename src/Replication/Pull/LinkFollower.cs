@@ -59,7 +59,7 @@ internal sealed partial class LinkFollower(
         Volatile.Write(ref _current, link);
         try
         {
-            var roundTrip = await MeasureAsync(connection).ConfigureAwait(false);
+            var roundTrip = connection.RoundTrip ?? await MeasureAsync(connection).ConfigureAwait(false);
             report(new PullEvent.LinkUp(connection.Node, upstream.Others, roundTrip) { Standing = upstream.StandingOf(connection) }, link);
 
             var lost = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
