@@ -38,11 +38,12 @@ public sealed class FailingRequestTests(Node node) : IClassFixture<Node>
             (options.StartTimeout, options.ReportPeriod, options.ReportRequests) = (Eventually.Deadline, TimeSpan.FromMilliseconds(200), reportsRequests));
         await using var app = builder.Build();
         app.MapGet("/{number}", (int number) => number < 2 ? throw new InvalidOperationException() : "");
+        app.MapGet("/healthz/ready", () => "");
         await app.StartAsync(Stop);
         await MoreReportsAsync(recorder);
 
         using var http = new HttpClient { BaseAddress = new(app.Urls.Single()) };
-        foreach (var path in (string[])["0", "1", "2", "3", "no/such/page"])
+        foreach (var path in (string[])["0", "1", "2", "3", "no/such/page", "healthz/ready"])
         {
             (await http.GetAsync(new Uri(path, UriKind.Relative), Stop)).Dispose();
         }

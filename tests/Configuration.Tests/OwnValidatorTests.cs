@@ -38,6 +38,23 @@ public sealed class OwnValidatorTests(Node node) : IClassFixture<Node>
         Assert.Equal((30, "tea"), (paging.CurrentValue.Size, app.Settings["Banner"]));
     }
 
+    [Theory]
+    [InlineData("started-range", "5000")]
+    [InlineData("started-condition", "13")]
+    public async Task An_application_that_starts_with_a_refused_value_is_unhealthy_until_it_is_corrected(string keyspace, string bad)
+    {
+        await node.PutAsync(keyspace, ("Banner", "tea"), ("Paging/Size", bad));
+        using var app = Start(keyspace, salt: "from another source");
+
+        await app.IsAsync(HealthStatus.Degraded, "started with key 'Paging/Size'");
+        await Eventually.TrueAsync(
+            async () => (await node.RunQsAsync("readers", keyspace, "--wait", "0.1")).Errors.Contains("Paging/Size", StringComparison.Ordinal),
+            "a receipt that names the key", TestContext.Current.CancellationToken);
+
+        await node.PutAsync(keyspace, ("Paging/Size", "30"));
+        await app.IsAsync(HealthStatus.Healthy);
+    }
+
     [Fact]
     public async Task Options_that_are_invalid_without_the_change_do_not_hold_it_back()
     {
@@ -47,6 +64,7 @@ public sealed class OwnValidatorTests(Node node) : IClassFixture<Node>
         await node.PutAsync("lacking", ("Banner", "tea"));
 
         await app.HasAsync("Banner", "tea");
+        await app.IsAsync(HealthStatus.Healthy);
     }
 
     [Fact]
@@ -75,7 +93,7 @@ public sealed class OwnValidatorTests(Node node) : IClassFixture<Node>
     public sealed class Paging
     {
         [Range(1, 200)]
-        public int Size { get; set; }
+        public int Size { get; set; } = 10;
 
         [Required]
         public string? Salt { get; set; }

@@ -188,7 +188,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
         proxy.BlackHole();
         var cut = await _cluster.QsAsync("hub", "flag", "on", _keyspace, "checkout", "--wait", "1s");
         Assert.Equal(ExitCodes.Differs, cut.ExitCode);
-        Assert.Contains("shop@far in region eu lacks the change", cut.Errors, StringComparison.Ordinal);
+        Assert.Contains("shop@far in region eu has not confirmed the change", cut.Errors, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -27,24 +27,31 @@ internal sealed class RequestMeter : IDisposable
                 listener.EnableMeasurementEvents(instrument);
             }
         };
-        _requests.SetMeasurementEventCallback<double>((_, _, tags, _) => window.Count(HasFailed(tags)));
+        _requests.SetMeasurementEventCallback<double>((_, _, tags, _) => Count(tags));
         _requests.Start();
     }
 
     public RequestWindow Window { get; }
 
-    private static bool HasFailed(ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    private void Count(ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
+        var hasFailed = false;
         foreach (var (name, value) in tags)
         {
-            if (name == "http.response.status_code")
+            if (name == "http.route" && value is string route && IsProbe(route.AsSpan().Trim('/')))
             {
-                return value is >= 500;
+                return;
             }
+
+            hasFailed |= name == "http.response.status_code" && value is >= 500;
         }
 
-        return false;
+        Window.Count(hasFailed);
     }
+
+    /// <summary>Probes would hide the failures of a few real requests, and they fail while an instance starts.</summary>
+    private static bool IsProbe(ReadOnlySpan<char> route) =>
+        (route.IndexOf('/') is >= 0 and var end ? route[..end] : route) is "health" or "healthz" or "alive" or "livez" or "readyz" or "metrics";
 
     public void Dispose()
     {

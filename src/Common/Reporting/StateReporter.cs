@@ -19,6 +19,9 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
 
     private const int TicksPerPeriod = 40;
 
+    /// <summary>A load balancer may choose a better node for the next attempt, and a receipt waits for it.</summary>
+    private const int QuickRetries = 3;
+
     private static readonly TimeSpan s_requestLimit = TimeSpan.FromSeconds(5);
 
     private readonly CancellationTokenSource _stop = new();
@@ -34,6 +37,7 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
     private HashSet<string?> _causes = [];
     private ReaderState? _blamed;
     private RequestMeter? _requests;
+    private int _failures;
     private bool _isStarting = true;
     private volatile bool _isFailing;
 
@@ -139,7 +143,9 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
 
         // If only the answer to the first report was lost, the node would take a short program for a start that has failed.
         _acceptedBy = delivery == ReportDelivery.Accepted || (isFirst && delivery == ReportDelivery.Failed) ? node : _acceptedBy;
-        return (period / 10, isFirst && !IsStarting ? period / 10 : hasNewCause ? period / 5 : NextAfter(period, time.GetUtcNow()));
+        _failures = delivery == ReportDelivery.Failed ? _failures + 1 : 0;
+        var isUrgent = (isFirst && !IsStarting) || _failures is > 0 and <= QuickRetries;
+        return (period / 10, isUrgent ? period / 10 : hasNewCause ? period / 5 : NextAfter(period, time.GetUtcNow()));
     }
 
     private void CountRequests()

@@ -9,8 +9,6 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
 {
     private const int MaxJsonBytes = 64 * 1024;
 
-    public Uri Endpoint => endpoint;
-
     /// <summary>What the token of an outside issuer had left at the last request; null without one.</summary>
     public TimeSpan? TokenLife { get; private set; }
 

@@ -53,6 +53,12 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
     /// <summary>The connection string was read before the configuration was complete. A later one must not be ignored in silence.</summary>
     public Task StartAsync(CancellationToken cancellationToken)
     {
+        if (plan.Validators.All.Count > 0)
+        {
+            // The first state was loaded before the validators existed.
+            follower().ApplyAgain(static () => { });
+        }
+
         if (plan.Configured is not { } used || ConfiguredConnection.Read(configuration) is not { } final || final == used.Text)
         {
             return Task.CompletedTask;

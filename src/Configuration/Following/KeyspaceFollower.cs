@@ -107,9 +107,10 @@ internal sealed class KeyspaceFollower : IDisposable
         {
             Reporter.Stop("The application cannot start.");
             Dispose();
-            throw new InvalidOperationException(
-                $"Cannot load keyspace '{_plan.Keyspace}' from Quicksilver within {_plan.StartTimeout.TotalSeconds} s (StartTimeout). {cause} "
-                + $"To start without it, set CacheFile or Optional; in a test, set the connection string to {ConnectionSettings.None}.");
+            throw new InvalidOperationException(outage is null && cause is not null
+                ? $"Cannot load keyspace '{_plan.Keyspace}', because the application rejects it. {cause} Correct that key."
+                : $"Cannot load keyspace '{_plan.Keyspace}' from Quicksilver within {_plan.StartTimeout.TotalSeconds} s (StartTimeout). {cause} "
+                    + $"To start without it, set CacheFile or Optional; in a test, set the connection string to {ConnectionSettings.None}.");
         }
 
         Reporter.OnLoaded();
@@ -301,7 +302,7 @@ internal sealed class KeyspaceFollower : IDisposable
                 {
                     (loading, isFollowing) = (null, true);
                     OnFollowing();
-                    _reports.OnFollowing(endpoint);
+                    _reports.OnFollowing(endpoint, NodeClient.NodeOf(response));
                     _second.Open(offset, NodeClient.NodeOf(response), _stop.Token);
                 }
             }

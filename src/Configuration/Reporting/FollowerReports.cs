@@ -18,6 +18,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
     // Of the reporter's loop.
     private NodeClient? _client;
+    private Node? _openedFor;
     private long _openedAt;
     private long? _reloadedAt;
     private bool _isFailing;
@@ -56,25 +57,27 @@ internal sealed class FollowerReports : IReportSource, IDisposable
     public void OnProgress(string cursor, long revision) =>
         _handed = _newest = _handed is { } state ? state with { Cursor = cursor, Revision = revision } : null;
 
-    public void OnFollowing(Uri endpoint)
+    /// <param name="node">Behind one address, another node means that the connection for reports may lead to one that hangs.</param>
+    public void OnFollowing(Uri endpoint, string? node)
     {
-        if (_node?.Endpoint != endpoint)
+        if (_node?.Endpoint != endpoint || _node.Followed != node)
         {
-            _node = new(this, endpoint);
+            _node = new(this, endpoint, node);
             Reporter.Wake();
         }
     }
 
-    private async Task<ReportDelivery> SendAsync(Uri node, StateReport report, CancellationToken limit)
+    private async Task<ReportDelivery> SendAsync(Node target, StateReport report, CancellationToken limit)
     {
+        var node = target.Endpoint;
         try
         {
-            if (_client is null || _isFailing || _client.Endpoint != node
+            if (_client is null || _isFailing || _openedFor != target
                 || _plan.Time.GetElapsedTime(_openedAt) >= KeyspaceFollower.StreamLife)
             {
                 _client?.Dispose();
                 (_client, _openedAt, _isOldNode, _isFailing) = (_access.Open(node), _plan.Time.GetTimestamp(), false, false);
-                _takesRequests = true;
+                (_openedFor, _takesRequests) = (target, true);
             }
 
             if (_isOldNode && report.IsStarting)
@@ -100,7 +103,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
         {
             // A node says this of the fields that it does not know. Version 0.4 lacks only those of requests.
             (_isOldNode, _takesRequests) = (report.Requests.Total == 0 || !_takesRequests, false);
-            return await SendAsync(node, report, limit).ConfigureAwait(false);
+            return await SendAsync(target, report, limit).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -146,10 +149,10 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
     public void Dispose() => _client?.Dispose();
 
-    private sealed record Node(FollowerReports Reports, Uri Endpoint) : IReportTarget
+    private sealed record Node(FollowerReports Reports, Uri Endpoint, string? Followed) : IReportTarget
     {
         public string Name => Endpoint.AbsoluteUri;
 
-        public Task<ReportDelivery> SendAsync(StateReport report, CancellationToken limit) => Reports.SendAsync(Endpoint, report, limit);
+        public Task<ReportDelivery> SendAsync(StateReport report, CancellationToken limit) => Reports.SendAsync(this, report, limit);
     }
 }

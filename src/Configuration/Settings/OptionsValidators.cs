@@ -15,17 +15,19 @@ internal sealed class OptionsValidators
     /// <param name="Create">Binds and validates it from the configuration as the calling thread sees it. Throws if that fails.</param>
     internal sealed record Validated(string TypeName, Action Create)
     {
-        public bool IsValid()
+        public bool IsValid() => Failure() is null;
+
+        /// <summary>Null if the options are valid. The message can quote a value, so it must not be logged.</summary>
+        public Exception? Failure()
         {
             try
             {
                 Create();
-                return true;
+                return null;
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                // The message can quote a value.
-                return false;
+                return e;
             }
         }
     }

@@ -28,6 +28,9 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     private string? _rejection;
     private string? _reloadFailure;
 
+    // The options that were invalid when the host started, until they are corrected. Null before that start.
+    private ReaderFault[]? _invalid;
+
     public SettingsProvider(SourcePlan plan, SectionCheck[] checks)
     {
         (_plan, _checks) = (plan, checks);
@@ -36,7 +39,9 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
 
     public KeyspaceFollower Follower { get; }
 
-    private SettingsMap Visible => _trial is { } trial && trial.Thread == Environment.CurrentManagedThreadId ? trial.Map : _map;
+    private Trial? OwnTrial => _trial is { } trial && trial.Thread == Environment.CurrentManagedThreadId ? trial : null;
+
+    private SettingsMap Visible => OwnTrial?.Map ?? _map;
 
     /// <summary>Only the first call loads: afterwards the settings are always current.</summary>
     public override void Load()
@@ -86,27 +91,56 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
             Reload(state.Revision, next, before);
         }
 
+        if (_invalid is not [] && _plan.Validators.All.Count > 0)
+        {
+            ReaderFault[] invalid = [.. _plan.Validators.All.Select(ValidateInUse).OfType<ReaderFault>()];
+            Array.ForEach([.. invalid.Except(_invalid ?? [])], fault => _plan.Logger.ReloadFailed(_plan.Keyspace, state.Revision, fault.Text));
+            _invalid = invalid;
+        }
+
         // A state that the application failed on must not be the one that it starts with later.
-        return new(state.Rows, _reloadFailure) { IsCached = _reloadFailure is null && _rejected.IsEmpty, Faults = FaultsInUse() };
+        var problem = _reloadFailure ?? _invalid?.FirstOrDefault()?.Text;
+        return new(state.Rows, problem) { IsCached = problem is null && _rejected.IsEmpty, Faults = FaultsInUse() };
+    }
+
+    /// <summary>The first state is loaded before the validators exist. Null unless they refuse one of its keys.</summary>
+    private ReaderFault? ValidateInUse(OptionsValidators.Validated options)
+    {
+        var trial = new Trial(Environment.CurrentManagedThreadId, _map);
+        if (FailureIn(trial, options) is not { } failure)
+        {
+            return null;
+        }
+
+        // Another source may be the cause.
+        var read = _map.ChangesSince(SettingsMap.Empty).FindAll(setting => trial.Read.Contains(setting.Path));
+        var named = read.FindAll(setting => setting.IsQuotedBy(failure) || failure.Message.Contains($"'{setting.Path.Split(':')[^1]}'", StringComparison.OrdinalIgnoreCase));
+        var suspects = named.Count > 0 || !IsValidWith(SettingsMap.Empty, options) ? named : read;
+        return suspects.Count == 0 ? null : new(
+            $"options {options.TypeName}",
+            $"The application started with {SettingChange.Blame(suspects, _ => true)}, which its validation of {options.TypeName} refuses. Correct it.");
+    }
+
+    private bool IsValidWith(SettingsMap map, OptionsValidators.Validated options) =>
+        FailureIn(new(Environment.CurrentManagedThreadId, map), options) is null;
+
+    private Exception? FailureIn(Trial trial, OptionsValidators.Validated options)
+    {
+        _trial = trial;
+        var failure = options.Failure();
+        _trial = null;
+        return failure;
     }
 
     /// <summary>Null if the options are valid with the new settings and all other sources, or are invalid without the change too.</summary>
     private ReaderFault? Validate(OptionsValidators.Validated options, SettingsMap next)
     {
-        bool IsValidWith(SettingsMap map)
-        {
-            _trial = new(Environment.CurrentManagedThreadId, map);
-            var isValid = options.IsValid();
-            _trial = null;
-            return isValid;
-        }
-
-        if (IsValidWith(next) || !options.IsValid())
+        if (IsValidWith(next, options) || !options.IsValid())
         {
             return null;
         }
 
-        var blamed = Blame(next.ChangesSince(_map), IsValidWith);
+        var blamed = Blame(next.ChangesSince(_map), map => IsValidWith(map, options));
         return new($"options {options.TypeName}", $"The application's validation of {options.TypeName} refuses {blamed}.");
     }
 
@@ -120,7 +154,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
 
     /// <summary>Includes later rejections. A callback that throws has no cause: it does not get to a second bad value.</summary>
     private IEnumerable<ReaderFault> FaultsInUse() =>
-        _rejected.Select(pair => pair.Value.Fault).Concat(_reloadFailure is { } failure ? [new(null, failure)] : []);
+        _rejected.Select(pair => pair.Value.Fault).Concat(_invalid ?? []).Concat(_reloadFailure is { } failure ? [new(null, failure)] : []);
 
     public bool Has(string section) => _rejected.ContainsKey(section) || _map.Within(section).Count > 0;
 
@@ -161,7 +195,11 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         }
     }
 
-    public override bool TryGet(string key, out string? value) => Visible.TryGet(key, out value, out _);
+    public override bool TryGet(string key, out string? value)
+    {
+        OwnTrial?.Read.Add(key);
+        return Visible.TryGet(key, out value, out _);
+    }
 
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) => Visible.GetChildKeys(earlierKeys, parentPath);
 
@@ -179,7 +217,10 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     public void Dispose() => Follower.Dispose();
 
     /// <summary>Settings that only one thread sees, while it runs the application's validators.</summary>
-    private sealed record Trial(int Thread, SettingsMap Map);
+    private sealed record Trial(int Thread, SettingsMap Map)
+    {
+        public HashSet<string> Read { get; } = new(StringComparer.OrdinalIgnoreCase);
+    }
 
     /// <summary>Settings on trial. The binder's message quotes the value, so the key that it failed on is found as the last one that it read.</summary>
     private sealed class Candidate(SettingsMap map) : ConfigurationProvider

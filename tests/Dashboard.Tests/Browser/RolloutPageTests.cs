@@ -75,7 +75,7 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
         await page.GoAsync("/keyspaces/steered/flag/sale");
         await page.ClickAsync("Off everywhere now: sale");
         await page.ClickAsync("Switch it off");
-        await page.SeeAsync("<i>shop-2</i> in region eu lacks the change");
+        await page.SeeAsync("<i>shop-2</i> in region eu has not confirmed the change");
         await ReportAsync("steered", "<i>shop-2</i>", "Failing health checks: price.");
         await page.SeeAsync("1 of 1 reporting instances of 'steered' have the change.");
         await page.EndAsync();

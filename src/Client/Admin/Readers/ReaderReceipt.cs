@@ -41,7 +41,7 @@ internal sealed record ReaderReceipt(
     /// <summary>A sentence for each of the first instances that do not use the change, and for each node that could not be asked.</summary>
     public IEnumerable<string> Details() =>
     [
-        .. Name(Lacking, one => $"lacks the change (last report {OverviewSummary.Duration(one.Age)} ago)."),
+        .. Name(Lacking, one => $"has not confirmed the change (last report {OverviewSummary.Duration(one.Age)} ago)."),
         .. Name(Rejecting, one => $"has received the change, but may not use it: {one.Problem}"),
         .. Name(Silent, one => $"has not reported for {OverviewSummary.Duration(one.Age)}, and lacks the change if it still runs."),
         .. Census.NotAsked.Select(node => $"{node.Address} could not be asked for its readers: {node.Why}"),

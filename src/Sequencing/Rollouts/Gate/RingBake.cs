@@ -86,7 +86,7 @@ internal sealed class RingBake(string name, RolloutState state, int ring, Func<s
         {
             Failure ??= requests.Judge(ring, isLastChance: _isCurrent && isOver);
             Waiting ??= _isCurrent && baked >= bake && !isOver && requests.IsSuspect
-                ? $"more requests of {application}, to tell whether the change makes them fail"
+                ? $"more requests of {application}, because more of them fail than before, which may still be chance"
                 : null;
         }
     }
