@@ -31,7 +31,7 @@ try
     using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{hub.Settings.Ports.Http}/v1/") };
     if (ofRequests)
     {
-        await Quicksilver.Settings.Requests.MeasureAsync(http, $"127.0.0.1:{hub.Settings.Ports.Gateway}", pairs: Math.Max(1, seconds / 2));
+        await Quicksilver.Settings.Requests.MeasureAsync(http, $"127.0.0.1:{hub.Settings.Ports.Gateway}", pairs: Math.Max(1, seconds / 4));
         return;
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
@@ -24,6 +25,23 @@ internal static class Requests
         await using WebApplication plain = await StartAsync(node, "plain"), staged = await StartAsync(node, "staged");
         await RateAsync(plain, seconds: 10);
         await RateAsync(staged, seconds: 10);
+        await CompareAsync(plain, staged, pairs, "staged to plain");
+
+        // As an application that exports its metrics.
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Name == "http.server.request.duration")
+            {
+                listener.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.Start();
+        await CompareAsync(plain, staged, pairs, "the same if both have ASP.NET Core's metric turned on");
+    }
+
+    private static async Task CompareAsync(WebApplication plain, WebApplication staged, int pairs, string what)
+    {
         List<(double Plain, double Staged)> rates = [];
         for (var pair = 0; pair < pairs; pair++)
         {
@@ -34,7 +52,7 @@ internal static class Requests
 
         var ratios = rates.Select(rate => rate.Staged / rate.Plain).Order().ToList();
         Console.WriteLine(
-            $"Requests, staged to plain: {ratios[pairs / 2]:F3} ({ratios[pairs / 4]:F2} to {ratios[pairs * 3 / 4]:F2}; goal: 0.97) "
+            $"Requests, {what}: {ratios[pairs / 2]:F3} ({ratios[pairs / 4]:F2} to {ratios[pairs * 3 / 4]:F2}; goal: 0.97) "
             + $"of {rates.Average(rate => rate.Plain):F0}/s");
     }
 
