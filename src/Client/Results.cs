@@ -126,6 +126,7 @@ public sealed record ReadOptions
     /// <summary>Not older than any write acknowledged before the call, answered by the hub.</summary>
     public static readonly ReadOptions Linearizable = new() { Consistency = ReadConsistency.Linearizable };
 
+    /// <summary>How new the data must be: <c>Session</c>, <c>Eventual</c> or <c>Linearizable</c>.</summary>
     public ReadConsistency Consistency { get; init; } = ReadConsistency.Session;
 
     /// <summary>A session read is not older than this position either; null for none.</summary>

@@ -188,13 +188,15 @@ internal sealed class NodeEngines : IAsyncDisposable
         {
             table.ReportTo(Node.Store.Loops);
             _runtime.Meter.CreateObservableGauge(
-                "quicksilver.membership.reachable", () => table.AwayFor is null ? 1 : 0, description: "1 if the membership store answers.");
+                "quicksilver.membership.reachable", () => table.AwayFor is null ? 1 : 0,
+            description: "1 if the store that Membership names answers; absent without one.");
         }
 
         if (_transport is not null)
         {
             _runtime.Meter.CreateObservableGauge(
-                "quicksilver.certificate.expires", () => (_transport.Current.Expires - _time.GetUtcNow()).TotalSeconds, unit: "s", description: "Time until the node's certificate expires.");
+                "quicksilver.certificate.expires", () => (_transport.Current.Expires - _time.GetUtcNow()).TotalSeconds, unit: "s",
+            description: "Time until the node's certificate expires; absent without one.");
         }
 
         Peers.Start(() => _runtime.Role.Upstream, () => (_runtime.Role as HubRole)?.CheckLeaderLink());

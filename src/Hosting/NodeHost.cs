@@ -290,9 +290,9 @@ public sealed partial class NodeHost : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Shutdown step failed: {Why}")]
+    [LoggerMessage(1, LogLevel.Warning, "Shutdown step failed: {Why}. No data is lost; report it if it repeats")]
     private static partial void LogStopFailed(ILogger logger, string why);
 
-    [LoggerMessage(2, LogLevel.Warning, "Shutdown step '{Step}' did not end within {Seconds:0.#} s; continuing without it")]
+    [LoggerMessage(2, LogLevel.Warning, "Shutdown step '{Step}' did not end within {Seconds:0.#} s; continuing without it. No data is lost")]
     private static partial void LogStopSlow(ILogger logger, string step, double seconds);
 }

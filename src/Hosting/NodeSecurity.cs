@@ -196,21 +196,21 @@ internal static partial class NodeSecurity
         private static string AddressOf(EndPoint? from) => (from as IPEndPoint)?.Address.ToString() ?? "another machine";
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Refused a connection to the {Port} port from {Address}: {Why}")]
+    [LoggerMessage(1, LogLevel.Warning, "Refused a connection to the {Port} port from {Address}: {Why}. If that caller is yours, see docs/security.md")]
     private static partial void LogRefused(ILogger logger, string port, string address, string why);
 
-    [LoggerMessage(6, LogLevel.Warning, "Closed {Count} connections with {Peer}: {Why}")]
+    [LoggerMessage(6, LogLevel.Warning, "Closed {Count} connections with {Peer}: {Why}. If that peer is still wanted, give it a new certificate")]
     private static partial void LogClosed(ILogger logger, int count, PeerName? peer, string why);
 
-    [LoggerMessage(4, LogLevel.Warning, "A connection to the {Port} port from {Address} does not use TLS. It will be refused without Security:Plain")]
+    [LoggerMessage(4, LogLevel.Warning, "A connection to the {Port} port from {Address} does not use TLS. It will be refused without Security:Plain. Give that caller a certificate first")]
     private static partial void LogPlain(ILogger logger, string port, string address);
 
     [LoggerMessage(3, LogLevel.Warning, "The certificate {File} expires on {Date:yyyy-MM-dd}. Renew it with qs certificates renew")]
     private static partial void LogExpires(ILogger logger, string file, DateTime date);
 
-    [LoggerMessage(5, LogLevel.Warning, "The certificate of this node cannot be used yet, trying again for {Seconds} s: {Why}")]
+    [LoggerMessage(5, LogLevel.Warning, "The certificate of this node cannot be used yet, trying again for {Seconds} s: {Why}. No action is needed while its files are being replaced")]
     private static partial void LogNotUsable(ILogger logger, int seconds, string why);
 
-    [LoggerMessage(2, LogLevel.Error, "New certificate files cannot be used, the old ones stay in use: {Why}")]
+    [LoggerMessage(2, LogLevel.Error, "New certificate files cannot be used, the old ones stay in use: {Why}. Correct the files before the old certificate expires")]
     private static partial void LogNotReplaced(ILogger logger, string why);
 }

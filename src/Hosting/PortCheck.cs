@@ -121,6 +121,6 @@ internal static partial class PortCheck
         }
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Cannot listen on {Endpoint} ({Setting}): this machine does not have the address. This node starts when it has")]
+    [LoggerMessage(1, LogLevel.Warning, "Cannot listen on {Endpoint} ({Setting}): this machine does not have the address. This node starts when it has. If the address will not come, correct the setting")]
     private static partial void LogNoAddress(ILogger logger, IPEndPoint endpoint, string setting);
 }

@@ -282,6 +282,6 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     [LoggerMessage(5, LogLevel.Information, "Hub membership: {Members} (Raft index {AsOf})")]
     private partial void LogMembers(string members, long asOf);
 
-    [LoggerMessage(14, LogLevel.Warning, "Raft entry {Index} has a command that cannot be applied; it has no effect on any member: {Why}")]
+    [LoggerMessage(14, LogLevel.Warning, "Raft entry {Index} has a command that cannot be applied; it has no effect on any member: {Why}. Report this as a bug, unless another program has called a node")]
     private partial void LogRefused(long index, string why);
 }

@@ -21,6 +21,6 @@ internal sealed partial class UnreadableRows(TimeProvider time, ILogger logger)
         LogUnreadable(unreadable.Message);
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Data that may have to be deleted cannot be read and stays, retrying: {Why}")]
+    [LoggerMessage(1, LogLevel.Warning, "Data that may have to be deleted cannot be read and stays, retrying: {Why}. See docs/troubleshooting.md#quicksilvercorruption")]
     private partial void LogUnreadable(string why);
 }

@@ -58,6 +58,20 @@ public sealed class ArrowTests
         Assert.Empty(referred.Except([.. Arrows[project], "Common"]));
     }
 
+    /// <summary>The list has the older files. Only remove lines from it.</summary>
+    [Fact]
+    public void A_new_file_is_not_in_the_namespace_of_a_higher_project()
+    {
+        var misplaced =
+            from project in Arrows.Keys
+            where project != "Common" // It shares the namespace of Model.
+            from file in Directory.EnumerateFiles(Repository.PathOf("src", project), "*.cs", SearchOption.AllDirectories)
+            let owner = Regex.Match(File.ReadAllText(file), @"^namespace Quicksilver\.(\w+)", RegexOptions.Multiline).Groups[1].Value
+            where Arrows.TryGetValue(owner, out var below) && below.Contains(project)
+            select Path.GetRelativePath(Repository.Root, file).Replace('\\', '/');
+        Assert.Empty(misplaced.Except(File.ReadAllLines(Repository.PathOf("tests", "Architecture.Tests", "higher-namespaces.txt"))));
+    }
+
     [Fact]
     public void Common_has_no_public_type_and_needs_no_package()
     {

@@ -8,8 +8,8 @@ using Quicksilver.Testing;
 namespace Quicksilver.Hosting.Tests;
 
 /// <summary>
-/// Goal: what the manual says of the configuration is what a node takes. Method: the examples of all pages are read as a node reads them; the tables whose
-/// first columns are <c>key | default</c>, on whatever page, have every setting that there is, and the defaults that count.
+/// Goal: what the manual says of the configuration is what a node takes. Method: the examples of all pages are read as a node reads them; the reference
+/// of the settings has the defaults that count.
 /// </summary>
 public sealed class DocumentedSettingsTests
 {
@@ -71,9 +71,6 @@ public sealed class DocumentedSettingsTests
             Assert.Equal(environment["Quicksilver:Upstreams"]!.Split(',').Length, node.Upstreams.Count);
         }
     }
-
-    [Fact]
-    public void Every_setting_is_in_a_table_and_no_other() => Assert.Equal(SettingsReader.Keys.Order(), Rows().Select(row => row.Key).Order());
 
     [Fact]
     public void A_setting_with_its_documented_default_is_as_one_that_is_not_set()

@@ -15,7 +15,7 @@ public sealed class GuardRuleTests
         var work = 1_000_000;
         var breach = rule.Judge(value, ref work);
         Assert.InRange(work, 0, 1_000_000);
-        Assert.Equal(breach?.Kind, GuardRule.OfStored(Encoding.UTF8.GetBytes(row), FullSchema.FeatureLevel - 1)!.Judge(value, ref work)?.Kind);
+        Assert.Equal(breach?.Kind, GuardRule.OfStored(Encoding.UTF8.GetBytes(row), FeatureLevels.FullSchemas - 1)!.Judge(value, ref work)?.Kind);
         return breach?.Text;
     }
 

@@ -27,7 +27,7 @@ public sealed class KeptRowTests
         hub.Truncate();
         var beforeUpgrade = hub.Revision;
         hub.Put("lost", "new");
-        hub.Hub.RaiseTo(KeptRows.FeatureLevel);
+        hub.Hub.RaiseTo(FeatureLevels.KeptRows);
         var upgraded = hub.Revision;
         hub.Put("kept", "new");
 

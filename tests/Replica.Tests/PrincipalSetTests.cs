@@ -25,7 +25,7 @@ public sealed class PrincipalSetTests : IDisposable, ICommitRouter
     {
         _hub = new(_directory.Sub("hub"));
         _hub.JudgePrincipals();
-        _hub.RaiseTo(AccessRows.TrustFeatureLevel);
+        _hub.RaiseTo(FeatureLevels.Trust);
         _hub.ApplyOne(_hub.Commands.Put(HubStore.Access, "issuer/idp", "url https://127.0.0.1:1\naudience qs\n"));
         var time = new FakeTimeProvider(DateTimeOffset.FromUnixTimeMilliseconds(_hub.Now.Value));
         var clock = new ReplicaLogClock(_hub.Store, time);
@@ -86,7 +86,7 @@ public sealed class PrincipalSetTests : IDisposable, ICommitRouter
         var ada = Trust("write flags/a", "write flags/b");
         ReadOnlyMemory<byte> Both() => _hub.Commands.Transaction(HubStore.Flags, [Mutation.Delete("a"), Mutation.Delete("b")]);
         Assert.Contains("qs hub upgrade", (await CommitAsync(ada, Both())).Problem, StringComparison.Ordinal);
-        _hub.RaiseTo(PrincipalSet.FeatureLevel);
+        _hub.RaiseTo(FeatureLevels.PrincipalSets);
         Assert.Equal(CommitKind.Committed, (await CommitAsync(ada, Both())).Kind);
         _beforeApply = () => _hub.ApplyOne(_hub.Commands.Delete(HubStore.Access, "trust/b"));
         Assert.Equal(CommitKind.Denied, (await CommitAsync(ada, Both())).Kind);
@@ -116,7 +116,7 @@ public sealed class PrincipalSetTests : IDisposable, ICommitRouter
         // A leader of version 0.3 lets it into the log.
         Assert.Equal(CommitKind.Committed, _hub.ApplyOne(grant).Kind);
         Assert.Equal(CommitKind.Denied, AsOps(_hub.Commands.Create(tables)));
-        _hub.RaiseTo(AccessRows.AdminFeatureLevel);
+        _hub.RaiseTo(FeatureLevels.AdminRights);
         Assert.Equal(CommitKind.Committed, AsOps(_hub.Commands.Create(tables)));
         Assert.Equal(CommitKind.Committed, AsOps(_hub.Commands.Put(new(3), "eu", "table")));
         Assert.Equal(CommitKind.Denied, AsOps(_hub.Commands.Drop(tables)));

@@ -36,7 +36,7 @@ public sealed class LogMinimumTests : IDisposable
     {
         var path = _directory.Sub("hub");
         using var hub = new HubStore(path);
-        hub.RaiseTo(ConditionWindow.FeatureLevel);
+        hub.RaiseTo(FeatureLevels.TimedConditionWindow);
         var document = new byte[DocumentBytes];
         new Random(1).NextBytes(document);
         using (var raft = RaftLogStore.Open(hub.Store, hub.Store.Directory.RaftPath))

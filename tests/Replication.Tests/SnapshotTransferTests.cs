@@ -211,7 +211,7 @@ public sealed class SnapshotTransferTests : IDisposable
     public async Task A_resumed_snapshot_has_the_stubs_and_kept_rows_that_its_receiver_asked_for(string node, string? region)
     {
         using var cluster = new SnapshotRegion();
-        cluster.Hub.RaiseTo(KeptRows.FeatureLevel);
+        cluster.Hub.RaiseTo(FeatureLevels.KeptRows);
         cluster.Hub.ApplyOne(cluster.Hub.Commands.Put(HubStore.Flags, "small", "off"));
         SnapshotSource Start()
         {

@@ -111,7 +111,7 @@ public sealed class AccessJudgeTests : IDisposable
         CommitKind Grow(int count) => _hub.ApplyOne(Commands.Put(Access, "role/r", Grants(1_000, count))).Kind;
         Apply(Allow("a", $"role r\n{Grants(0, 150)}"), Allow("b", "role r\n"));
         Assert.Equal(CommitKind.Committed, Grow(60));
-        _hub.RaiseTo(EntryApplier.StrictFeatureLevel);
+        _hub.RaiseTo(FeatureLevels.StrictApply);
         var outcome = _hub.ApplyOne(Commands.Put(Access, "role/r", Grants(1_000, 61)));
         Assert.Equal((CommitKind.Denied, "principal/a would have more than 200 rights with those of its roles."), (outcome.Kind, outcome.Problem));
 

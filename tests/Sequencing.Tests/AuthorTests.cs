@@ -17,7 +17,7 @@ public sealed class AuthorTests : IDisposable
     {
         _hub = new(_directory.Sub("hub"));
         _hub.JudgePrincipals();
-        _hub.RaiseTo(Author.FeatureLevel - 1);
+        _hub.RaiseTo(FeatureLevels.CertificateAuthors - 1);
     }
 
     private string LastWriter => Encoding.ASCII.GetString(RecordView.Parse(_hub.Records()[^1]).Principal);
@@ -40,7 +40,7 @@ public sealed class AuthorTests : IDisposable
         var (early, late) = (_hub.Commands.Put(HubStore.Flags, "k", "1"), _hub.Commands.Put(HubStore.Flags, "k", "2"));
         var first = Commit("cert:admin", early);
         Assert.Equal((CommitKind.Committed, ""), (first.Kind, LastWriter));
-        _hub.RaiseTo(Author.FeatureLevel);
+        _hub.RaiseTo(FeatureLevels.CertificateAuthors);
         var second = Commit("cert:admin", late);
         Assert.Equal([first, second, second], [Commit("cert:admin", early), Commit(null, late), Commit("cert:other", late)]);
         Assert.Equal(("2", "cert:admin"), (_hub.Get("k"), LastWriter));
@@ -49,7 +49,7 @@ public sealed class AuthorTests : IDisposable
     [Fact]
     public void A_named_certificate_keeps_all_rights_and_no_name_passes_for_a_principal()
     {
-        _hub.RaiseTo(Author.FeatureLevel);
+        _hub.RaiseTo(FeatureLevels.CertificateAuthors);
         var commands = _hub.Commands;
         ReadOnlyMemory<byte> Empty(CommandOptions options) => commands.Transaction(HubStore.Flags, [Mutation.Put("k", ReadOnlyMemory<byte>.Empty)], options: options);
         ReadOnlyMemory<byte>[] all =

@@ -22,7 +22,7 @@ public sealed class CommitNoticeTests : IDisposable
     public async Task Followers_apply_a_write_whose_commit_is_in_no_request()
     {
         await using var hub = HubMembers.Empty(new(), TimeSpan.FromMilliseconds(500));
-        await StartAsync(hub, CommitNotice.FeatureLevel);
+        await StartAsync(hub, FeatureLevels.CommitNotices);
         var commands = new Commands(hub.LogTime);
         _hidesCommits = true;
         var created = (await hub.CommitAsync([commands.Create("flags")], Stop))[0].Revision;
@@ -41,7 +41,7 @@ public sealed class CommitNoticeTests : IDisposable
     public async Task A_hub_with_an_older_member_sends_no_notice()
     {
         await using var hub = HubMembers.Empty(new(), TimeSpan.FromMilliseconds(500));
-        await StartAsync(hub, CommitNotice.FeatureLevel - 1);
+        await StartAsync(hub, FeatureLevels.CommitNotices - 1);
         var commands = new Commands(hub.LogTime);
         await hub.WaitForEqualAsync((await hub.CommitAsync([commands.Create("flags")], Stop))[0].Revision, Stop);
 

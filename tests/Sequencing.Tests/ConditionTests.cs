@@ -175,7 +175,7 @@ public sealed class ConditionTests : IDisposable
     [InlineData(true)]
     public void A_revision_that_the_hub_has_not_reached_says_nothing_of_what_has_changed_since(bool isOld)
     {
-        _hub.RaiseTo(isOld ? EntryApplier.StrictFeatureLevel - 1 : EntryApplier.StrictFeatureLevel);
+        _hub.RaiseTo(isOld ? FeatureLevels.StrictApply - 1 : FeatureLevels.StrictApply);
         var last = _hub.ApplyOne(Put("a", "1")).Revision;
         var outcomes = _hub.Apply(
             Put("x", "1", Condition.UnchangedSince("a", last.Next)),
@@ -196,7 +196,7 @@ public sealed class ConditionTests : IDisposable
     public async Task What_only_a_log_could_tell_that_was_not_restored_counts_as_changed_on_all_members()
     {
         var stop = TestContext.Current.CancellationToken;
-        _hub.RaiseTo(EntryApplier.StrictFeatureLevel);
+        _hub.RaiseTo(FeatureLevels.StrictApply);
         _hub.Apply(Put("gone", "1"), Put("stays", "1"), Delete("gone"));
         var restored = Last;
         _hub.Store.CutLog(restored.Next, stop);
@@ -222,7 +222,7 @@ public sealed class ConditionTests : IDisposable
     [Fact]
     public void Conditions_on_prefixes_do_not_pass_what_was_staged_before_them_without_end()
     {
-        _hub.RaiseTo(EntryApplier.StrictFeatureLevel);
+        _hub.RaiseTo(FeatureLevels.StrictApply);
         var many = _hub.Commands.Transaction(HubStore.Flags, [.. Enumerable.Range(0, Limits.MaxMutations).Select(i => Mutation.Put($"k{i}", default))]);
         CommitKind[] Judge(Condition condition, int count, params ReadOnlyMemory<byte>[] last) =>
             [.. _hub.Apply([many, .. Enumerable.Range(0, count).Select(i => Put($"x{i}", "1", condition)), .. last]).Skip(1).Select(outcome => outcome.Kind)];
@@ -246,7 +246,7 @@ public sealed class ConditionTests : IDisposable
     [InlineData(true)]
     public void Conditions_do_not_read_long_changes_without_end(bool isOld)
     {
-        _hub.RaiseTo(isOld ? EntryApplier.StrictFeatureLevel - 1 : EntryApplier.StrictFeatureLevel);
+        _hub.RaiseTo(isOld ? FeatureLevels.StrictApply - 1 : FeatureLevels.StrictApply);
         var before = Last;
         _hub.ApplyOne(_hub.Commands.Transaction(HubStore.Flags, [Mutation.Put("long", new byte[Limits.MaxValueBytes])]));
         var conditions = Enumerable.Range(0, 16).Select(i => Condition.PrefixUnchangedSince($"never{i}", before)).ToArray();

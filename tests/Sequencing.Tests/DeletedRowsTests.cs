@@ -116,7 +116,7 @@ public sealed class DeletedRowsTests : IDisposable
     [Fact]
     public void A_count_of_keys_passes_what_was_deleted_before_them_only_once()
     {
-        _hub.RaiseTo(EntryApplier.GuardsFeatureLevel);
+        _hub.RaiseTo(FeatureLevels.Guards);
         _hub.Apply(_hub.Commands.Create(GuardPolicy.Keyspace.Value), _hub.Commands.Put(new(3), "flags", "deletes 50%\n"));
         Put(HubStore.Flags, 20, i => $"m{i:00}");
         Put(HubStore.Flags, Deleted, i => $"a{i}");

@@ -25,7 +25,7 @@ public sealed class GuardJudgeTests : IDisposable
         _hub = new(_directory.Sub("hub"), onEntry: _entries.Add);
         _hub.JudgePrincipals();
         var raise = new ByteWriter();
-        CommandWriter.WriteRaiseFeatureLevel(raise, default, EntryApplier.GuardsFeatureLevel);
+        CommandWriter.WriteRaiseFeatureLevel(raise, default, FeatureLevels.Guards);
         _hub.ApplyOne(raise.ToArray());
         _hub.ApplyOne(Commands.Create(GuardPolicy.Keyspace.Value));
         _outcomes.Clear();
@@ -169,7 +169,7 @@ public sealed class GuardJudgeTests : IDisposable
         Assert.Equal("ddd", Apply(
             _hub.Allow("all", "write *\nmanage *\n"), _hub.Allow("rows", "write quicksilver.guards\nmanage *\n"), _hub.Allow("named", "manage quicksilver.guards\n")));
         Assert.Equal("dd", Apply(Commands.As("all", Guard("json\n")), Commands.As("all", Commands.DeletePrefix(Guards, "f"))));
-        _hub.RaiseTo(Principal.GuardsByNameFeatureLevel);
+        _hub.RaiseTo(FeatureLevels.GuardsByName);
         ReadOnlyMemory<byte> Drop(string principal) => Commands.As(principal, Commands.Drop(GuardPolicy.Keyspace.Value));
         Assert.Equal("----", Apply(Drop("all"), Commands.As("all", Guard("json\n")), Drop("rows"), Commands.As("rows", Commands.DeletePrefix(Guards, "f"))));
         Assert.Contains("'*' does not include it", _outcomes[^1][0].Problem!, StringComparison.Ordinal);
@@ -182,7 +182,7 @@ public sealed class GuardJudgeTests : IDisposable
         var tables = ShardTable.Keyspace.Value;
         Assert.Equal("dd", Apply(_hub.Allow("all", "write *\nmanage *\n"), _hub.Allow("named", $"manage {tables}\nwrite {tables}\n")));
         Assert.Contains("Run qs hub upgrade", FeatureGate.Judge([Commands.Create(tables)], level: 3, _hub.Store)?[0]?.Problem, StringComparison.Ordinal);
-        _hub.RaiseTo(Principal.GuardsByNameFeatureLevel);
+        _hub.RaiseTo(FeatureLevels.GuardsByName);
         Assert.Equal("-d-", Apply(Commands.As("all", Commands.Create(tables)), Commands.As("named", Commands.Create(tables)), Commands.As("all", Commands.Drop(tables))));
         ReadOnlyMemory<byte> Put(string principal) => Commands.As(principal, Commands.Put(new(Guards.Value + 1), "eu", "{}"));
         Assert.Equal("-d", Apply(Put("all"), Put("named")));
@@ -240,7 +240,7 @@ public sealed class GuardJudgeTests : IDisposable
     private ReadOnlyMemory<byte> RaiseToFullSchemas()
     {
         var raise = new ByteWriter();
-        CommandWriter.WriteRaiseFeatureLevel(raise, default, FullSchema.FeatureLevel);
+        CommandWriter.WriteRaiseFeatureLevel(raise, default, FeatureLevels.FullSchemas);
         return raise.ToArray();
     }
 
@@ -285,7 +285,7 @@ public sealed class GuardJudgeTests : IDisposable
         await using var hub = await HubMembers.StartAsync(_directory, 3, stop);
         var commands = new Commands(hub.LogTime);
         async Task<CommitOutcome> CommitAsync(ReadOnlyMemory<byte> command) => (await hub.CommitAsync([command], stop))[0];
-        for (var level = EntryApplier.FirstFeatureLevel + 1; level <= EntryApplier.GuardsFeatureLevel; level++)
+        for (var level = EntryApplier.FirstFeatureLevel + 1; level <= FeatureLevels.Guards; level++)
         {
             var raise = new ByteWriter();
             CommandWriter.WriteRaiseFeatureLevel(raise, commands.NextId(), level);
@@ -338,7 +338,7 @@ public sealed class GuardJudgeTests : IDisposable
         using var other = new HubStore(_directory.Sub("other"));
         other.JudgePrincipals();
         var raise = new ByteWriter();
-        CommandWriter.WriteRaiseFeatureLevel(raise, default, EntryApplier.GuardsFeatureLevel);
+        CommandWriter.WriteRaiseFeatureLevel(raise, default, FeatureLevels.Guards);
         other.ApplyOne(raise.ToArray());
         var outcomes = new List<CommitOutcome[]>();
         foreach (var entry in _entries)

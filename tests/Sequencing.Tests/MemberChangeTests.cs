@@ -21,7 +21,7 @@ public sealed class MemberChangeTests : IDisposable
     /// <summary>For how long a member stands aside at most.</summary>
     private static readonly TimeSpan AsideLimit = TimeSpan.FromSeconds(2);
 
-    private static readonly SequencerOptions HubOfThreeAtMost = new() { SupportedFeatureLevel = EntryApplier.FiveMembersFeatureLevel - 1 };
+    private static readonly SequencerOptions HubOfThreeAtMost = new() { SupportedFeatureLevel = FeatureLevels.FiveMembers - 1 };
 
     private readonly TempDirectory _directory = new();
 

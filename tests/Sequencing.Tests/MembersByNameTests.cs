@@ -83,7 +83,7 @@ public sealed class MembersByNameTests : IDisposable
         Assert.Empty(hub.Leader.Engine.Agreed.Invited);
 
         var raise = new ByteWriter();
-        CommandWriter.WriteRaiseFeatureLevel(raise, commands.NextId(), EntryApplier.NamesFeatureLevel);
+        CommandWriter.WriteRaiseFeatureLevel(raise, commands.NextId(), FeatureLevels.MemberNames);
         await hub.CommitAsync([raise.ToArray()], Stop);
         Assert.Null(await hub.Leader.Engine.InviteAsync(newcomer, Stop));
         var added = new HubMembers.Member(newcomer.Node, _directory.Sub(newcomer.Node.Value));

@@ -131,7 +131,7 @@ public sealed class RecordedLogTests : IDisposable
         var random = new Random(20261224);
         var entries = new List<byte[]>();
         using var hub = new HubStore(_directory.Sub("record"), Window, entries.Add);
-        for (var level = EntryApplier.FirstFeatureLevel + 1; level <= EntryApplier.GuardsFeatureLevel; level++)
+        for (var level = EntryApplier.FirstFeatureLevel + 1; level <= FeatureLevels.Guards; level++)
         {
             var raise = new ByteWriter();
             CommandWriter.WriteRaiseFeatureLevel(raise, default, level);

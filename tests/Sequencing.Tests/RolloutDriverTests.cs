@@ -13,7 +13,7 @@ public sealed class RolloutDriverTests
         using var directory = new TempDirectory();
         using var hub = new HubStore(directory.Sub("hub"));
         using var log = new LogLines();
-        hub.RaiseTo(RolloutNames.FeatureLevel);
+        hub.RaiseTo(FeatureLevels.Rollouts);
         Assert.True(hub.ApplyOne(hub.Commands.Create(RolloutNames.Keyspace.Value)).IsSuccess);
         var order = Mutation.Put("flags" + RolloutNames.OrderSuffix, new RolloutOrder(OrderKind.Resume).ToBytes());
         Assert.True(hub.ApplyOne(hub.Commands.Transaction(new KeyspaceId(2), [order])).IsSuccess);

@@ -171,7 +171,7 @@ public sealed class SequencerTests : IAsyncDisposable
     [Fact]
     public async Task Rights_and_guards_wait_until_all_members_judge_by_them()
     {
-        foreach (var (keyspace, level) in new[] { (AccessPolicy.Keyspace, EntryApplier.AccessFeatureLevel), (GuardPolicy.Keyspace, EntryApplier.GuardsFeatureLevel) })
+        foreach (var (keyspace, level) in new[] { (AccessPolicy.Keyspace, EntryApplier.AccessFeatureLevel), (GuardPolicy.Keyspace, FeatureLevels.Guards) })
         {
             var create = _hub.Commands.Create(keyspace.Value);
             _hub.RaiseTo(level - 1);

@@ -150,7 +150,7 @@ public sealed class StagedExpiryTests
     [Fact]
     public async Task A_discard_keeps_a_time_to_live_that_passed_the_rings_before_the_upgrade()
     {
-        await using var hub = new StagedHub(RolloutNames.FeatureLevel);
+        await using var hub = new StagedHub(FeatureLevels.Rollouts);
         await hub.StageAsync();
         hub.Put("k", "a", 40);
         await hub.RollOutAsync();

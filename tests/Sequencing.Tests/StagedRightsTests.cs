@@ -28,12 +28,12 @@ public sealed class StagedRightsTests
     [Fact]
     public async Task A_right_from_before_the_upgrade_lasts_until_the_next_set()
     {
-        await using var hub = new StagedHub(RolloutNames.FeatureLevel);
+        await using var hub = new StagedHub(FeatureLevels.Rollouts);
         hub.Hub.Apply(
             hub.Hub.Allow("stranger", "write flags.*\nmanage flags.*\nwrite quicksilver.guards"), hub.Hub.Allow("owner", "write flags"),
             hub.Hub.Allow("pipeline", "write *.next"), hub.Hub.Commands.Create(GuardPolicy.Keyspace.Value));
         await hub.StageAsync();
-        hub.Hub.RaiseTo(RolloutNames.CopiesFeatureLevel);
+        hub.Hub.RaiseTo(FeatureLevels.InheritingCopies);
         Assert.Equal((true, false, true), (Deletes("stranger"), Deletes("owner"), Deletes("pipeline")));
         Assert.True(Deletes("stranger", GuardPolicy.Keyspace.Value));
         await hub.StageAsync();

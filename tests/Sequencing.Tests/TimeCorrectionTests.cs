@@ -27,7 +27,7 @@ public sealed class TimeCorrectionTests : IDisposable
     {
         var wall = hub.Now.Add(TimeSpan.FromMinutes(1));
         hub.Commands.IssuedAt = hub.Now = wall.Add(Hour);
-        hub.RaiseTo(TimeCorrections.FeatureLevel);
+        hub.RaiseTo(FeatureLevels.TimeCorrections);
         hub.ApplyOne(hub.Commands.Create(RolloutNames.Keyspace.Value));
         var put = Mutation.Put(TimeCorrections.RowKey, Encoding.ASCII.GetBytes(TimeCorrections.None.With(wall, Hour).Text!));
         Assert.False(hub.ApplyOne(hub.Commands.Transaction(new(2), [put])).IsSuccess);

@@ -324,6 +324,6 @@ internal sealed partial class FrameSession : IDisposable
         public void Dispose() => session.Forget(id);
     }
 
-    [LoggerMessage(1, LogLevel.Error, "The call {Method} failed")]
+    [LoggerMessage(1, LogLevel.Error, "The call {Method} failed. Report this as a bug")]
     private static partial void LogFailed(ILogger logger, string method, Exception error);
 }

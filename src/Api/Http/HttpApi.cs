@@ -423,6 +423,6 @@ internal sealed partial class HttpApi(IApiClients node, WatchStreams watches, An
         await context.Response.BodyWriter.WriteAsync(bytes.WrittenMemory, context.RequestAborted).ConfigureAwait(false);
     }
 
-    [LoggerMessage(1, LogLevel.Error, "A request to the HTTP API failed")]
+    [LoggerMessage(1, LogLevel.Error, "A request to the HTTP API failed. Report this as a bug")]
     private partial void LogFailed(Exception e);
 }

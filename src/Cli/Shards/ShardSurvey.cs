@@ -9,9 +9,6 @@ namespace Quicksilver.Cli.Shards;
 /// <param name="Roster">Names of the nodes that have been in the region.</param>
 internal sealed record ShardSurvey(RegionName Region, IReadOnlyList<NodeStatus> All, IReadOnlyList<NodeId> Roster)
 {
-    /// <summary>Hub members report no shards. Those that know this level serve sharded regions.</summary>
-    private const int FeatureLevel = 4;
-
     public IEnumerable<NodeStatus> Nodes => All.Where(node => node.Region == Region && node.Role == NodeRole.Replica);
 
     /// <summary>Those of <see cref="Roster"/> that are not retired.</summary>
@@ -70,7 +67,7 @@ internal sealed record ShardSurvey(RegionName Region, IReadOnlyList<NodeStatus> 
         var upstreams = All.Where(other => Nodes.Any(node => node.Upstreams.Contains(other.Gateway) || node.Path.Contains(other.Node))).Select(other => other.Region).ToHashSet();
         foreach (var node in All.Where(node => node.Region == Region || upstreams.Contains(node.Region)))
         {
-            if (node.Role == NodeRole.Hub ? node.SupportedFeatureLevel < FeatureLevel : node.Shards is null)
+            if (node.Role == NodeRole.Hub ? node.SupportedFeatureLevel < FeatureLevels.Shards : node.Shards is null)
             {
                 yield return $"{node.Node} runs version {node.Version}, which does not know shards. Upgrade all nodes of {node.Region} first.";
             }

@@ -172,7 +172,7 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         var hasStubs = visit.Nodes.Any(node => node.Shards is { } shards && (shards.Table != Revision.None || !shards.IsSettled));
         HashKind KindOf(NodeStatus node) => new(
             node.AllKeyspaces ?? node.Keyspaces,
-            hasStubs && (node.Shards is not null || node.SupportedFeatureLevel >= HashKind.StubsFeatureLevel));
+            hasStubs && (node.Shards is not null || node.SupportedFeatureLevel >= FeatureLevels.StubHashes));
 
         // The leader if possible. A node without stubs can hash in both ways, if its build knows them.
         var first = pins.Where(pin => pin.Answer.Problem is null && pin.Node.Keyspaces is null)

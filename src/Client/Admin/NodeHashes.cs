@@ -8,9 +8,6 @@ namespace Quicksilver.Client;
 /// <param name="ByStubs">See <see cref="INodeGrain.StubHash"/>.</param>
 internal readonly record struct HashKind(string[]? Keyspaces, bool ByStubs)
 {
-    /// <summary>Hub nodes whose build supports this level know <see cref="INodeGrain.StubHash"/>.</summary>
-    public const int StubsFeatureLevel = 4;
-
     public string Name => $"{ByStubs} {string.Join(' ', Keyspaces ?? ["*"])}";
 }
 

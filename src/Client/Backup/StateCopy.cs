@@ -48,7 +48,7 @@ internal sealed class StateCopy(BackupSource source, OpenSnapshotAnswer opened, 
         long? lostAt = null;
 
         // Below that level the cluster may go back to a version that cannot read compressed blocks.
-        var compresses = Math.Max(FeatureLevel, BackupPosition.FeatureLevelOf(opened.Header.Span)) >= BlockCompression.FeatureLevel;
+        var compresses = Math.Max(FeatureLevel, BackupPosition.FeatureLevelOf(opened.Header.Span)) >= FeatureLevels.CompressedBackups;
         while (blocks.Start.Section != SnapshotSection.End)
         {
             cancellation.ThrowIfCancellationRequested();

@@ -26,6 +26,6 @@ internal static partial class ClientCertificate
         }
     }
 
-    [LoggerMessage(1, LogLevel.Error, "The new certificate of this client cannot be used, the old one stays in use: {Why}")]
+    [LoggerMessage(1, LogLevel.Error, "The new certificate of this client cannot be used, the old one stays in use: {Why}. Correct the file before the old certificate expires")]
     private static partial void LogNotReplaced(ILogger logger, string why);
 }

@@ -140,6 +140,6 @@ internal sealed partial class CredentialFiles : TokenSource
         }
     }
 
-    [LoggerMessage(1, LogLevel.Error, "The new credentials of this client cannot be used, the old ones stay in use: {Why}")]
+    [LoggerMessage(1, LogLevel.Error, "The new credentials of this client cannot be used, the old ones stay in use: {Why}. Correct the file before you remove the old key or authority")]
     private static partial void LogNotReplaced(ILogger logger, string why);
 }

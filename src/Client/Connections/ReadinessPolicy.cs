@@ -100,7 +100,7 @@ internal sealed partial class ReadinessPolicy(
         : IsReplaced?.Invoke(health.Context) == true ? "it has the data from before the hub was restored"
         : health.NotReady;
 
-    [LoggerMessage(2, LogLevel.Warning, "Gateway {Gateway} is not ready, failing over: {Why}")]
+    [LoggerMessage(2, LogLevel.Warning, "Gateway {Gateway} is not ready, failing over: {Why}. Check /healthz/ready of that node")]
     private partial void LogNotReady(string gateway, string why);
 
     [LoggerMessage(3, LogLevel.Debug, "Skipping gateway {Gateway}: {Why}")]

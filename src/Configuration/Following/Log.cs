@@ -5,34 +5,34 @@ namespace Quicksilver.Configuration;
 /// <summary>Invariant: no message has a value, or an exception of a parser, a binder or the application, which may quote one.</summary>
 internal static partial class Log
 {
-    [LoggerMessage(1, LogLevel.Warning, "Cannot follow keyspace '{Keyspace}'; keeping its last state and retrying. {Cause}")]
+    [LoggerMessage(1, LogLevel.Warning, "Cannot follow keyspace '{Keyspace}'; keeping its last state and retrying. {Cause} If this lasts, check that endpoint and the rights of the application")]
     public static partial void CannotFollow(this ILogger logger, string keyspace, string cause);
 
     [LoggerMessage(2, LogLevel.Information, "Following keyspace '{Keyspace}' from revision {Revision}")]
     public static partial void Following(this ILogger logger, string keyspace, long revision);
 
-    [LoggerMessage(3, LogLevel.Warning, "Starting with keyspace '{Keyspace}' from the cache file, at revision {Revision}. {Cause}")]
+    [LoggerMessage(3, LogLevel.Warning, "Starting with keyspace '{Keyspace}' from the cache file, at revision {Revision}. {Cause} The application catches up when a node answers")]
     public static partial void StartedFromCache(this ILogger logger, string keyspace, long revision, string? cause);
 
-    [LoggerMessage(4, LogLevel.Warning, "Starting without the optional keyspace '{Keyspace}'. {Cause}")]
+    [LoggerMessage(4, LogLevel.Warning, "Starting without the optional keyspace '{Keyspace}'. {Cause} The keys are applied when a node answers")]
     public static partial void StartedEmpty(this ILogger logger, string keyspace, string? cause);
 
-    [LoggerMessage(5, LogLevel.Warning, "Ignoring the cache file {File}: {Cause}")]
+    [LoggerMessage(5, LogLevel.Warning, "Ignoring the cache file {File}: {Cause} It is replaced after the next load")]
     public static partial void CacheNotRead(this ILogger logger, string file, string cause);
 
-    [LoggerMessage(6, LogLevel.Warning, "Cannot write the cache file {File}: {Cause}")]
+    [LoggerMessage(6, LogLevel.Warning, "Cannot write the cache file {File}: {Cause} Let the application write in its directory")]
     public static partial void CacheNotWritten(this ILogger logger, string file, string cause);
 
-    [LoggerMessage(7, LogLevel.Error, "Revision {Revision} of keyspace '{Keyspace}' is not applied; the last valid settings stay in use. {Cause}")]
+    [LoggerMessage(7, LogLevel.Error, "Revision {Revision} of keyspace '{Keyspace}' is not applied; the last valid settings stay in use. {Cause} Correct that key; no other change is applied until then")]
     public static partial void Rejected(this ILogger logger, long revision, string keyspace, string cause);
 
     [LoggerMessage(8, LogLevel.Error, "The application failed on the settings of keyspace '{Keyspace}' at revision {Revision}. {Cause}")]
     public static partial void ReloadFailed(this ILogger logger, string keyspace, long revision, string cause);
 
-    [LoggerMessage(9, LogLevel.Warning, "Ignoring a key of keyspace '{Keyspace}': {Cause}")]
+    [LoggerMessage(9, LogLevel.Warning, "Ignoring a key of keyspace '{Keyspace}': {Cause} Delete or rename the key")]
     public static partial void KeyIgnored(this ILogger logger, string keyspace, string cause);
 
-    [LoggerMessage(10, LogLevel.Error, "A feature flag of keyspace '{Keyspace}' is not applied. {Cause}")]
+    [LoggerMessage(10, LogLevel.Error, "A feature flag of keyspace '{Keyspace}' is not applied. {Cause} Correct the flag")]
     public static partial void FlagRejected(this ILogger logger, string keyspace, string cause);
 
     [LoggerMessage(11, LogLevel.Warning, "The feature flag '{Flag}' depends on the user, but was evaluated without one. If users sign in, check WithTargeting")]
@@ -47,9 +47,9 @@ internal static partial class Log
     [LoggerMessage(14, LogLevel.Information, "Cannot report keyspace '{Keyspace}' to {Node}, which may run an older version. {Cause}")]
     public static partial void CannotReport(this ILogger logger, string keyspace, Uri node, string cause);
 
-    [LoggerMessage(15, LogLevel.Warning, "Cannot find the ring '{Ring}'; reading keyspace '{Keyspace}' until it exists again")]
+    [LoggerMessage(15, LogLevel.Warning, "Cannot find the ring '{Ring}'; reading keyspace '{Keyspace}' until it exists again. If staging has ended, give this instance the name of the keyspace")]
     public static partial void RingIsGone(this ILogger logger, string ring, string keyspace);
 
-    [LoggerMessage(20, LogLevel.Warning, "Keyspace '{Keyspace}' is read from {Endpoints}; a later connection string is ignored")]
+    [LoggerMessage(20, LogLevel.Warning, "Keyspace '{Keyspace}' is read from {Endpoints}; a later connection string is ignored. Add the source that has ConnectionStrings:quicksilver first")]
     public static partial void ConnectionStringIgnored(this ILogger logger, string keyspace, string endpoints);
 }

@@ -228,6 +228,6 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         return await ask(await link.ConnectAsync(ConnectTimeout, cancellation));
     }
 
-    [LoggerMessage(2, LogLevel.Warning, "No usable response from other hub members: {Why}")]
+    [LoggerMessage(2, LogLevel.Warning, "No usable response from other hub members: {Why}. This node retries; remove that cause")]
     private partial void LogNoAnswer(string why);
 }

@@ -163,26 +163,29 @@ internal sealed class HubRole : INodeRole
         NodeInstruments.AddLag(meter, this, () => []);
         meter.CreateObservableGauge(
             "quicksilver.audit.lag", () => _audit?.Lag.TotalSeconds ?? 0, unit: "s",
-            description: "Age of the oldest change that the audit trail has not logged.");
+            description: "Age of the oldest change that the audit trail has not logged; 0 if it is off.");
         meter.CreateObservableGauge(
             "quicksilver.sequencer.queue", () => _hub.Sequencer.QueuedCommands, description: "Commands that wait for a Raft entry.");
         meter.CreateObservableCounter(
             "quicksilver.sequencer.refused", () => _hub.Sequencer.RefusedCommands,
-            description: "Commands rejected because the queue was full.");
-        meter.CreateObservableGauge("quicksilver.raft.entries", () => _hub.Raft.LogEntries, description: "Entries in the Raft log.");
+            description: "Writes rejected: Limits:MaxQueuedCommands or 64 MiB reached.");
+        meter.CreateObservableGauge("quicksilver.raft.entries", () => _hub.Raft.LogEntries,
+            description: "Entries in the Raft log, truncated at 50,000 or 128 MiB.");
         meter.CreateObservableGauge("quicksilver.raft.members", () => _hub.Agreed.Members.Count, description: "Voting members.");
         meter.CreateObservableGauge(
             "quicksilver.operations.remembered", () => _hub.Applier.RememberedOperations,
             description: "Operation ids kept to deduplicate retries.");
         meter.CreateObservableGauge(
-            "quicksilver.raft.leader", () => _hub.Sequencer.Leadership.IsLeader ? 1 : 0, description: "1 if this node is the hub leader.");
+            "quicksilver.raft.leader", () => _hub.Sequencer.Leadership.IsLeader ? 1 : 0,
+            description: "1 on the leader; the sum over the hub is 1.");
         meter.CreateObservableGauge(
             "quicksilver.raft.has.leader", () => RaftRole == RaftRole.Candidate ? 0 : 1,
             description: "1 if this member leads or follows a leader.");
         meter.CreateObservableGauge(
             "quicksilver.raft.members.answering", () => _hub.Raft.AnsweringMembers,
-            description: "On the leader: voting members that accept its entries, itself included. Else 0.");
-        meter.CreateObservableGauge("quicksilver.raft.term", () => _hub.Sequencer.Leadership.Term.Value, description: "Raft term.");
+            description: "On the leader: members that have accepted its entries or heartbeats within 10 s, itself included. 0 on the others.");
+        meter.CreateObservableGauge("quicksilver.raft.term", () => _hub.Sequencer.Leadership.Term.Value,
+            description: "Raft term; it grows with each election.");
         meter.CreateObservableGauge("quicksilver.rollouts.held", () => Held().Count, description: "Staged keyspaces that are held.");
     }
 

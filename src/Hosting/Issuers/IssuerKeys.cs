@@ -111,9 +111,9 @@ internal sealed partial class IssuerKeys(
         }
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Cannot refresh the keys of issuer '{Issuer}'; any earlier ones stay in use. {Cause}")]
+    [LoggerMessage(1, LogLevel.Warning, "Cannot refresh the keys of issuer '{Issuer}'; any earlier ones stay in use. {Cause} Let this node reach the issuer, or correct the issuer's options")]
     private static partial void LogFailure(ILogger logger, string issuer, string cause);
 
-    [LoggerMessage(2, LogLevel.Warning, "Issuer '{Issuer}' publishes no RSA or EC keys, so all of its tokens are rejected")]
+    [LoggerMessage(2, LogLevel.Warning, "Issuer '{Issuer}' publishes no RSA or EC keys, so all of its tokens are rejected. Give the issuer a signing key")]
     private static partial void LogWithdrawn(ILogger logger, string issuer);
 }

@@ -268,6 +268,6 @@ internal sealed partial class NodeRegistration(
     [LoggerMessage(2, LogLevel.Information, "The membership store ({Store}) answers again after {Seconds} s")]
     private partial void LogBack(string store, int seconds);
 
-    [LoggerMessage(3, LogLevel.Warning, "Nodes of version 0.1 declared this node dead. Restarting its Orleans silo to join them again")]
+    [LoggerMessage(3, LogLevel.Warning, "Nodes of version 0.1 declared this node dead. Restarting its Orleans silo to join them again. Finish the upgrade")]
     private partial void LogDeclaredDead();
 }

@@ -29,7 +29,7 @@ internal static partial class Telemetry
     /// <summary>The variables that are set and have no effect, with the reason.</summary>
     public static List<(string Variable, string Why)> FindIgnored() => [.. s_logs.Ignored.Union(s_metrics.Ignored).Union(s_traces.Ignored)];
 
-    [LoggerMessage(1, LogLevel.Warning, "The environment variable {Variable} is ignored: {Why}")]
+    [LoggerMessage(1, LogLevel.Warning, "The environment variable {Variable} is ignored: {Why}. Correct it, and restart the node")]
     public static partial void LogIgnored(ILogger logger, string variable, string why);
 
     private static ResourceBuilder ResourceOf(string instance) => ResourceBuilder.CreateEmpty()

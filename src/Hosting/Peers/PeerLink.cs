@@ -142,7 +142,7 @@ internal sealed partial class PeerLink : GatewayPolicy, IAsyncDisposable
         _attempt.Ended.TrySetResult();
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Cannot reach the gateway port of {Node}, retrying: {Why}")]
+    [LoggerMessage(1, LogLevel.Warning, "Cannot reach the gateway port of {Node}, retrying: {Why}. Start that node, open its port, or run 'qs node retire'")]
     private partial void LogUnreachable(NodeId node, string why);
 
     [LoggerMessage(2, LogLevel.Information, "{Node} is reachable again")]

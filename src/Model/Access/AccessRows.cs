@@ -12,12 +12,6 @@ internal static class AccessRows
     /// <summary>Of the rows with the <see cref="TrustRule"/>s of a principal. Earlier versions skip them.</summary>
     public const string TrustPrefix = "trust/";
 
-    /// <summary>From this level on, the policies may have issuers and trust rules, and the log the names of their users.</summary>
-    public const int TrustFeatureLevel = 5;
-
-    /// <summary>From this level on, the policies may have the rights to maintain, to audit and to take backups.</summary>
-    public const int AdminFeatureLevel = 6;
-
     /// <summary>
     /// These rights are stored as roles with this prefix. Earlier versions ignore a role that does not exist, but drop a whole row for
     /// an unknown word.

@@ -9,9 +9,6 @@ namespace Quicksilver.Model;
 /// </summary>
 internal static class Author
 {
-    /// <summary>From this feature level on, Raft entries have such names.</summary>
-    public const int FeatureLevel = 4;
-
     private const string Prefix = "cert:";
 
     /// <summary>What is kept of the name of a certificate however long that of its user is.</summary>

@@ -7,9 +7,6 @@ namespace Quicksilver.Model;
 /// </summary>
 internal static class PrincipalSet
 {
-    /// <summary>From this level on, a command may be on behalf of a set.</summary>
-    public const int FeatureLevel = 6;
-
     /// <summary>Between the names in messages and in the audit.</summary>
     public const char And = '+';
 

@@ -10,8 +10,6 @@ namespace Quicksilver.Model;
 /// </summary>
 internal static class SignOutRows
 {
-    public const int FeatureLevel = 6;
-
     private const string Prefix = "signout/";
     private const int HashBytes = 16;
 

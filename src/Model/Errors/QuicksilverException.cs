@@ -6,10 +6,10 @@ public enum WriteOutcome
     /// <summary>The call was a read.</summary>
     NotAWrite = 0,
 
-    /// <summary>It did not happen, and never will.</summary>
+    /// <summary>It did not happen, and never will. This is not reported if the application supplies the operation ID.</summary>
     NotCommitted = 1,
 
-    /// <summary>It happened.</summary>
+    /// <summary>It happened. For an undo in parts, some parts were committed; the message says how many.</summary>
     Committed = 2,
 
     /// <summary>It may have happened, or may still happen. Retry it with its operation ID.</summary>
@@ -19,18 +19,30 @@ public enum WriteOutcome
 /// <summary>The cause of a <see cref="QuicksilverException"/>.</summary>
 public enum QuicksilverErrorCode
 {
+    /// <summary>Reserved.</summary>
     Unspecified = 0,
 
-    /// <summary>No gateway, no leader, or a node that shuts down. Retry later.</summary>
+    /// <summary>
+    /// No gateway or leader has answered until the deadline, or the node shuts down. Retry later, and check <c>qs status</c>.
+    /// </summary>
     Unavailable = 1,
 
-    /// <summary>A queue is full. Retry after <see cref="QuicksilverException.RetryAfter"/>.</summary>
+    /// <summary>
+    /// A queue is full, parts of large values do not arrive, or a read of many keys is too large while they change. Retry after <see
+    /// cref="QuicksilverException.RetryAfter"/>, or ask for less at a time.
+    /// </summary>
     Overloaded = 2,
 
-    /// <summary>The outcome of a write is unknown. Retry it with its operation ID.</summary>
+    /// <summary>
+    /// A write was sent, and got no certain answer. Retry it with its operation ID. If that ID is too old, or the write changes a
+    /// keyspace, check whether it took effect.
+    /// </summary>
     OutcomeUnknown = 3,
 
-    /// <summary>The region lags behind what the read requires, and the hub could not help.</summary>
+    /// <summary>
+    /// The region lags behind what the read requires, and the hub could not help. Retry, or set <c>AllowStaleWhenCutOff</c>. <see
+    /// cref="QuicksilverException.Position"/> says where the node is.
+    /// </summary>
     NotYet = 4,
 
     /// <summary>The keyspace does not exist, or has not arrived in the region yet.</summary>
@@ -39,16 +51,25 @@ public enum QuicksilverErrorCode
     /// <summary>A keyspace with this name exists with other settings.</summary>
     KeyspaceExists = 6,
 
-    /// <summary>The operation ID belongs to a write with other content.</summary>
+    /// <summary>
+    /// Another write has used the operation ID. Use an ID for one write only. If the outcome is unknown, an earlier attempt may have put
+    /// a large value that the key already had: read the key.
+    /// </summary>
     OperationIdReused = 7,
 
-    /// <summary>The request is invalid or over a limit.</summary>
+    /// <summary>The request is invalid, over a limit, or unknown to the node's version. Correct it as the message says.</summary>
     InvalidRequest = 8,
 
-    /// <summary>A session token, cursor or position belongs to another cluster or history.</summary>
+    /// <summary>
+    /// A session token, cursor or position belongs to another cluster, or is from before a restore. Set <c>Session</c> to null, or start
+    /// a new watch.
+    /// </summary>
     ForeignPosition = 9,
 
-    /// <summary>What answered is not a Quicksilver gateway, or has another protocol version.</summary>
+    /// <summary>
+    /// Something else answers at every address, or every gateway rejects the client's certificate. Correct <c>Gateways</c> or
+    /// <c>Certificate</c>.
+    /// </summary>
     NotAGateway = 10,
 
     /// <summary>
@@ -56,22 +77,32 @@ public enum QuicksilverErrorCode
     /// </summary>
     DeadlineExceeded = 11,
 
-    /// <summary>The data is corrupted on the disk of the node that answered. Other nodes may have it.</summary>
+    /// <summary>
+    /// The data is corrupted on the disk of the node that answered. Use the gateway of another node, and tell the operator.
+    /// </summary>
     Damaged = 12,
 
-    /// <summary>The node that answered does not replicate the keyspace. Other nodes may.</summary>
+    /// <summary>
+    /// The node that answered does not replicate the keyspace. Use another node, or change the node's setting <c>Keyspaces</c>.
+    /// </summary>
     KeyspaceNotHeld = 13,
 
-    /// <summary>The requested changes are no longer retained.</summary>
+    /// <summary>
+    /// The requested changes, or a large value that was replaced, are no longer retained. Name a later revision, or read all keys and
+    /// then watch.
+    /// </summary>
     TooOld = 14,
 
-    /// <summary>The credentials do not permit this.</summary>
+    /// <summary>The credentials do not permit this. Ask an administrator for the right.</summary>
     AccessDenied = 15,
 
-    /// <summary>The cluster needs credentials.</summary>
+    /// <summary>The request has no valid credentials. Send a token.</summary>
     CredentialsNeeded = 16,
 
-    /// <summary>A guard of the keyspace refuses the write. The message says which, and how to override it.</summary>
+    /// <summary>
+    /// A guard of the keyspace rejects the write: correct it, or set <c>OverrideGuard</c>. Or the keyspace is staged: write to
+    /// <c>NAME.next</c>.
+    /// </summary>
     GuardRefused = 17,
 }
 

@@ -8,8 +8,6 @@ namespace Quicksilver.Model;
 /// </summary>
 internal sealed class TimeCorrections
 {
-    public const int FeatureLevel = 6;
-
     /// <summary>Of their row in <see cref="RolloutNames.Keyspace"/>, which every replica has and only the hub can write.</summary>
     public const string RowKey = "hub-time";
 

@@ -9,9 +9,6 @@ namespace Quicksilver.Model;
 /// </summary>
 internal static class BlockCompression
 {
-    /// <summary>Every version that can run a hub of this level reads compressed blocks in a backup.</summary>
-    public const int FeatureLevel = 6;
-
     /// <summary>Of a block before compression: 2 MiB of rows, or one largest record.</summary>
     public const int MaxBytes = 8 << 20;
 

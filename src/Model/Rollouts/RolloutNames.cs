@@ -3,12 +3,6 @@ namespace Quicksilver.Model;
 /// <summary>The keyspaces and rows that belong to a staged keyspace.</summary>
 internal static class RolloutNames
 {
-    /// <summary>From this feature level on, keyspaces can be staged.</summary>
-    public const int FeatureLevel = 5;
-
-    /// <summary>From this feature level on, copies have the rights, the shards and the times to live of their keyspace.</summary>
-    public const int CopiesFeatureLevel = 6;
-
     public const int MaxRings = 5;
 
     public const string StateSuffix = "/state";

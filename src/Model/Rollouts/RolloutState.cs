@@ -52,12 +52,6 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
     /// <summary>Stands for the hub among the regions.</summary>
     public const string Hub = "hub";
 
-    /// <summary>From this feature level on, all hub members know the lists of a plan, and no order replaces another.</summary>
-    public const int ListsFeatureLevel = 6;
-
-    /// <summary>From this feature level on, all hub members know approvals, the bake times of single rings, and the freeze.</summary>
-    public const int SteeringFeatureLevel = 7;
-
     /// <summary>Stands for the clients that cannot follow their ring, in <see cref="Ignored"/>.</summary>
     public const string OldClients = "old-clients";
 
@@ -191,7 +185,7 @@ internal sealed record RolloutState
     public RolloutPlan? Plan { get; init; }
 
     /// <summary>
-    /// True after a <c>set</c> at <see cref="RolloutNames.CopiesFeatureLevel"/>: the copies have the rights and shards of the keyspace.
+    /// True after a <c>set</c> at <see cref="FeatureLevels.InheritingCopies"/>: the copies have the rights and shards of the keyspace.
     /// It is in the row because replicas do not know the feature level, and so that an upgrade alone changes no right.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

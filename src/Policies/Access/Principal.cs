@@ -1,12 +1,11 @@
+using Quicksilver.Model;
+
 namespace Quicksilver.Policies;
 
 /// <summary>What one principal may do, or several together.</summary>
 /// <param name="featureLevel">Decides which keyspaces of Quicksilver are changed only by a right that names them, and by none with <c>*</c>.</param>
 internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLevel = 0)
 {
-    /// <summary>From this feature level on, <c>*</c> gives no right to change the guards or the shard tables.</summary>
-    public const int GuardsByNameFeatureLevel = 4;
-
     public static readonly Principal Nobody = new([]);
 
     private readonly int _level = featureLevel;
@@ -15,7 +14,7 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLe
     private IReadOnlyList<AccessGrant> Grants => grants;
 
     /// <summary>Reads have no level. Apply must decide as members of earlier versions do, until the level is raised.</summary>
-    private bool KnowsAdministration => _level is 0 or >= AccessRows.AdminFeatureLevel;
+    private bool KnowsAdministration => _level is 0 or >= FeatureLevels.AdminRights;
 
     /// <summary>All that any of them may do.</summary>
     public static Principal Union(IEnumerable<Principal> members) => new([.. members.SelectMany(member => member.Grants)]);
@@ -25,8 +24,8 @@ internal sealed class Principal(IReadOnlyList<AccessGrant> grants, int featureLe
 
     /// <summary>True for a keyspace that <c>*</c> gives no right to change.</summary>
     public bool MustName(string keyspace) =>
-        (_level >= GuardsByNameFeatureLevel && (keyspace == GuardPolicy.Keyspace.Value || keyspace == ShardTable.Keyspace.Value))
-        || (_level >= RolloutNames.FeatureLevel && keyspace == RolloutNames.Keyspace.Value);
+        (_level >= FeatureLevels.GuardsByName && (keyspace == GuardPolicy.Keyspace.Value || keyspace == ShardTable.Keyspace.Value))
+        || (_level >= FeatureLevels.Rollouts && keyspace == RolloutNames.Keyspace.Value);
 
     private bool Covers(AccessGrant grant, AccessRight right, RightsTarget keyspace) =>
         grant.Right == right

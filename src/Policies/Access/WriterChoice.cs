@@ -1,3 +1,5 @@
+using Quicksilver.Model;
+
 using Member = (string Principal, string Credential);
 
 namespace Quicksilver.Policies;
@@ -47,7 +49,7 @@ internal sealed class WriterChoice(
     {
         // A region does not know the level of the hub.
         var names = members.Where(member => policy.HasCredential(member.Principal, member.Credential)).Select(member => member.Principal);
-        var who = policy.Of(names, now).At(PrincipalSet.FeatureLevel);
+        var who = policy.Of(names, now).At(FeatureLevels.PrincipalSets);
         var command = CommandView.Parse(bytes.Span);
         if (WriteRights.Judge(who, "", _target, command) is not null)
         {

@@ -9,8 +9,6 @@ namespace Quicksilver.Policies;
 /// </summary>
 internal sealed class FullSchema : IValueSchema
 {
-    public const int FeatureLevel = 4;
-
     /// <summary>Most JSON values in a schema. Apply waits while it is read, and 1 MiB of "{}" would take seconds. A row of level 3 cannot have more.</summary>
     private const int MaxValues = 40_000;
 

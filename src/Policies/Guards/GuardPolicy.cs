@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Quicksilver.Model;
 
 namespace Quicksilver.Policies;
 
@@ -17,10 +18,10 @@ internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>
     private GuardPolicy(ImmutableDictionary<string, StoredRule> rules) => _rows = rules;
 
     /// <summary>A row in both its meanings, so that the policy is a function of the rows alone, whenever the feature level is raised.</summary>
-    /// <param name="Basic">Below <see cref="FullSchema.FeatureLevel"/>; null if it guards nothing there.</param>
+    /// <param name="Basic">Below <see cref="FeatureLevels.FullSchemas"/>; null if it guards nothing there.</param>
     private sealed record StoredRule(GuardRule? Basic, GuardRule Full, int Bytes)
     {
-        public GuardRule? At(int featureLevel) => featureLevel < FullSchema.FeatureLevel ? Basic : Full;
+        public GuardRule? At(int featureLevel) => featureLevel < FeatureLevels.FullSchemas ? Basic : Full;
     }
 
     /// <inheritdoc/>
@@ -34,7 +35,7 @@ internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>
 
     public GuardPolicy WithPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         GuardRule.OfStored(value) is { } rule
-            ? new(_rows.SetItem(Encoding.Latin1.GetString(key), new(GuardRule.OfStored(value, FullSchema.FeatureLevel - 1), rule, value.Length)))
+            ? new(_rows.SetItem(Encoding.Latin1.GetString(key), new(GuardRule.OfStored(value, FeatureLevels.FullSchemas - 1), rule, value.Length)))
             : WithDelete(key);
 
     public GuardPolicy WithDelete(ReadOnlySpan<byte> key) => _rows.IsEmpty ? this : new(_rows.Remove(Encoding.Latin1.GetString(key)));
@@ -79,8 +80,8 @@ internal sealed class GuardPolicy : IRowPolicy<GuardPolicy>
             if (!GuardRule.TryParse(mutation.Value, featureLevel, out _, out var problem))
             {
                 // If an upgrade would not help, the writer needs to know what else to change.
-                return featureLevel < FullSchema.FeatureLevel && GuardRule.TryParse(mutation.Value, out _, out problem)
-                    ? $"The schema of keyspace '{name}' needs feature level {FullSchema.FeatureLevel}, and the hub has {featureLevel}. Run qs hub upgrade."
+                return featureLevel < FeatureLevels.FullSchemas && GuardRule.TryParse(mutation.Value, out _, out problem)
+                    ? $"The schema of keyspace '{name}' needs feature level {FeatureLevels.FullSchemas}, and the hub has {featureLevel}. Run qs hub upgrade."
                     : $"The guards of keyspace '{name}' are invalid: {problem}";
             }
         }

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
+using Quicksilver.Model;
 
 namespace Quicksilver.Policies;
 
@@ -29,7 +30,7 @@ internal sealed record GuardRule
     /// <summary>Longest row, bytes.</summary>
     public const int MaxBytes = 1024 * 1024;
 
-    /// <summary>The same below <see cref="FullSchema.FeatureLevel"/>.</summary>
+    /// <summary>The same below <see cref="FeatureLevels.FullSchemas"/>.</summary>
     public const int MaxBasicBytes = 64 * 1024;
 
     /// <summary>A value with fewer bytes is compared as if it had so many: "on" may become "off", and a word a sentence.</summary>
@@ -76,19 +77,19 @@ internal sealed record GuardRule
 
     /// <summary>Reads a row as the highest feature level does. False with the reason if it is invalid.</summary>
     public static bool TryParse(ReadOnlySpan<byte> row, [NotNullWhen(true)] out GuardRule? rule, [NotNullWhen(false)] out string? problem) =>
-        TryParse(row, FullSchema.FeatureLevel, out rule, out problem);
+        TryParse(row, FeatureLevels.FullSchemas, out rule, out problem);
 
     /// <summary>What a stored row guards, or null. One that could not be written at this level any more keeps the meaning that it had.</summary>
-    public static GuardRule? OfStored(ReadOnlySpan<byte> row, int featureLevel = FullSchema.FeatureLevel) =>
+    public static GuardRule? OfStored(ReadOnlySpan<byte> row, int featureLevel = FeatureLevels.FullSchemas) =>
         TryParse(row, featureLevel, out var rule, out _) ? (rule.IsEmpty ? null : rule)
-        : featureLevel >= FullSchema.FeatureLevel ? OfStored(row, FullSchema.FeatureLevel - 1)
+        : featureLevel >= FeatureLevels.FullSchemas ? OfStored(row, FeatureLevels.FullSchemas - 1)
         : null;
 
     /// <summary>Reads a row as a feature level does.</summary>
     public static bool TryParse(ReadOnlySpan<byte> row, int featureLevel, [NotNullWhen(true)] out GuardRule? rule, [NotNullWhen(false)] out string? problem)
     {
         (rule, problem) = (null, null);
-        var isFull = featureLevel >= FullSchema.FeatureLevel;
+        var isFull = featureLevel >= FeatureLevels.FullSchemas;
         var maxBytes = isFull ? MaxBytes : MaxBasicBytes;
         if (row.Length > maxBytes || !Ascii.IsValid(row))
         {

@@ -253,6 +253,6 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
     [LoggerMessage(1, LogLevel.Information, "Embedded replica {Node} uses data directory {Directory} (revision {Revision})")]
     private partial void LogStarted(string node, string directory, long revision);
 
-    [LoggerMessage(2, LogLevel.Warning, "Embedded replica has no data after {Seconds} s (StartTimeout); starting the application anyway: {Reason}. State: {State}")]
+    [LoggerMessage(2, LogLevel.Warning, "Embedded replica has no data after {Seconds} s (StartTimeout); starting the application anyway: {Reason}. State: {State}. Check Upstreams")]
     private partial void LogNoData(double seconds, string reason, string state);
 }

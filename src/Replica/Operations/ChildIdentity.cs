@@ -25,6 +25,6 @@ internal sealed partial class ChildIdentity(PeerTransport transport, TimeProvide
         return false;
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Refused to replicate to '{Child}': {Why}")]
+    [LoggerMessage(1, LogLevel.Warning, "Refused to replicate to '{Child}': {Why}. The name of a replica must be that of its certificate")]
     private partial void LogRefused(NodeId child, string why);
 }

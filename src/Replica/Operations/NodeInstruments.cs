@@ -33,21 +33,25 @@ internal sealed class NodeInstruments : IDisposable
         _meter.CreateObservableGauge("quicksilver.reads.waiting", () => node.Store.Waiters.Inside, description: "Reads that wait for a revision to be applied.");
         _meter.CreateObservableGauge("quicksilver.polls.waiting", () => node.Store.Polls.Inside + node.Store.Watches.Inside, description: "Long polls of downstream nodes that wait for the next revision.");
         _meter.CreateObservableCounter("quicksilver.reads.refused", () => node.Store.Waiters.Refused, description: "Reads rejected because the wait queue was full.");
-        _meter.CreateObservableCounter("quicksilver.polls.refused", () => node.Store.Polls.Refused + node.Store.Watches.Refused, description: "Long polls rejected because the wait queue was full.");
+        _meter.CreateObservableCounter("quicksilver.polls.refused", () => node.Store.Polls.Refused + node.Store.Watches.Refused,
+            description: "Long polls rejected because their wait queue of 10,000 was full.");
         _meter.CreateObservableGauge("quicksilver.disk.free", () => Measure(monitor.FreeBytes), unit: "By", description: "Free space on the disk of the data directory.");
         _meter.CreateObservableGauge(
             "quicksilver.storage.tables", () => node.Store.TableBytes.Select(tables => new Measurement<long>(tables.Bytes, new KeyValuePair<string, object?>("family", tables.Family))),
-            unit: "By", description: "Size of the table files and blob files on disk, by column family.");
-        _meter.CreateObservableGauge("quicksilver.disk.min_free", () => node.Store.Disk.MinFreeBytes, unit: "By", description: "With less free space than this the node takes no new data.");
+            unit: "By",
+            description: "Table files and blob files by family: Data rows, Log and KeyspaceLog change log, Raft Raft log, Default replaced values kept for undo, and Meta and Expiry.");
+        _meter.CreateObservableGauge("quicksilver.disk.min_free", () => node.Store.Disk.MinFreeBytes, unit: "By",
+            description: "Limits:MinFreeDiskBytes: with less free space the node takes no new data.");
         _meter.CreateObservableGauge(
             "quicksilver.storage.memory", () => node.Store.MemoryBytes.Select(memory => new Measurement<long>(memory.Bytes, new KeyValuePair<string, object?>("kind", memory.Kind))),
-            unit: "By", description: "Memory of the database, by kind.");
+            unit: "By",
+            description: "Memory of the database by kind: cache blocks, indexes and filters, memtables rows not in table files yet, tables other memory of open table files.");
         _meter.CreateObservableGauge("quicksilver.storage.stalled", () => node.Store.IsStalled ? 1 : 0, description: "1 while writes wait for compactions or flushes.");
         _meter.CreateObservableCounter("quicksilver.storage.stalls", () => node.Store.Stalled.TotalSeconds, unit: "s", description: "Time that writes have waited for compactions and flushes.");
         _meter.CreateObservableCounter("quicksilver.storage.errors", () => node.Store.BackgroundErrors, description: "Failed compactions and flushes.");
         _meter.CreateObservableGauge(
             "quicksilver.clock.skew", () => Measure(ClockSkew.Of(node.HubTime, time.GetUtcNow())?.TotalSeconds), unit: "s",
-            description: "How far the hub's time is ahead of this node's wall clock.");
+            description: "How far the hub's time is ahead of the node's wall clock; absent while unknown.");
         _meter.CreateObservableCounter("quicksilver.scrub.bytes", () => scrubber.Bytes, unit: "By", description: "Rows and records checked by the scrub.");
         _meter.CreateObservableCounter("quicksilver.scrub.passes", () => scrubber.Passes, description: "Completed scrubs that found no corruption.");
         _meter.CreateObservableGauge("quicksilver.scrub.damaged", () => scrubber.Damage is null ? 0 : 1, description: "1 if corruption was found and is not repaired yet.");
@@ -62,10 +66,10 @@ internal sealed class NodeInstruments : IDisposable
     {
         meter.CreateObservableGauge(
             "quicksilver.lag.revisions", () => Measure(role.LagRevisions, upstream()),
-            description: "Revisions that the upstream has and this node has not applied, by upstream.");
+            description: "Revisions that the upstream has and the node has not applied; 0 on a hub member, and absent while unknown.");
         meter.CreateObservableGauge(
             "quicksilver.lag", () => Measure(role.Node.Clock.Age?.TotalSeconds, upstream()), unit: "s",
-            description: "Time since this node was last caught up with the hub, by upstream.");
+            description: "Time since the node was last caught up with the hub, up to about 3 s for an idle replica; the label source is its upstream. On a hub member: since it last had a leader and had applied all commits. Absent while unknown.");
     }
 
     /// <summary>A gauge whose value may be unknown shows nothing then, instead of a number that means something else.</summary>

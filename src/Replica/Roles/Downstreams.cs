@@ -45,12 +45,14 @@ internal sealed class Downstreams : IDisposable
             "quicksilver.children", () => Log.Children.Count, description: "Downstream nodes that replicate from this node.");
         meter.CreateObservableGauge(
             "quicksilver.backup.age", () => NodeInstruments.Measure(Log.LastBackup?.AgeIn(_store.Progress.Position.History)?.TotalSeconds),
-            unit: "s", description: "Age of the last backup that was completed from this node.");
+            unit: "s",
+            description: "Time since the last backup from this node completed, plus the node's lag then; absent before the first one. Use the minimum over all nodes.");
         meter.CreateObservableCounter(
             "quicksilver.pages.records", () => Log.Bytes.Raw, unit: "By",
             description: "Records sent to downstream nodes, before compression.");
         meter.CreateObservableCounter(
-            "quicksilver.pages.sent", () => Log.Bytes.Sent, unit: "By", description: "Records sent to downstream nodes, as sent.");
+            "quicksilver.pages.sent", () => Log.Bytes.Sent, unit: "By",
+            description: "Records sent to downstream nodes, after compression.");
     }
 
     public void Dispose()

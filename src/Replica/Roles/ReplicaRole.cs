@@ -198,14 +198,14 @@ internal sealed class ReplicaRole : INodeRole
             "quicksilver.upstream.connected", () => _link.Session is null ? 0 : 1, description: "1 if connected to an upstream.");
         meter.CreateObservableGauge(
             "quicksilver.replication.state", () => _replicator.Status.State is var state and not PullState.Paused ? (int)state : 0,
-            description: "0 disconnected or paused, 1 waiting, 2 probing, 3 pulling, 4 stopped, 5 bootstrapping.");
+            description: "0 disconnected, paused or low on disk, 1 waiting, 2 probing, 3 replicating, 4 stopped, 5 installing a snapshot.");
         meter.CreateObservableCounter(
             "quicksilver.replication.sessions", () => _replicator.Status.Sessions, description: "Replication sessions opened.");
         meter.CreateObservableCounter(
             "quicksilver.replication.pages", () => _replicator.Status.AppliedPages, description: "Replication pages applied.");
         meter.CreateObservableCounter(
             "quicksilver.replication.bytes", () => _replicator.Status.ReceivedBytes, unit: "By",
-            description: "Records applied, as received.");
+            description: "Bytes of the pages applied, as received.");
         meter.CreateObservableCounter(
             "quicksilver.replication.records", () => _replicator.Status.AppliedRecords, description: "Records applied.");
         meter.CreateObservableCounter(

@@ -9,7 +9,8 @@ internal sealed class RequestTimes(Meter meter, TimeProvider time)
     private static readonly double[] Bounds = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
     private readonly Histogram<double> _seconds = meter.CreateHistogram<double>(
-        "quicksilver.requests.duration", unit: "s", description: "Time that this node took for requests of clients, by operation.", tags: null, new() { HistogramBucketBoundaries = Bounds });
+        "quicksilver.requests.duration", unit: "s",
+            description: "Time that the node took for requests of clients, by operation: get, scan, history, commit. Concurrent gets and writes of a client are one request.", tags: null, new() { HistogramBucketBoundaries = Bounds });
 
     /// <summary>Measures until the result is disposed.</summary>
     public Running Begin(string operation) => _seconds.Enabled ? new(this, operation, time.GetTimestamp()) : default;

@@ -32,14 +32,17 @@ internal sealed class NodeShards : IAsyncDisposable
         meter.CreateObservableGauge("quicksilver.shards.owned", () => Mover.Status.Owned.Length, description: "Shards that this node owns.");
         meter.CreateObservableGauge("quicksilver.shards.complete", () => Mover.Status.Complete.Length, description: "Owned shards of which this node has every value.");
         meter.CreateObservableGauge("quicksilver.shards.settled", () => Mover.Status.IsSettled ? 1 : 0, description: "1 if all rows agree with the shard table.");
-        meter.CreateObservableGauge("quicksilver.shards.moving", () => Mover.Status.IsMoving ? 1 : 0, description: "1 while a move is not finished.");
-        meter.CreateObservableCounter("quicksilver.shards.moved", () => Mover.Status.MovedBytes, unit: "By", description: "Values fetched to keep them.");
+        meter.CreateObservableGauge("quicksilver.shards.moving", () => Mover.Status.IsMoving ? 1 : 0,
+            description: "1 from the start of a move until it is finished or cancelled.");
+        meter.CreateObservableCounter("quicksilver.shards.moved", () => Mover.Status.MovedBytes, unit: "By",
+            description: "Values that this node has fetched in order to own them.");
         meter.CreateObservableCounter(
             "quicksilver.values",
             () => new[] { BySource(ValueSource.Cache, "cache"), BySource(ValueSource.Owner, "owner"), BySource(ValueSource.Log, "log"), BySource(ValueSource.Upstream, "upstream") },
-            description: "Values that reads needed and this node does not keep, by source.");
+            description: "Values that reads needed and the node does not keep, by source: cache, owner, log, upstream.");
         meter.CreateObservableCounter("quicksilver.values.unavailable", () => counts.Of(ValueSource.Nobody), description: "Values that no source supplied.");
-        meter.CreateObservableCounter("quicksilver.values.mismatched", () => counts.Mismatches, description: "Values that differ between two nodes at the same revision.");
+        meter.CreateObservableCounter("quicksilver.values.mismatched", () => counts.Mismatches,
+            description: "Values that differ between two nodes at the same revision: run qs verify.");
         meter.CreateObservableCounter("quicksilver.values.upstream_calls", () => counts.UpstreamCalls, description: "Calls to the upstream for values.");
         meter.CreateObservableGauge("quicksilver.cache.size", () => cache.Bytes, unit: "By", description: "Size of the cache of fetched values.");
         meter.CreateObservableGauge("quicksilver.cache.limit", () => cache.MaxBytes, unit: "By", description: "The setting Cache:MaxBytes.");

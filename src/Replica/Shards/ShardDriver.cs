@@ -96,6 +96,6 @@ internal sealed partial class ShardDriver(NodeStore store, ShardMover mover, IVa
     [LoggerMessage(2, LogLevel.Information, "All rows agree with the shard table of revision {Table}")]
     private partial void LogSettled(Revision table);
 
-    [LoggerMessage(3, LogLevel.Warning, "This node has a problem with its shards or its cache: {Problem}")]
+    [LoggerMessage(3, LogLevel.Warning, "This node has a problem with its shards or its cache: {Problem}. It keeps serving, and retries. See 'qs region shard status'")]
     private partial void LogProblem(string problem);
 }

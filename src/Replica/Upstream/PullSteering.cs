@@ -167,13 +167,13 @@ internal sealed partial class PullSteering(
         }
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Replication paused by {By} until {Until}; reads and writes continue")]
+    [LoggerMessage(1, LogLevel.Warning, "Replication paused by {By} until {Until}; reads and writes continue. To end the pause, run 'qs replication resume'")]
     private partial void LogPaused(string by, string until);
 
     [LoggerMessage(2, LogLevel.Information, "Pause of replication ended by {By}")]
     private partial void LogResumed(string by);
 
-    [LoggerMessage(3, LogLevel.Warning, "Replication pinned to {Source} by {By} until {Until}; this node does not fail over")]
+    [LoggerMessage(3, LogLevel.Warning, "Replication pinned to {Source} by {By} until {Until}; this node does not fail over. See docs/troubleshooting.md#replication-is-paused-or-pinned")]
     private partial void LogPinned(string source, string by, string until);
 
     [LoggerMessage(4, LogLevel.Information, "Pin of the upstream ended by {By}")]

@@ -103,6 +103,6 @@ internal sealed partial class Reports(NodeContext node, Func<LinkSession?> upstr
         }
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Refused a status report of '{Node}' for region '{Region}': {Why}")]
+    [LoggerMessage(1, LogLevel.Warning, "Refused a status report of '{Node}' for region '{Region}': {Why}. Check its Region and Security:Certificate")]
     private partial void LogRefused(NodeId node, RegionName region, string why);
 }

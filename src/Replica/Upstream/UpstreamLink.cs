@@ -238,6 +238,6 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
         _stop.Dispose();
     }
 
-    [LoggerMessage(3, LogLevel.Warning, "Connection to upstream {Gateway} cannot be used, trying another one: {Why}")]
+    [LoggerMessage(3, LogLevel.Warning, "Connection to upstream {Gateway} cannot be used, trying another one: {Why}. If this repeats, check that node and its version")]
     private partial void LogUnusable(string gateway, string why);
 }

@@ -96,6 +96,6 @@ internal sealed partial class LinkFollower(
         return shortest == TimeSpan.MaxValue ? TimeSpan.Zero : shortest;
     }
 
-    [LoggerMessage(18, LogLevel.Error, "Unexpected error of the connection to the upstream; connecting again")]
+    [LoggerMessage(18, LogLevel.Error, "Unexpected error of the connection to the upstream; connecting again. Report this as a bug")]
     private partial void LogLinkFailed(Exception e);
 }

@@ -249,25 +249,25 @@ internal sealed partial class Puller
     [LoggerMessage(1, LogLevel.Information, "Replicating from {Source} (at revision {Revision})")]
     private partial void LogPulling(string source, long revision);
 
-    [LoggerMessage(7, LogLevel.Warning, "Replication stalled at revision {Revision}, retrying: {Why}")]
+    [LoggerMessage(7, LogLevel.Warning, "Replication stalled at revision {Revision}, retrying: {Why}. If this lasts, check the upstream")]
     private partial void LogHeldUp(long revision, string why);
 
-    [LoggerMessage(8, LogLevel.Warning, "Not connected to an upstream (at revision {Revision}); serving reads from local data")]
+    [LoggerMessage(8, LogLevel.Warning, "Not connected to an upstream (at revision {Revision}); serving reads from local data. If this lasts, check the upstream and the network")]
     private partial void LogDisconnected(long revision);
 
-    [LoggerMessage(2, LogLevel.Error, "Replication stopped ({Reason}): {Why}. Serving reads from the last applied revision")]
+    [LoggerMessage(2, LogLevel.Error, "Replication stopped ({Reason}): {Why}. Serving reads from the last applied revision. See docs/troubleshooting.md#quicksilverreplicationstopped")]
     private partial void LogStopped(StopReason reason, string why);
 
-    [LoggerMessage(6, LogLevel.Error, "Unexpected error; replication is stopped until this node restarts. Reads continue")]
+    [LoggerMessage(6, LogLevel.Error, "Unexpected error; replication is stopped until this node restarts. Reads continue. Report this as a bug, and restart the node")]
     private partial void LogFailed(Exception e);
 
-    [LoggerMessage(9, LogLevel.Warning, "Installing a snapshot from {Source} (this node is at revision {Revision}); serving reads from local data")]
+    [LoggerMessage(9, LogLevel.Warning, "Installing a snapshot from {Source} (this node is at revision {Revision}); serving reads from local data. If this repeats, see docs/troubleshooting.md#quicksilversnapshotsrepeated")]
     private partial void LogBootstrapping(string source, long revision);
 
-    [LoggerMessage(13, LogLevel.Warning, "Failing over from upstream {Source}: {Why}")]
+    [LoggerMessage(13, LogLevel.Warning, "Failing over from upstream {Source}: {Why}. No action is needed if another upstream works")]
     private partial void LogLeaves(string source, string why);
 
-    [LoggerMessage(19, LogLevel.Error, "{Problem}. Its data directory is {Path}; replication is paused, reads continue")]
+    [LoggerMessage(19, LogLevel.Error, "{Problem}. Its data directory is {Path}; replication is paused, reads continue. See docs/troubleshooting.md#quicksilverdisklow")]
     private partial void LogNoRoom(string problem, string path);
 
     [LoggerMessage(20, LogLevel.Information, "The disk has free space again; replicating")]

@@ -190,22 +190,22 @@ internal sealed partial class ReplicaWriter(IPulledStore store, ReplicaLogClock 
         }
     }
 
-    [LoggerMessage(3, LogLevel.Warning, "Rejected a replication page at revision {From}, nothing applied: {Why}")]
+    [LoggerMessage(3, LogLevel.Warning, "Rejected a replication page at revision {From}, nothing applied: {Why}. If this repeats, see docs/troubleshooting.md#quicksilverpagesrejected")]
     private partial void LogRefused(long from, string why);
 
-    [LoggerMessage(4, LogLevel.Error, "Storage error while applying a replication page")]
+    [LoggerMessage(4, LogLevel.Error, "Storage error while applying a replication page. A snapshot replaces corrupted data; otherwise see docs/troubleshooting.md#disk-failure")]
     private partial void LogStorageFailed(Exception e);
 
     [LoggerMessage(10, LogLevel.Information, "Installed snapshot from {Source} at revision {Revision}; replicating {Keyspaces}")]
     private partial void LogInstalled(NodeId source, long revision, Subscription keyspaces);
 
-    [LoggerMessage(11, LogLevel.Error, "Installing a snapshot failed")]
+    [LoggerMessage(11, LogLevel.Error, "Installing a snapshot failed. It is retried; check the free disk space")]
     private partial void LogInstallFailed(Exception e);
 
     [LoggerMessage(14, LogLevel.Error, "Local data diverged from two independent upstreams and was replaced. The old database is in 'quarantined-...'; find the cause, then delete it")]
     private partial void LogQuarantined();
 
-    [LoggerMessage(21, LogLevel.Warning, "The hub was restored, and may lack writes that this node had, up to revision {Revision}. The old database is in 'quarantined-...'")]
+    [LoggerMessage(21, LogLevel.Warning, "The hub was restored, and may lack writes that this node had, up to revision {Revision}. The old database is in 'quarantined-...'. Read those writes if you need them (docs/backup.md#read-the-writes-that-a-restore-dropped), then delete it")]
     private partial void LogDropped(long revision);
 
     [LoggerMessage(22, LogLevel.Information, "The hub was restored, and has what this node has at revision {Revision}; continuing without a snapshot")]
@@ -217,6 +217,6 @@ internal sealed partial class ReplicaWriter(IPulledStore store, ReplicaLogClock 
     [LoggerMessage(16, LogLevel.Information, "Keyspace filter is {Wanted}, local data has {Keyspaces}; fetching the others")]
     private partial void LogAdds(Subscription wanted, Subscription keyspaces);
 
-    [LoggerMessage(12, LogLevel.Warning, "Could not delete an incomplete snapshot: {Why}")]
+    [LoggerMessage(12, LogLevel.Warning, "Could not delete an incomplete snapshot: {Why}. It only takes space; check the disk")]
     private partial void LogNotDiscarded(string why);
 }

@@ -86,6 +86,6 @@ internal sealed partial class SnapshotReceiver(
         }
     }
 
-    [LoggerMessage(17, LogLevel.Warning, "Fetching added keyspaces failed, retrying: {Why}")]
+    [LoggerMessage(17, LogLevel.Warning, "Fetching added keyspaces failed, retrying: {Why}. Check that the upstream has them, and the free disk space")]
     private partial void LogNotAdded(string why);
 }

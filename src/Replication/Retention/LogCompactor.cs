@@ -123,7 +123,7 @@ public sealed partial class LogCompactor(
     private sealed class Log(View view, ConditionWindow window, bool isHub, LogTime now) : IRetainedLog
     {
         /// <summary>Members of earlier builds may be in the hub, whose conditions read further back.</summary>
-        public bool IsUnbounded => isHub && view.Progress.FeatureLevel < ConditionWindow.FeatureLevel;
+        public bool IsUnbounded => isHub && view.Progress.FeatureLevel < FeatureLevels.TimedConditionWindow;
 
         /// <summary>A replica evaluates no conditions.</summary>
         public Revision WindowStart =>
@@ -150,6 +150,6 @@ public sealed partial class LogCompactor(
         await _reclaiming.DisposeAsync().ConfigureAwait(false);
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Change log truncated before downstream {Child} had read it: limit of {Bytes} bytes reached (Retention:MaxBytes + MaxHoldBytes). {Child} will install a snapshot")]
+    [LoggerMessage(1, LogLevel.Warning, "Change log truncated before downstream {Child} had read it: limit of {Bytes} bytes reached (Retention:MaxBytes + MaxHoldBytes). {Child} will install a snapshot. If this repeats, raise Retention:MaxHoldBytes")]
     private partial void LogNotHeld(NodeId child, long bytes);
 }

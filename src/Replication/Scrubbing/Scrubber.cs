@@ -205,12 +205,12 @@ public sealed partial class Scrubber(
     [LoggerMessage(1, LogLevel.Information, "Scrub completed: {Rows} rows, {Records} records, no corruption")]
     private partial void LogPassed(long rows, long records);
 
-    [LoggerMessage(3, LogLevel.Warning, "Scrub interrupted by a disk error, retrying: {What}")]
+    [LoggerMessage(3, LogLevel.Warning, "Scrub interrupted by a disk error, retrying: {What}. Check the disk: the third failure in a row counts as corruption")]
     private partial void LogFailedRead(string what);
 
     [LoggerMessage(4, LogLevel.Error, "{Copies} snapshots installed because of corruption; the last one is corrupted too. Check the log of its upstream")]
     private partial void LogDamagedAgain(int copies);
 
-    [LoggerMessage(2, LogLevel.Error, "Scrub found corruption: {What}")]
+    [LoggerMessage(2, LogLevel.Error, "Scrub found corruption: {What}. See docs/troubleshooting.md#quicksilvercorruption")]
     private partial void LogDamaged(string what);
 }

@@ -8,12 +8,6 @@ namespace Quicksilver.Sequencing;
 /// <summary>Judges what principals may write, by the policies as the batch sees them.</summary>
 internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
 {
-    /// <summary>From this level on, the policies may have revoked certificates.</summary>
-    private const int RevocationsFeatureLevel = 4;
-
-    /// <summary>From this level on, the policies may have the right to evaluate flags.</summary>
-    private const int EvaluateFeatureLevel = 4;
-
     public StagedPolicy<AccessPolicy> Policies { get; } = new(batch);
 
     /// <summary>Null where the principal may do this; else the outcome that refuses it.</summary>
@@ -50,8 +44,8 @@ internal sealed class AccessJudge(ApplyBatch batch, RolloutJudge rollouts)
     public string? ProblemOf(in CommandView command, KeyspaceState keyspace) =>
         keyspace.Name == AccessPolicy.Keyspace
             ? Policies.Current.ProblemOf(
-                command.MutationBytes, batch.FeatureLevel >= EntryApplier.StrictFeatureLevel, takesRevocations: batch.FeatureLevel >= RevocationsFeatureLevel,
-                takesSignOuts: batch.FeatureLevel >= SignOutRows.FeatureLevel,
-                takesEvaluate: batch.FeatureLevel >= EvaluateFeatureLevel, takesTrust: batch.FeatureLevel >= AccessRows.TrustFeatureLevel)
+                command.MutationBytes, batch.FeatureLevel >= FeatureLevels.StrictApply, takesRevocations: batch.FeatureLevel >= FeatureLevels.Revocations,
+                takesSignOuts: batch.FeatureLevel >= FeatureLevels.SignOuts,
+                takesEvaluate: batch.FeatureLevel >= FeatureLevels.EvaluateRight, takesTrust: batch.FeatureLevel >= FeatureLevels.Trust)
             : null;
 }

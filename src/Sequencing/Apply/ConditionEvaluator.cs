@@ -20,7 +20,7 @@ internal sealed class ConditionEvaluator(ApplyBatch batch)
     public void Begin() => (_work, _firstYoung) = (0, null);
 
     /// <summary>Builds before this feature level decide otherwise.</summary>
-    private bool IsStrict => batch.FeatureLevel >= EntryApplier.StrictFeatureLevel;
+    private bool IsStrict => batch.FeatureLevel >= FeatureLevels.StrictApply;
 
     /// <summary>Null where all hold; else the outcome that names the first that does not.</summary>
     /// <param name="keyspace">Whose rows they are about.</param>
@@ -136,7 +136,7 @@ internal sealed class ConditionEvaluator(ApplyBatch batch)
 
     /// <summary>By the state before the entry, which is all that retention can have seen.</summary>
     private bool IsBeyondBytes(Revision next) =>
-        batch.FeatureLevel >= ConditionWindow.FeatureLevel && next <= batch.Base.Position.Revision
+        batch.FeatureLevel >= FeatureLevels.TimedConditionWindow && next <= batch.Base.Position.Revision
         && next < _window.FirstByBytes(batch.Base) && next < (_firstYoung ??= ConditionWindow.FirstByAge(batch.Base));
 
     private bool Touches(in RecordView record, ReadOnlySpan<byte> key, bool isPrefix)

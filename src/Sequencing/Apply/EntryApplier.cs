@@ -18,28 +18,16 @@ public sealed record AppliedEntry(ProposalId Proposal, CommitOutcome[] Outcomes,
 public sealed class EntryApplier
 {
     /// <summary>Highest feature level this build can apply.</summary>
-    public const int SupportedFeatureLevel = 7;
+    public const int SupportedFeatureLevel = FeatureLevels.Supported;
 
     /// <summary>From this level on, apply judges what principals may do.</summary>
-    public const int AccessFeatureLevel = 2;
-
-    /// <summary>From this level on, apply judges by the guards of keyspaces.</summary>
-    internal const int GuardsFeatureLevel = 3;
+    public const int AccessFeatureLevel = FeatureLevels.Access;
 
     /// <summary>From this level on, values may be in parts.</summary>
-    public const int LargeValuesFeatureLevel = 3;
-
-    /// <summary>From this level on, apply refuses what it let pass before: conditions on changes that the log cannot tell, and roles that are too large for their principals.</summary>
-    internal const int StrictFeatureLevel = 3;
-
-    /// <summary>From this level on, a hub may have more than three members.</summary>
-    internal const int FiveMembersFeatureLevel = 4;
-
-    /// <summary>From here on a member may be known by a DNS name.</summary>
-    internal const int NamesFeatureLevel = 2;
+    public const int LargeValuesFeatureLevel = FeatureLevels.LargeValues;
 
     /// <summary>The level that every hub is formed with, whatever its builds can do: all must make the same of the first entry.</summary>
-    public const int FirstFeatureLevel = 1;
+    public const int FirstFeatureLevel = FeatureLevels.First;
 
     /// <summary>When to ask again what found the work of its entry spent. The next entry begins anew.</summary>
     internal static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
@@ -159,7 +147,7 @@ public sealed class EntryApplier
             // Never back: a new leader may have stamped its first entry before it had applied the last one of the old leader.
             var now = header.LogTime > _store.Progress.LogTime ? header.LogTime : _store.Progress.LogTime;
             _recent.Advance(now);
-            _recent.Corrections = _batch.FeatureLevel < TimeCorrections.FeatureLevel ? TimeCorrections.None : _rollouts.Current.Corrections;
+            _recent.Corrections = _batch.FeatureLevel < FeatureLevels.TimeCorrections ? TimeCorrections.None : _rollouts.Current.Corrections;
             var outcomes = new CommitOutcome[count];
             for (var i = 0; i < count; i++)
             {
@@ -262,12 +250,12 @@ public sealed class EntryApplier
         var wanted = command.ReadOnBehalf(out var who);
         if (PrincipalSet.Is(who))
         {
-            return _batch.FeatureLevel < PrincipalSet.FeatureLevel
+            return _batch.FeatureLevel < FeatureLevels.PrincipalSets
                 ? CommitOutcome.Denied(PrincipalSet.NeedsLevel)
                 : _access.Judge(who, wanted, now) ?? Change(wanted, requestHash, AccessJudge.WriterOf(who, principal), now, who);
         }
 
-        var writer = _batch.FeatureLevel >= AccessRows.TrustFeatureLevel && Author.IsUserOf(principal, who) ? principal : who;
+        var writer = _batch.FeatureLevel >= FeatureLevels.Trust && Author.IsUserOf(principal, who) ? principal : who;
         return _batch.FeatureLevel < AccessFeatureLevel
             ? CommitOutcome.Denied(NeedsAccessLevel)
             : _access.Judge(who, wanted, now) ?? Change(wanted, requestHash, writer, now);
@@ -309,7 +297,7 @@ public sealed class EntryApplier
             return CommitOutcome.KeyspaceNotFound;
         }
 
-        if (_batch.FeatureLevel < GuardsFeatureLevel && (command.Options & CommandOptions.OverrideGuard) != 0)
+        if (_batch.FeatureLevel < FeatureLevels.Guards && (command.Options & CommandOptions.OverrideGuard) != 0)
         {
             // Nothing that earlier builds can read.
             return CommitOutcome.Denied(NeedsGuardsLevel);

@@ -28,11 +28,11 @@ internal sealed class GuardJudge(ApplyBatch batch, AccessJudge access, RolloutJu
     private GuardRule? Find(KeyspaceState keyspace) => Find(keyspace.Name.Value)
         ?? (rollouts.Current.Find(keyspace.Name.Value) is { } staged && staged.Next == keyspace.Name.Value ? Find(staged.Name) : null);
 
-    private GuardRule? Find(string keyspace) => batch.FeatureLevel < EntryApplier.GuardsFeatureLevel ? null : Policies.Current.Of(keyspace, batch.FeatureLevel);
+    private GuardRule? Find(string keyspace) => batch.FeatureLevel < FeatureLevels.Guards ? null : Policies.Current.Of(keyspace, batch.FeatureLevel);
 
     /// <summary>Why the guards must not be changed so, or null.</summary>
     public string? ProblemOf(in CommandView command, KeyspaceState keyspace, ReadOnlySpan<byte> principal, LogTime now) =>
-        batch.FeatureLevel >= EntryApplier.GuardsFeatureLevel && keyspace.Name == GuardPolicy.Keyspace
+        batch.FeatureLevel >= FeatureLevels.Guards && keyspace.Name == GuardPolicy.Keyspace
             ? Policies.Current.ProblemOf(command.MutationBytes, access.Find(principal, now), batch.FeatureLevel, rollouts.Current)
             : null;
 

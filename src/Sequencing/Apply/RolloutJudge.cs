@@ -15,15 +15,15 @@ internal sealed class RolloutJudge(ApplyBatch batch)
     public StagedPolicy<RolloutPolicy> Policies { get; } = new(batch);
 
     /// <summary>Empty below the feature level of rollouts.</summary>
-    public RolloutPolicy Current => batch.FeatureLevel < RolloutNames.FeatureLevel ? RolloutPolicy.Empty : Policies.Current;
+    public RolloutPolicy Current => batch.FeatureLevel < FeatureLevels.Rollouts ? RolloutPolicy.Empty : Policies.Current;
 
     /// <summary>The keyspace in which the conditions of a step are judged; null if there can be no steps.</summary>
-    public KeyspaceId? Rows => batch.FeatureLevel < RolloutNames.FeatureLevel ? null : batch.FindKeyspace(RolloutPolicy.Keyspace)?.Id;
+    public KeyspaceId? Rows => batch.FeatureLevel < FeatureLevels.Rollouts ? null : batch.FindKeyspace(RolloutPolicy.Keyspace)?.Id;
 
     /// <summary>Null if a transaction that is not a step may change its keyspace; else its outcome.</summary>
     public CommitOutcome? Judge(in CommandView command, KeyspaceState keyspace)
     {
-        if (keyspace.Name == RolloutPolicy.Keyspace && batch.FeatureLevel >= RolloutNames.FeatureLevel)
+        if (keyspace.Name == RolloutPolicy.Keyspace && batch.FeatureLevel >= FeatureLevels.Rollouts)
         {
             return JudgeOrders(command);
         }
@@ -63,7 +63,7 @@ internal sealed class RolloutJudge(ApplyBatch batch)
         (name == RolloutPolicy.Keyspace ? Current.Staged.MinBy(one => one.Name, StringComparer.Ordinal) : Current.Find(name.Value)) is { } staged
             ? CommitOutcome.Guarded(
                 $"Keyspace '{staged.Name}' is staged, so '{name}' cannot be deleted. Run 'qs rollout off {staged.Name}' first")
-            : name == RolloutPolicy.Keyspace && batch.FeatureLevel >= TimeCorrections.FeatureLevel && !Current.Corrections.IsEmpty
+            : name == RolloutPolicy.Keyspace && batch.FeatureLevel >= FeatureLevels.TimeCorrections && !Current.Corrections.IsEmpty
             ? CommitOutcome.Guarded($"Keyspace '{name}' has the corrections of the hub's time, so it cannot be deleted")
             : null;
 
@@ -87,7 +87,7 @@ internal sealed class RolloutJudge(ApplyBatch batch)
 
             // The abort of qs 0.3 would replace the order that waits. The hub takes that one soon, and the sender tries again.
             if (mutation.IsPut && command.ConditionCount == 0
-                && batch.FeatureLevel >= RolloutPlan.ListsFeatureLevel && Current.HasOrder(name))
+                && batch.FeatureLevel >= FeatureLevels.RolloutLists && Current.HasOrder(name))
             {
                 return CommitOutcome.Overloaded(EntryApplier.RetryAfter);
             }

@@ -186,6 +186,6 @@ internal sealed partial class ClockWatch(
     [LoggerMessage(40, LogLevel.Warning, "The clock of this node is {Skew} the clocks of the other hub members, and is not used. Check NTP")]
     private partial void LogOwnClockWrong(string skew);
 
-    [LoggerMessage(41, LogLevel.Warning, "The hub's time is {Skew} the clocks of its members. Commands that take a time need a revision instead")]
+    [LoggerMessage(41, LogLevel.Warning, "The hub's time is {Skew} the clocks of its members. Commands that take a time need a revision instead. See docs/troubleshooting.md#quicksilverclockskew")]
     private partial void LogLogTimeWrong(string skew);
 }

@@ -26,7 +26,7 @@ internal readonly record struct TimeVerdict(TimeSpan By, string? Refusal = null)
 
         return !ClockSkew.IsTooLarge(skew) ? default
             : skew < TimeSpan.Zero ? Refused($"The hub's time is {ClockSkew.Describe(skew)} its clocks. It catches up by itself.")
-            : featureLevel < TimeCorrections.FeatureLevel ? Refused("The hub cannot correct its time yet. Run qs hub upgrade.")
+            : featureLevel < FeatureLevels.TimeCorrections ? Refused("The hub cannot correct its time yet. Run qs hub upgrade.")
             : new(skew);
     }
 

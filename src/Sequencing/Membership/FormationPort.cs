@@ -230,6 +230,6 @@ internal sealed partial class FormationPort(Formation formation, RaftNodeOptions
         (_listener, _listening) = (null, null);
     }
 
-    [LoggerMessage(4, LogLevel.Warning, "Refused another node while waiting for the initial hub members: {Why}")]
+    [LoggerMessage(4, LogLevel.Warning, "Refused another node while waiting for the initial hub members: {Why}. If this repeats, check what runs at that address")]
     private partial void LogRefused(string why);
 }

@@ -94,7 +94,7 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
     [LoggerMessage(22, LogLevel.Information, "Hub bootstrapped with {Count} members")]
     public partial void LogFormed(int count);
 
-    [LoggerMessage(23, LogLevel.Warning, "This node has no data, but {Node} ({Endpoint}) belongs to an initialised hub")]
+    [LoggerMessage(23, LogLevel.Warning, "This node has no data, but {Node} ({Endpoint}) belongs to an initialised hub. See docs/maintenance.md#repair-a-hub-member")]
     private partial void LogFormedWithout(NodeId node, string endpoint);
 
     [LoggerMessage(24, LogLevel.Warning, "{Node} has no data or has lost its votes, and no leader of the hub answers whether it is a member; asking again. Start the other hub nodes if they are not running")]
@@ -103,10 +103,10 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
     [LoggerMessage(25, LogLevel.Warning, "{Node} is not a member of the hub and waits to be added. Run 'qs hub add {Node} --endpoint {Endpoint}' against another hub node, or stop this node")]
     private partial void LogNotApproved(NodeId node, string endpoint);
 
-    [LoggerMessage(26, LogLevel.Warning, "{Node} was approved for {Invited} but Quicksilver:Hub:Members has {Endpoint}; waiting until they match")]
+    [LoggerMessage(26, LogLevel.Warning, "{Node} was approved for {Invited} but Quicksilver:Hub:Members has {Endpoint}; waiting until they match. Correct the setting, or repeat 'qs hub add' with that endpoint")]
     private partial void LogApprovedElsewhere(NodeId node, string invited, string endpoint);
 
-    [LoggerMessage(27, LogLevel.Warning, "{Node} has applied Raft entry {Index}, and the leader has truncated its log beyond that; copying the data of another member")]
+    [LoggerMessage(27, LogLevel.Warning, "{Node} has applied Raft entry {Index}, and the leader has truncated its log beyond that; copying the data of another member. If this repeats, the member is too slow")]
     private partial void LogBehind(NodeId node, long index);
 
     [LoggerMessage(28, LogLevel.Information, "{Node} copied the data of another member (revision {Revision}, Raft index {Index}) and takes part again")]
@@ -124,7 +124,7 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
     [LoggerMessage(30, LogLevel.Warning, "{Node} takes no writes and serves only reads: {Report}. It joins the restored hub if that is among its Quicksilver:Hub:Members; otherwise stop it. If the restore was a test or a mistake, run '{Command}'")]
     private partial void LogFenced(NodeId node, string report, string command);
 
-    [LoggerMessage(32, LogLevel.Warning, "{Node} takes no part in the hub and serves only reads: {Why}")]
+    [LoggerMessage(32, LogLevel.Warning, "{Node} takes no part in the hub and serves only reads: {Why}. See docs/troubleshooting.md#a-hub-member-has-a-new-address")]
     public partial void LogMisplaced(NodeId node, string? why);
 
     [LoggerMessage(31, LogLevel.Information, "The restore was dismissed; {Node} takes part in the hub again")]

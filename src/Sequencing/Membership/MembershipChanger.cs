@@ -204,10 +204,10 @@ internal sealed partial class MembershipChanger(
     [LoggerMessage(6, LogLevel.Information, "Adding {Node} to the hub")]
     private partial void LogAdding(NodeId node);
 
-    [LoggerMessage(7, LogLevel.Warning, "Could not add {Node} to the hub: {Why}")]
+    [LoggerMessage(7, LogLevel.Warning, "Could not add {Node} to the hub: {Why}. The node retries; remove that cause")]
     private partial void LogNotAdded(NodeId node, string why);
 
-    [LoggerMessage(8, LogLevel.Warning, "Removing {Node} from the hub")]
+    [LoggerMessage(8, LogLevel.Warning, "Removing {Node} from the hub. This is part of 'qs hub remove' and 'qs hub repair'")]
     private partial void LogRemoving(NodeId node);
 
     [LoggerMessage(9, LogLevel.Information, "{Node} ({Endpoint}) approved to join the hub")]

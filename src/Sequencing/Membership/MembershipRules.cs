@@ -81,7 +81,7 @@ internal static class MembershipRules
         }
 
         // Members of the first release stop at an entry with a name. If the hub has a name already, it has none of them.
-        if (node.Host is not null && view.FeatureLevel < EntryApplier.NamesFeatureLevel && !applied.Members.Concat(applied.Invited).Any(other => other.Host is not null))
+        if (node.Host is not null && view.FeatureLevel < FeatureLevels.MemberNames && !applied.Members.Concat(applied.Invited).Any(other => other.Host is not null))
         {
             return Reject($"Members at a DNS name need 'qs hub upgrade' first, once all hub nodes run this version. Or add '{node.Node}' at its IP address.");
         }
@@ -119,7 +119,7 @@ internal static class MembershipRules
             return Reject(HubSize.Refusal(node, others));
         }
 
-        return others.Count >= MaxBeforeUpgrade && view.FeatureLevel < EntryApplier.FiveMembersFeatureLevel
+        return others.Count >= MaxBeforeUpgrade && view.FeatureLevel < FeatureLevels.FiveMembers
             ? Reject($"A hub has at most {MaxBeforeUpgrade} members until 'qs hub upgrade', so '{node}' cannot join. Run that once all hub nodes run this version, "
                 + "or remove one first ('qs hub remove NODE', which also cancels a pending member).")
             : null;

@@ -68,18 +68,18 @@ internal static class FeatureGate
             command = kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command;
             if (command.Kind != CommandKind.CreateKeyspace)
             {
-                return level < EntryApplier.GuardsFeatureLevel && (command.Options & CommandOptions.OverrideGuard) != 0 ? EntryApplier.NeedsGuardsLevel
+                return level < FeatureLevels.Guards && (command.Options & CommandOptions.OverrideGuard) != 0 ? EntryApplier.NeedsGuardsLevel
                     : level < EntryApplier.LargeValuesFeatureLevel && (command.Options & CommandOptions.LargeValues) != 0 ? EntryApplier.NeedsLargeValuesLevel
-                    : level < AccessRows.AdminFeatureLevel && GivesAdminRight(command, store) ? NeedsAdminLevel
+                    : level < FeatureLevels.AdminRights && GivesAdminRight(command, store) ? NeedsAdminLevel
                     : null;
             }
 
             // Members of earlier versions do not judge by the policies that others would make.
             command.ReadKeyspaceChange(out var name, out _);
             return level < EntryApplier.AccessFeatureLevel && name == AccessPolicy.Keyspace ? EntryApplier.NeedsAccessLevel
-                : level < EntryApplier.GuardsFeatureLevel && name == GuardPolicy.Keyspace ? EntryApplier.NeedsGuardsLevel
-                : level < Principal.GuardsByNameFeatureLevel && name == ShardTable.Keyspace ? NeedsShardsLevel
-                : level < RolloutNames.FeatureLevel && name == RolloutNames.Keyspace ? NeedsRolloutsLevel
+                : level < FeatureLevels.Guards && name == GuardPolicy.Keyspace ? EntryApplier.NeedsGuardsLevel
+                : level < FeatureLevels.GuardsByName && name == ShardTable.Keyspace ? NeedsShardsLevel
+                : level < FeatureLevels.Rollouts && name == RolloutNames.Keyspace ? NeedsRolloutsLevel
                 : null;
         }
         catch (MalformedDataException)

@@ -210,8 +210,8 @@ internal sealed class ProposalBatcher(SequencerOptions options, ulong incarnatio
         AuthoredCommands.AuthorOf(commands, index) switch
         {
             null => null,
-            var name when Author.IsOfCertificate(name) => level >= Author.FeatureLevel ? name : null,
-            var name => level >= AccessRows.TrustFeatureLevel && commands[index].Span is [_, (byte)CommandKind.OnBehalf, ..] ? name : null,
+            var name when Author.IsOfCertificate(name) => level >= FeatureLevels.CertificateAuthors ? name : null,
+            var name => level >= FeatureLevels.Trust && commands[index].Span is [_, (byte)CommandKind.OnBehalf, ..] ? name : null,
         };
 
     /// <summary>The span of an entry that is on its way from here and is traced, or null.</summary>

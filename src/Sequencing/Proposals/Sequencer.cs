@@ -306,6 +306,6 @@ public sealed partial class Sequencer : ISequencer, IAsyncDisposable
         _stop.Dispose();
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Outcome of proposal {Number} is unknown: the Raft log failed while it was in flight")]
+    [LoggerMessage(1, LogLevel.Warning, "Outcome of proposal {Number} is unknown: the Raft log failed while it was in flight. Read the errors around this line")]
     private partial void LogProposalFailed(ulong number, Exception e);
 }

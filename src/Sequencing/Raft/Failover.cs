@@ -235,6 +235,6 @@ internal sealed partial class Failover(HubCluster cluster, RaftNetwork network, 
         _stop.Dispose();
     }
 
-    [LoggerMessage(3, LogLevel.Warning, "Changing the Raft role failed: {Why}")]
+    [LoggerMessage(3, LogLevel.Warning, "Changing the Raft role failed: {Why}. If 'qs hub transfer' had no effect, repeat it")]
     private partial void LogRoleChangeFailed(string why);
 }

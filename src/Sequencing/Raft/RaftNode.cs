@@ -165,9 +165,9 @@ public sealed partial class RaftNode : IConsensusLog, IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
-    [LoggerMessage(2, LogLevel.Critical, "Fatal error in hub member; shutting down")]
+    [LoggerMessage(2, LogLevel.Critical, "Fatal error in hub member; shutting down. See docs/troubleshooting.md#exit-codes")]
     private partial void LogFaulted(Exception e);
 
-    [LoggerMessage(9, LogLevel.Warning, "Transferring leadership failed: {Why}")]
+    [LoggerMessage(9, LogLevel.Warning, "Transferring leadership failed: {Why}. The other members elect a leader by themselves")]
     private partial void LogResignFailed(string why);
 }

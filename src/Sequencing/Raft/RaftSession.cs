@@ -57,7 +57,7 @@ internal sealed partial class RaftSession : IAsyncDisposable
         var untilFault = new StartupLoggerFilter(machine.Fault, loggers);
         _cluster = new(Self, _log, members, knownCommitted, _network, options.ElectionTimeout, time, untilFault.CreateLogger<RaftCluster>())
         {
-            SendsNotices = () => store.Progress.FeatureLevel >= CommitNotice.FeatureLevel,
+            SendsNotices = () => store.Progress.FeatureLevel >= FeatureLevels.CommitNotices,
         };
         Failover = new(_cluster, _network, time, untilFault.CreateLogger<RaftNode>());
         Watch = new(options.Self, _cluster, _log, Failover, store, options.ElectionTimeout, time, _logger);

@@ -153,18 +153,18 @@ internal sealed partial class RaftWatch(
         failover.RestartTimer();
     }
 
-    [LoggerMessage(4, LogLevel.Warning, "fsync blocked for {Seconds:0.0} s; transferring leadership")]
+    [LoggerMessage(4, LogLevel.Warning, "fsync blocked for {Seconds:0.0} s; transferring leadership. Check the latency of the disk, and what else uses it")]
     private partial void LogStalls(double seconds);
 
-    [LoggerMessage(5, LogLevel.Error, "{Problem}. Its data directory is {Path}; reads and deletes continue while 16 MiB are free")]
+    [LoggerMessage(5, LogLevel.Error, "{Problem}. Its data directory is {Path}; reads and deletes continue while 16 MiB are free. See docs/troubleshooting.md#quicksilverdisklow")]
     private partial void LogNoSpace(string problem, string path);
 
     [LoggerMessage(6, LogLevel.Information, "The disk has free space again; taking new data")]
     private partial void LogSpace();
 
-    [LoggerMessage(7, LogLevel.Warning, "No hub leader for {Seconds:0.0} s; a majority of the hub nodes must run and reach each other")]
+    [LoggerMessage(7, LogLevel.Warning, "No hub leader for {Seconds:0.0} s; a majority of the hub nodes must run and reach each other. Writes fail until then")]
     private partial void LogLeaderless(double seconds);
 
-    [LoggerMessage(8, LogLevel.Warning, "Committed writes were not applied for {Seconds:0.0} s; transferring leadership")]
+    [LoggerMessage(8, LogLevel.Warning, "Committed writes were not applied for {Seconds:0.0} s; transferring leadership. Check the CPU and the disk of this node")]
     private partial void LogLate(double seconds);
 }

@@ -73,7 +73,7 @@ internal sealed partial class RolloutDriver(
     private Task TickAsync(CancellationToken stop)
     {
         var leadership = sequencer.Leadership;
-        if (!leadership.IsLeader || store.Progress.FeatureLevel < RolloutNames.FeatureLevel || store.Fence.IsReplaced)
+        if (!leadership.IsLeader || store.Progress.FeatureLevel < FeatureLevels.Rollouts || store.Fence.IsReplaced)
         {
             return Task.CompletedTask;
         }
@@ -268,7 +268,7 @@ internal sealed partial class RolloutDriver(
 
     public ValueTask DisposeAsync() => new(StopAsync());
 
-    [LoggerMessage(2, LogLevel.Warning, "The rollout of keyspace {Keyspace} cannot go on, retrying: {Why}")]
+    [LoggerMessage(2, LogLevel.Warning, "The rollout of keyspace {Keyspace} cannot go on, retrying: {Why}. The rings stay as they are. If a row cannot be read, see docs/troubleshooting.md#quicksilvercorruption")]
     private partial void LogStalled(string keyspace, string why);
 
     [LoggerMessage(3, LogLevel.Warning, "The change of keyspace {Keyspace} was taken back, and the keyspace is held. See 'qs rollout status'")]

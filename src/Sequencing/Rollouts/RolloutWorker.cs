@@ -18,7 +18,7 @@ internal sealed class RolloutWorker(
         using var view = store.AcquireView();
         switch (work)
         {
-            case RolloutWork.RequireNoExpiry when view.Progress.FeatureLevel >= RolloutNames.CopiesFeatureLevel:
+            case RolloutWork.RequireNoExpiry when view.Progress.FeatureLevel >= FeatureLevels.InheritingCopies:
                 break;
             case RolloutWork.KeepRenewals keep:
                 await CopyAsync(view, keep.From, keep.To, withRenewals: true).ConfigureAwait(false);

@@ -12,9 +12,6 @@ namespace Quicksilver.Storage;
 /// </summary>
 internal static class KeptRows
 {
-    /// <summary>Builds before this feature level would truncate the log without updating kept rows.</summary>
-    public const int FeatureLevel = 4;
-
     /// <summary>A new column family would keep earlier builds from opening the database, and this one was empty.</summary>
     public const ColumnFamily Family = ColumnFamily.Default;
 

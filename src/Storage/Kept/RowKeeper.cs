@@ -32,7 +32,7 @@ internal sealed class RowKeeper(NodeStore store)
     public bool IsOn { get; private set; }
 
     /// <param name="mayStart">False if the store only continues to keep rows.</param>
-    public void Begin(View view, bool mayStart) => IsOn = view.Database.KeepsRows || (mayStart && view.Progress.FeatureLevel >= KeptRows.FeatureLevel);
+    public void Begin(View view, bool mayStart) => IsOn = view.Database.KeepsRows || (mayStart && view.Progress.FeatureLevel >= FeatureLevels.KeptRows);
 
     public void Clear()
     {

@@ -51,7 +51,7 @@ internal sealed partial class LoopFailures(LoopKind kind, TimeProvider time)
             ? e.Message
             : $"{e.GetType()} {e.StackTrace?.Trim()}";
 
-    [LoggerMessage(90, LogLevel.Warning, "The background task '{Task}' failed and is retried. Until it works, {Effect}. Cause: {Why}")]
+    [LoggerMessage(90, LogLevel.Warning, "The background task '{Task}' failed and is retried. Until it works, {Effect}. Cause: {Why}. See docs/troubleshooting.md#quicksilvertaskfailing")]
     private static partial void LogFailed(ILogger logger, string task, string effect, string why);
 
     [LoggerMessage(91, LogLevel.Information, "The background task '{Task}' works again")]

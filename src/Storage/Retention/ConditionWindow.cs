@@ -9,9 +9,6 @@ namespace Quicksilver.Storage;
 /// </summary>
 internal sealed class ConditionWindow
 {
-    /// <summary>Below it a hub's window is <see cref="Limits.MaxConditionWindow"/> records of any size.</summary>
-    public const int FeatureLevel = 4;
-
     /// <summary>Of the records as they are in the log. Part of the format.</summary>
     public const long MaxBytes = 16L << 20;
 

@@ -117,8 +117,8 @@ public sealed class BackupChainTests : IDisposable
     }
 
     [Theory]
-    [InlineData(BlockCompression.FeatureLevel - 1, false)]
-    [InlineData(BlockCompression.FeatureLevel, true)]
+    [InlineData(FeatureLevels.CompressedBackups - 1, false)]
+    [InlineData(FeatureLevels.CompressedBackups, true)]
     public async Task A_state_is_compressed_only_if_the_cluster_cannot_go_back_to_a_version_without_compression(int level, bool isCompressed)
     {
         _hub.Hub.RaiseTo(level);

@@ -73,7 +73,7 @@ public sealed class ApprovalTests
     [Fact]
     public void A_hub_that_may_have_older_members_refuses_them()
     {
-        _hub.FeatureLevel = RolloutPlan.SteeringFeatureLevel - 1;
+        _hub.FeatureLevel = FeatureLevels.RolloutSteering - 1;
         _hub.Send(new(OrderKind.Set) { Plan = s_plan with { ApprovedRing = 1 } });
         Pass(minutes: 0.1);
         Assert.Contains("qs hub upgrade", _hub.State.Refusal, StringComparison.Ordinal);

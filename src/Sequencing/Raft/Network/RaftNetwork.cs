@@ -202,10 +202,10 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
         }
     }
 
-    [LoggerMessage(3, LogLevel.Error, "The Raft port cannot accept connections, trying again: {Why}")]
+    [LoggerMessage(3, LogLevel.Error, "The Raft port cannot accept connections, trying again: {Why}. Check the limit of open files (LimitNOFILE)")]
     private partial void LogAcceptFailed(string why);
 
-    [LoggerMessage(2, LogLevel.Warning, "Refused a connection to the Raft port from {Address}: {Why}")]
+    [LoggerMessage(2, LogLevel.Warning, "Refused a connection to the Raft port from {Address}: {Why}. If this repeats, check what runs there, and that it has a hub certificate")]
     private partial void LogRefused(string address, string why);
 
     [LoggerMessage(1, LogLevel.Information, "{Node} has no data and asks whether the hub is new; it is not")]

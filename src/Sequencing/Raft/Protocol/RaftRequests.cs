@@ -168,9 +168,6 @@ internal sealed record CommittedRequest(RaftFloor Entry) : IRaftRequest<bool>
 /// <summary>The leader tells a follower that an entry is committed. Unlike a request, it has no answer.</summary>
 internal static class CommitNotice
 {
-    /// <summary>From this level on, every member knows it. Older ones would close the connection.</summary>
-    public const int FeatureLevel = 5;
-
     /// <summary>After the first byte it is a <see cref="CommittedRequest"/>.</summary>
     public static void Write(IBufferWriter<byte> output, RaftFloor entry)
     {

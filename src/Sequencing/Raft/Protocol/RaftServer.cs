@@ -158,6 +158,6 @@ internal sealed partial class RaftServer(
         _stop.Dispose();
     }
 
-    [LoggerMessage(20, LogLevel.Warning, "A request from {Address} to the Raft port failed: {Why}")]
+    [LoggerMessage(20, LogLevel.Warning, "A request from {Address} to the Raft port failed: {Why}. If this repeats, check what runs at that address")]
     private partial void LogRequestFailed(EndPoint? address, string why);
 }

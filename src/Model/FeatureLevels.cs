@@ -1,0 +1,92 @@
+namespace Quicksilver.Model;
+
+/// <summary>
+/// What each feature level adds. Members of two builds must apply an entry alike, so new behaviour waits for the hub's replicated level,
+/// which <c>qs hub upgrade</c> raises. Version 0.1 has level 3, and each later version one more.
+/// </summary>
+internal static class FeatureLevels
+{
+    /// <summary>Every hub is formed with this level, whatever its builds can do: all must make the same of the first entry.</summary>
+    public const int First = 1;
+
+    /// <summary>Apply checks the rights of principals.</summary>
+    public const int Access = 2;
+
+    /// <summary>A hub member may be known by a DNS name.</summary>
+    public const int MemberNames = 2;
+
+    /// <summary>Apply checks the guards of keyspaces.</summary>
+    public const int Guards = 3;
+
+    /// <summary>Values may be stored in parts.</summary>
+    public const int LargeValues = 3;
+
+    /// <summary>Apply rejects conditions that the log cannot decide, and roles that are too large for their principals.</summary>
+    public const int StrictApply = 3;
+
+    /// <summary>A hub may have more than three members.</summary>
+    public const int FiveMembers = 4;
+
+    /// <summary>Hub members serve sharded regions.</summary>
+    public const int Shards = 4;
+
+    /// <summary>Hub members can hash a state as a sharded region stores it.</summary>
+    public const int StubHashes = 4;
+
+    /// <summary>Raft entries name the certificates of writers.</summary>
+    public const int CertificateAuthors = 4;
+
+    /// <summary>A right to <c>*</c> does not permit a change of the guards or the shard tables.</summary>
+    public const int GuardsByName = 4;
+
+    /// <summary>Guards may use the full JSON Schema.</summary>
+    public const int FullSchemas = 4;
+
+    /// <summary>Certificates can be revoked.</summary>
+    public const int Revocations = 4;
+
+    /// <summary>A principal may have the right to evaluate flags.</summary>
+    public const int EvaluateRight = 4;
+
+    /// <summary>Replaced values are kept for undo. Older builds would truncate the log without updating them.</summary>
+    public const int KeptRows = 4;
+
+    /// <summary>The records that a hub keeps for conditions are limited by time. Below this level they are a fixed number.</summary>
+    public const int TimedConditionWindow = 4;
+
+    /// <summary>Policies may have issuers and trust rules, and the log the names of their users.</summary>
+    public const int Trust = 5;
+
+    /// <summary>Keyspaces can be staged.</summary>
+    public const int Rollouts = 5;
+
+    /// <summary>The leader tells followers of a commit at once. Older members would close the connection.</summary>
+    public const int CommitNotices = 5;
+
+    /// <summary>Principals may have the rights to maintain, to audit and to take backups.</summary>
+    public const int AdminRights = 6;
+
+    /// <summary>A command may be on behalf of several principals.</summary>
+    public const int PrincipalSets = 6;
+
+    /// <summary>The hub stores sign-outs.</summary>
+    public const int SignOuts = 6;
+
+    /// <summary>The hub's time can be set back.</summary>
+    public const int TimeCorrections = 6;
+
+    /// <summary>Every version that can run the hub reads compressed blocks in a backup.</summary>
+    public const int CompressedBackups = 6;
+
+    /// <summary>Copies of a staged keyspace have its rights, shards and times to live.</summary>
+    public const int InheritingCopies = 6;
+
+    /// <summary>A rollout may require or ignore applications, and no order replaces another.</summary>
+    public const int RolloutLists = 6;
+
+    /// <summary>A rollout may have an approval, bake times of single rings, and a freeze.</summary>
+    public const int RolloutSteering = 7;
+
+    /// <summary>The highest level that this build can apply.</summary>
+    public const int Supported = 7;
+}
