@@ -1,4 +1,4 @@
-# Weekly updates. CONTRIBUTING.md says what to check before DotNext is upgraded, and how to rebuild the dashboard's bundle.
+# Weekly updates. docs/internals/conventions.md says what to check before DotNext is upgraded, and how to rebuild the dashboard's bundle.
 version: 2
 updates:
   - package-ecosystem: nuget

@@ -34,7 +34,7 @@ public sealed class PublicApiTests
 
         var (code, output) = await CompareAsync(build.Libraries, baseline: build.PathOf(""), current: s_today, build.ApiSuppressions);
 
-        Assert.True(code == 0, $"The public API of {name} has changed. See \"Packages and releases\" in CONTRIBUTING.md.\n{output}");
+        Assert.True(code == 0, $"The public API of {name} has changed. See \"Packages and releases\" in docs/internals/conventions.md.\n{output}");
     }
 
     /// <summary>With the sides swapped, everything that was added since a release counts as removed.</summary>
