@@ -45,7 +45,7 @@ public sealed class DevelopmentClusterTests(DevelopmentProcess cluster) : IClass
     {
         await using var empty = new DevelopmentProcess();
         await empty.StartAsync(Stop);
-        await new ReadmeTour(empty) { Skips = "samples/" }.RunAsync(Document.Read("README.md"), Stop);
+        await new ReadmeTour(empty).RunAsync(Document.Read("README.md"), Stop);
     }
 
     [Fact]
@@ -62,6 +62,7 @@ public sealed class DevelopmentClusterTests(DevelopmentProcess cluster) : IClass
             await new ReadmeTour(cluster).RunAsync(page, Stop);
             await using (var client = cluster.Connect("us", TimeSpan.FromSeconds(30)))
             {
+                await client.Catalog.CreateAsync("flags", cancellation: Stop);
                 await client.Keyspace("flags").PutAsync("kept", "yes", cancellation: Stop);
             }
 

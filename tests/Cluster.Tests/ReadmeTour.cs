@@ -31,9 +31,6 @@ internal sealed partial class ReadmeTour(DevelopmentProcess cluster)
     /// <summary>Pages with a tour. Each needs a cluster of its own.</summary>
     public static IReadOnlyList<Document> Pages { get; } = [.. Document.All.Where(page => page.Blocks().Any(IsStart))];
 
-    /// <summary>Commands that contain this text are not run; null runs all.</summary>
-    public string? Skips { get; init; }
-
     public async Task RunAsync(Document page, CancellationToken stop)
     {
         var blocks = page.Blocks().SkipWhile(block => !IsStart(block)).ToList();
@@ -47,7 +44,6 @@ internal sealed partial class ReadmeTour(DevelopmentProcess cluster)
         for (var i = 1; i < blocks.Count; i++)
         {
             var block = blocks[i].Language == "sh" ? blocks[i].Commands().ToList() : [];
-            block.RemoveAll(command => Skips is not null && command.Contains(Skips, StringComparison.Ordinal));
             if (!block.Exists(command => Parse(command) is not null))
             {
                 continue;
