@@ -1,4 +1,4 @@
-// For a new deployment. An existing one cannot change its locations: see docs/kubernetes.md#azure.
+// For a new deployment. An existing one cannot change its locations: see README.md in this folder.
 using 'main.bicep'
 
 param administrators = readEnvironmentVariable('ADMINISTRATORS')

@@ -18,7 +18,8 @@ hub:
   enabled: true
   # Of this release's members, such as hub-eu. Each release of a spread hub needs its own. It cannot change later.
   name: hub
-  # 1, 3 or 5. A hub can grow, and shrink from 5 to 3. With spread, the number in this release.
+  # 1, 3 or 5. A hub can grow, and shrink from 5 to 3. With spread, the number in this release. Give five members five machines.
+  # Members join or leave one at a time. Then all pods are replaced, to get the new list.
   members: 3
   # For a hub in several clusters: the pods of all 3 or 5 members, each with the fixed IP address of its Service. The same in all
   # releases, such as { store-hub-0: 10.10.16.10, store-hub-eu-0: 10.20.16.10, store-hub-us-0: 10.30.16.10 }.
@@ -26,7 +27,9 @@ hub:
   # With spread or a domain, each member has a Service. Regions in other clusters reach it as POD.DOMAIN:30000, or at its address.
   external:
     domain: ""
+    # ClusterIP if the clusters route each other's Service addresses.
     type: LoadBalancer
+    # Use them to make the load balancers internal.
     annotations: {}
     # A map for each member, in their order, such as its fixed address. Without one, its address in spread is its loadBalancerIP.
     memberAnnotations: []
@@ -40,6 +43,7 @@ hub:
 #   edge         values of `nodes` for the edges alone, such as a smaller storage
 #   shards       with owners: { copies: 2, count: 32, keyspaces: [] }
 #   upstreams    gateways to replicate from, as HOST:PORT, best first; by default the members of the hub
+# When a region gets owners, its replicas become edges, whose number you can lower afterwards. Shards move before an owner is removed.
 regions:
   local: {}
 
@@ -52,9 +56,10 @@ nodes:
   # Kubernetes refuses to change these two for existing nodes.
   storage: 16Gi
   storageClass: ""
-  # A larger size than storage, to which the operator enlarges all volumes.
+  # A larger size than storage, to which the operator enlarges all volumes, if their storage class permits it.
+  # Its status names those that have not grown yet. A new volume still starts with the size of storage.
   growTo: ""
-  # Keys of docs/configuration.md, such as "Retention:MaxAge": 3d, and log levels, such as "Logging:LogLevel:Quicksilver": Debug.
+  # Keys of docs/reference/settings.md, such as "Retention:MaxAge": 3d, and log levels, such as "Logging:LogLevel:Quicksilver": Debug.
   settings: {}
   # More environment variables, as in a container.
   env: []
@@ -67,7 +72,8 @@ nodes:
   # True: a pod waits if its zone would have too many. All machines then need the label topology.kubernetes.io/zone.
   requireZones: false
   # For hub members and owners. true: each waits for a machine of its own. false: they share machines if there are too few.
-  # auto: as false until each has had its own machine, and then as true.
+  # auto: as false until each has had its own machine, and then as true. The operator warns while they share a machine, also if
+  # two were replaced together and took the same one. Only true is a guarantee, and it makes an autoscaler add machines.
   separateMachines: auto
   # How long a replaced pod must be ready before the next one stops: at least as long as the cluster caches DNS answers.
   minReadySeconds: 30
@@ -87,23 +93,25 @@ tls:
   # More names by which HTTP clients reach the nodes.
   hosts: []
   # Each gets a certificate with all rights, in the Secret PREFIX-NAME-certificate. "admin" always exists.
+  # Mount the Secret with defaultMode: 0440 and an fsGroup.
   applications: []
 
 backup:
-  # Runs the CronJob. Without a hub in this release, it reads a region. A restore does not need it.
+  # Runs the CronJob. It reads the hub members of this release; without a hub, the first region by name that has all keyspaces and
+  # no shards. A restore does not need it.
   enabled: false
-  # s3://BUCKET/PREFIX, the URL of an Azure container, or a directory below /backup.
+  # s3://BUCKET/PREFIX, the URL of an Azure container, or a directory below /backup. Each release needs its own.
   url: ""
   # A Secret whose keys become environment variables: the credentials, and BACKUP if the URL is secret.
   secret: ""
-  # A PersistentVolumeClaim that is mounted at /backup.
+  # A PersistentVolumeClaim that is mounted at /backup. All machines must be able to mount it.
   volumeClaim: ""
   schedule: "17 * * * *"
   fullEvery: 7d
   keep: 30d
   # A job ends after this time, such as 90m or 2d. It must be enough for a full backup.
   deadline: 3d
-  # For a workload identity.
+  # For a workload identity, in place of the Secret. AKS also needs azure.workload.identity/use: "true" in podLabels.
   serviceAccountAnnotations: {}
   podLabels: {}
   resources:
@@ -111,13 +119,14 @@ backup:
     limits: { memory: 512Mi }
 
 restore:
-  # A new name replaces the data of the hub with the backup, once.
+  # A new name replaces the data of the hub with the backup, once. After a failure, choose another name.
+  # An empty name cancels a restore that is still verifying or copying. Empty it afterwards: only the operator's ConfigMap remembers it.
   name: ""
   # By default the place of the backup.
   url: ""
   # A revision or a time; by default the end of the backup.
   at: ""
-  # Makes another cluster, for a drill or for staging. Use it with a new release.
+  # Makes another cluster, for a drill or for staging. Use it with a new release, whose backup is off or has its own url.
   copy: false
 
 # Lets pods use the tokens of their service accounts. This cluster becomes the issuer k8s-hub, or k8s-REGION by its first region.
@@ -133,7 +142,7 @@ dashboard:
   clientSecret: ""
   # A Secret with the key "users". By default one with the user "admin" is generated.
   usersSecret: ""
-  # Such as [--write].
+  # Such as [--write]. Without that option the dashboard only reads.
   options: []
   # More names by which browsers reach it.
   hosts: []
@@ -141,7 +150,8 @@ dashboard:
     requests: { cpu: 50m, memory: 256Mi }
     limits: { memory: 256Mi }
 
-# Both need the Prometheus Operator.
+# Both need the Prometheus Operator. Set their labels to those that your Prometheus selects.
+# The alerts assume that a Prometheus has one Quicksilver cluster.
 podMonitor:
   enabled: false
   labels: {}

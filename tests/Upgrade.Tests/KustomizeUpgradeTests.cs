@@ -6,7 +6,7 @@ namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
 /// Goal: an installation from released manifests keeps its data and its overlays, with today's manifests and then with the chart.
-/// Method: the steps of docs/kustomize.md on real kubelets, under a checked load. qs makes the certificates, in place of cert-manager.
+/// Method: the steps of infra/kubernetes/README.md on real kubelets, under a checked load. qs makes the certificates, not cert-manager.
 /// </summary>
 [Collection(nameof(CompatibilityTests))]
 public sealed class KustomizeUpgradeTests : IAsyncDisposable
