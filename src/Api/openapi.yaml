@@ -5,9 +5,19 @@ info:
   description: |
     Reads and writes a Quicksilver cluster, at any node of any region. The same API exists for gRPC (`quicksilver.v1.Quicksilver`).
 
-    **Bytes in JSON.** Keys, values and metadata are text. If the bytes are not UTF-8, the field has `Base64` at the end of its name instead, for example `valueBase64`. Requests may use both.
+    **Bytes in JSON.** Keys, values and metadata are text. If the bytes are not UTF-8, the field has `Base64` at the end of its name instead, for example `valueBase64`. Requests may use both. A key with a zero byte works in JSON only.
 
-    **Bodies** may have `Content-Encoding: gzip`. Other compressions and form uploads get status 415, and a body where none is taken gets 400.
+    **Bodies** may have `Content-Encoding: gzip`; the limits then count the decoded bytes. To store a compressed file as it is, leave the header out.
+    Other compressions and form uploads get status 415. A body that is cut off or has `Content-Range` gets 400, so an upload cannot be resumed.
+    A body where none is taken gets 400 too, unless it is empty, such as `{}`. The `Content-Type` of a value is not stored.
+    JSON may be UTF-8 or UTF-16, with or without a byte order mark. If it is neither, the `charset` of `Content-Type` applies.
+
+    **URLs** can have up to 8 KiB. Longer ones get status 414. Over HTTP/2, URLs of 32 KiB or more get 431, or close the connection.
+
+    **Methods.** `HEAD` works wherever `GET` does, and `OPTIONS` lists the methods of a path.
+
+    **Lists of tags.** For `If-Match: *`, and for a list of tags in `If-Match` or `If-None-Match`, the node looks up the key's revision first.
+    Such a write cannot have an operation ID: after status 504, read the key. For a value of more than 1 MiB it needs the right to read the key.
 
     **Sessions.** Send the header `Quicksilver-Session` of the last response with a read, at any node: it includes what you have written and read.
 servers:
@@ -141,6 +151,14 @@ paths:
       description: |
         Returns one page of keys in key order. With `key`, returns those keys, all from one revision. With `watch`, returns one line of JSON for each
         revision that changes something, until you close the connection; browsers get server-sent events.
+
+        Empty lines of a watch show that the connection works. While a node starts, stops or is overloaded, a watch with `Accept: text/event-stream`
+        gets status 200 and `retry:` instead of an error, so that an `EventSource` continues by itself. Close it after an event with `end`.
+        `Last-Event-ID` overrides `initial`, and events before `loaded` have no ID.
+
+        With the header `Quicksilver-Stream: first`, the response of a watch names the node in `Quicksilver-Node`, and a node that is paused or not
+        ready sends `{"stale":"REASON"}` in place of empty lines. A reader marks its watch at a further node with `second`, which is rejected once
+        half of a limit of watches is used.
       parameters:
         - name: prefix
           in: query
@@ -184,7 +202,7 @@ paths:
           schema: { type: boolean }
         - name: authors
           in: query
-          description: "With `watch`: events have `committedAt` and `principal`. Callers with credentials do not get them."
+          description: "With `watch`: events have `committedAt` and `principal`. A principal gets them only if it may write all watched keys, or has the right to audit."
           schema: { type: boolean }
         - $ref: "#/components/parameters/consistency"
         - $ref: "#/components/parameters/timeout"
@@ -404,6 +422,7 @@ paths:
       tags: [node]
       operationId: status
       summary: Returns the state of this node
+      description: A principal needs the right `--operate`.
       responses:
         "200":
           description: The state
@@ -425,6 +444,7 @@ paths:
       tags: [node]
       operationId: access
       summary: Returns who you are, and what you may do
+      description: With a certificate, or in a cluster that is not secured, the only right is `everything`.
       responses:
         "200":
           description: Your rights
@@ -503,7 +523,8 @@ components:
       in: header
       description: |
         The `operation` of a write of unknown outcome, to retry it: it takes effect only once. To know it before the first try, make it yourself: 16
-        hexadecimal digits of the time in milliseconds since 1970, and 32 random ones.
+        hexadecimal digits of the time in milliseconds since 1970, and 32 random ones. Your clock may be up to 10 seconds ahead of that of the hub,
+        or 4 minutes and 50 seconds behind it. With a greater difference, a write that never happened ends with status 504.
       schema: { type: string, pattern: "^[0-9a-fA-F]{48}$" }
   headers:
     ETag:
@@ -575,7 +596,7 @@ components:
               committedAt: { type: string, format: date-time }
               principal: { type: string, description: Who made the change. Missing for a certificate of the cluster }
               deleted: { type: boolean }
-        before: { type: integer, format: int64, description: Pass it to get the next page. Missing on the last one }
+        before: { type: integer, format: int64, description: "Pass it to get the next page, which can be empty and still not be the last. Missing on the last one" }
         retainedFrom: { type: integer, format: int64, description: "On the last page: changes before this revision are no longer retained" }
     AuditedRevision:
       type: object

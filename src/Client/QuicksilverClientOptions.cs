@@ -7,7 +7,7 @@ public sealed class QuicksilverClientOptions
 {
     /// <summary>
     /// Gateways as <c>host:port</c>, in order of preference: those of the nearest region first. Default <c>127.0.0.1:30000</c>, the hub of the
-    /// development cluster.
+    /// development cluster. An IPv6 address stands in brackets. They may be in different regions, but must belong to one cluster.
     /// </summary>
     public IList<string> Gateways { get; } = [];
 
@@ -52,7 +52,7 @@ public sealed class QuicksilverClientOptions
     /// </summary>
     public string? Certificate { get; set; }
 
-    /// <summary>PEM file with the private key of <see cref="Certificate"/>. Default: the same name with <c>.key</c>.</summary>
+    /// <summary>PEM file with the private key of <see cref="Certificate"/>, which other users must not be able to read. Default: the same name with <c>.key</c>.</summary>
     public string? CertificateKey { get; set; }
 
     /// <summary>

@@ -13,7 +13,7 @@ public sealed class QuicksilverReplicaOptions
 {
     /// <summary>
     /// Stable name of the replica, stored in its data directory, and unique among all nodes and replicas: 1 to 63 of <c>a-z 0-9 . _ -</c>, starting with
-    /// a letter or digit. Required.
+    /// a letter or digit. In a secured cluster it is the name of the certificate, or starts with that name and <c>-</c>. Required.
     /// </summary>
     public string NodeId { get; set; } = "";
 
@@ -29,7 +29,7 @@ public sealed class QuicksilverReplicaOptions
     /// <summary>Gateways of a region or the hub, as <c>host:port</c>, in order of preference: to pull from, and to write through. At least one.</summary>
     public IList<string> Upstreams { get; } = [];
 
-    /// <summary>Keyspaces to replicate: up to 64 names or patterns with <c>*</c>. Empty, the default: all.</summary>
+    /// <summary>Keyspaces to replicate: up to 64 names or patterns with <c>*</c>. The rings of a staged keyspace come with it. Empty, the default: all.</summary>
     public IList<string> Keyspaces { get; } = [];
 
     /// <summary>
@@ -79,7 +79,7 @@ public sealed class QuicksilverReplicaOptions
     /// <summary>PEM file with the certificate of this application, for a cluster with TLS (<c>qs certificates application</c>). Default none.</summary>
     public string? Certificate { get; set; }
 
-    /// <summary>PEM file with the private key of <see cref="Certificate"/>. Default: the same name with <c>.key</c>.</summary>
+    /// <summary>PEM file with the private key of <see cref="Certificate"/>, which other users must not be able to read. Default: the same name with <c>.key</c>.</summary>
     public string? CertificateKey { get; set; }
 
     /// <summary>PEM file with the authority of the cluster. Default: <c>ca.pem</c> beside <see cref="Certificate"/>.</summary>
