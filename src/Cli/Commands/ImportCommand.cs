@@ -41,7 +41,10 @@ internal static class ImportCommand
         var rate = new Option<double>("--rate") { Description = "Maximum number of records per second; 0 for no limit", DefaultValueFactory = _ => 0, Validators = { Checks.Between(0, 1e9) } };
         var prefix = new Option<string>("--prefix") { Description = "Only records whose key has this prefix", DefaultValueFactory = _ => "" };
         var into = new Option<string>("--into") { Description = "Put this prefix before each key of the file", DefaultValueFactory = _ => "" };
-        var deleteMissing = new Option<bool>("--delete-missing") { Description = "Also delete the keys that the file lacks; only shows the changes without --yes" };
+        var deleteMissing = new Option<bool>("--delete-missing")
+        {
+            Description = "Also delete the keys that the file lacks; only shows the changes without --yes. A file that was exported with --prefix needs the same --prefix",
+        };
         var yes = new Option<bool>("--yes") { Description = "Confirm --delete-missing" };
         var from = new Option<long>("--from") { Description = "Resume an import at this line or record, as the interrupted one has said", HelpName = "NUMBER" };
         var inOrder = new Option<bool>("--in-order") { Description = "Write one transaction at a time, in the order of the file. Slower, above all from afar" };
