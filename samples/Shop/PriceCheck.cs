@@ -3,6 +3,7 @@ using Microsoft.Extensions.Options;
 
 namespace Quicksilver.Samples.Shop;
 
+// snippet: rollout-check
 /// <summary>Fails while the shop sells at a loss. It stands for what only a running application notices, such as its error rate.</summary>
 internal sealed class PriceCheck(IOptionsMonitor<ShopSettings> settings) : IHealthCheck
 {
@@ -13,3 +14,4 @@ internal sealed class PriceCheck(IOptionsMonitor<ShopSettings> settings) : IHeal
             ? HealthCheckResult.Unhealthy("The price is below the cost.")
             : HealthCheckResult.Healthy());
 }
+// end snippet

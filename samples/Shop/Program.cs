@@ -15,7 +15,9 @@ builder.AddQuicksilverConfiguration("shop", options => options
 builder.AddQuicksilverFeatureManagement("shop-flags").WithTargeting();
 
 // A staged rollout takes a change back if a health check with this tag fails after it, or if YARP rejects it.
+// snippet: rollout-tag
 builder.Services.AddHealthChecks().AddCheck<PriceCheck>("price", tags: ["rollout"]);
+// end snippet
 builder.Services.AddSingleton<IConfigChangeListener, ProxyCheck>();
 
 // Nothing below knows Quicksilver: options and YARP follow the configuration as they would follow a file.

@@ -21,7 +21,11 @@ public sealed class AppHostTests : IDisposable
     {
         var builder = Builder("--operation", "publish", "--publisher", "manifest", "--output-path", _directory.Sub("manifest.json"));
         builder.Services.AddLogging(logging => logging.ClearProviders());
-        var quicksilver = builder.AddQuicksilver("qs").WithKeyspace("shop", "absent.json").WithFlags("flags", "absent.json");
+
+        // Neither file exists: publishing must not read them.
+        // snippet: aspire-flags
+        var quicksilver = builder.AddQuicksilver("qs").WithKeyspace("shop", "shop.json").WithFlags("flags", "flags.json");
+        // end snippet
         builder.AddContainer("web", "web").WithReference(quicksilver).WaitFor(quicksilver);
         await using var app = builder.Build();
         await app.RunAsync(TestContext.Current.CancellationToken);
