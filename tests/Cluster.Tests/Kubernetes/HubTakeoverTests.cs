@@ -7,7 +7,7 @@ namespace Quicksilver.Cluster.Tests.Kubernetes;
 
 /// <summary>
 /// Goal: the runbook for two clusters keeps every replicated write, and the old hub stops when it returns. Method: the values and
-/// commands of <c>docs/backup.md</c> on real kubelets, under a load in each cluster. The old hub is only cut off, and so keeps writing.
+/// commands of <c>docs/several-clusters.md</c> on real kubelets, under a load in each cluster. The old hub is only cut off, and keeps writing.
 /// </summary>
 [Collection(Alone.Name)]
 public sealed class HubTakeoverTests
@@ -131,7 +131,7 @@ public sealed class HubTakeoverTests
             """);
     }
 
-    private static string Printed(string part) => Document.Read("docs/backup.md").Blocks()
+    private static string Printed(string part) => Document.Read("docs/several-clusters.md").Blocks()
         .Select(block => string.Join('\n', block.Lines).Replace("example.com", Domain, StringComparison.Ordinal))
         .Single(text => text.Contains(part, StringComparison.Ordinal));
 }
