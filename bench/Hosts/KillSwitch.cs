@@ -92,7 +92,7 @@ internal sealed class KillSwitch(HostCluster cluster, bool hasSecondNode, Cancel
                 return () => cluster.QsAsync([node], ["replication", "resume", "--node", node.Name], stop);
             case "low on disk":
                 var filler = Path.Combine(node.Data, "filler");
-                await File.WriteAllBytesAsync(filler, new byte[new DriveInfo(node.Data).AvailableFreeSpace - (32 << 20)], stop);
+                await File.WriteAllBytesAsync(filler, new byte[new DriveInfo(node.Data).AvailableFreeSpace - (20 << 20)], stop);
                 await Eventually.TrueAsync(async () => !(await cluster.ReadinessAsync(node)).IsOk, $"{node} to notice its disk", stop);
 
                 // A request for a page is still in flight, and would get the next write.
