@@ -250,13 +250,13 @@ public sealed record WriteOptions
 /// <summary>Options of a scan.</summary>
 public sealed record ScanOptions
 {
-    /// <summary>Only keys that start with these bytes; empty for all.</summary>
+    /// <summary>Only keys that start with these bytes, at most 1,024; empty for all.</summary>
     public ReadOnlyMemory<byte> Prefix { get; init; }
 
-    /// <summary>Only keys at or after this one; empty for no lower bound.</summary>
+    /// <summary>Only keys at or after this one, of at most 1,024 bytes; empty for no lower bound.</summary>
     public ReadOnlyMemory<byte> Start { get; init; }
 
-    /// <summary>Only keys before this one; empty for no upper bound.</summary>
+    /// <summary>Only keys before this one, of at most 1,024 bytes; empty for no upper bound.</summary>
     public ReadOnlyMemory<byte> End { get; init; }
 
     /// <summary>Descending key order. <see cref="Start"/> and <see cref="End"/> keep their meaning. Default false.</summary>
@@ -265,7 +265,7 @@ public sealed record ScanOptions
     /// <summary>Scans of keys return metadata. Scans of rows always do. Default false.</summary>
     public bool WithMetadata { get; init; }
 
-    /// <summary>Maximum number of rows of a page, 1 to 10,000. Default 1,000.</summary>
+    /// <summary>Maximum number of rows of a page, 1 to 10,000. A page with values also ends at 1 MiB. Default 1,000.</summary>
     public int PageSize { get; init; } = 1_000;
 
     /// <summary>How each page is read. Default <see cref="ReadOptions.Session"/>.</summary>

@@ -5,7 +5,7 @@ namespace Quicksilver.Client;
 /// <summary>Options of a watch.</summary>
 public sealed record WatchOptions
 {
-    /// <summary>Only keys that start with these bytes; empty for all.</summary>
+    /// <summary>Only keys that start with these bytes, at most 1,024; empty for all.</summary>
     public ReadOnlyMemory<byte> Prefix { get; init; }
 
     /// <summary>
