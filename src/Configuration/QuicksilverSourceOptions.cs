@@ -12,7 +12,7 @@ public class QuicksilverSourceOptions
     public IList<string> Prefixes { get; } = [];
 
     /// <summary>
-    /// The URL of a node's HTTP port, or <c>Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Token=FILE;Authority=FILE</c>.
+    /// The URL of a node's HTTP port, or <c>Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Token=FILE;Principal=NAME;Authority=FILE</c>.
     /// Null, the default: the setting <c>ConnectionStrings:quicksilver</c>.
     /// </summary>
     public string? ConnectionString { get; set; }

@@ -32,7 +32,7 @@ public static class QuicksilverProcess
           Quicksilver.Orleans.Silo --config hub-0.json
           Quicksilver.Orleans.Silo --Quicksilver:Development:GatewayPort=20000
 
-        docs/configuration.md lists all settings. The command line tool for a running cluster is qs.
+        docs/reference/settings.md lists all settings. The command line tool for a running cluster is qs.
         """;
 
     /// <summary>Whether the node was installed as a .NET tool or from an archive, whose user may have no clone.</summary>

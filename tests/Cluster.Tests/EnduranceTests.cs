@@ -15,7 +15,7 @@ public sealed partial class EnduranceTests
     private const int Writers = 8;
     private const int Keys = 100_000;
 
-    /// <summary>How many entries the Raft log may have, and operation ids the memory (docs/monitoring.md).</summary>
+    /// <summary>How many entries the Raft log may have, and operation ids the memory (docs/reference/metrics.md).</summary>
     private const int MaxRaftEntries = 50_000;
 
     private const int MaxOperations = 1_000_000;

@@ -8,7 +8,7 @@ public readonly record struct MergedOutcomes(ArraySegment<CommitOutcome> Outcome
 
 /// <summary>
 /// Merges what many callers commit at the same time: while one call is on its way, the next gathers; a lone commit goes at once.
-/// No timer gathers them. Measured 1.5 to 2 times the write rate at 64 callers (docs/performance.md).
+/// No timer gathers them. Measured 1.5 to 2 times the write rate at 64 callers (docs/internals/profiles.md).
 /// </summary>
 /// <param name="send">Sends one call. An exception is the fate of all its commands.</param>
 /// <param name="span">How the span of a call is called in a trace.</param>

@@ -17,7 +17,7 @@ internal static partial class Log
     [LoggerMessage(4, LogLevel.Warning, "Starting without the optional keyspace '{Keyspace}'. {Cause} The keys are applied when a node answers")]
     public static partial void StartedEmpty(this ILogger logger, string keyspace, string? cause);
 
-    [LoggerMessage(5, LogLevel.Warning, "Ignoring the cache file {File}: {Cause} It is replaced after the next load")]
+    [LoggerMessage(5, LogLevel.Warning, "Ignoring the cache file {File}: {Cause} It is replaced after the next load; give each selection of keys its own file")]
     public static partial void CacheNotRead(this ILogger logger, string file, string cause);
 
     [LoggerMessage(6, LogLevel.Warning, "Cannot write the cache file {File}: {Cause} Let the application write in its directory")]

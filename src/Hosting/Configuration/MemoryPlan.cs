@@ -13,7 +13,7 @@ internal sealed partial class MemoryPlan
     /// <summary>Code, threads, and <c>qs</c> if somebody runs it in the container.</summary>
     private const long ProgramBytes = 128L << 20;
 
-    /// <summary>Of a node, beside its block cache: memtables, compactions, rows that are being read. Measured, docs/performance.md.</summary>
+    /// <summary>Of a node, beside its block cache: memtables, compactions, rows that are being read. Measured, docs/internals/profiles.md.</summary>
     private const long DatabaseBytes = 224L << 20;
 
     /// <summary>From 2 GiB on the C library keeps free buffers (<see cref="NativeHeap.ReturnHuge"/>). A little less, because the limit is known only rounded.</summary>

@@ -124,7 +124,7 @@ public sealed record NodeSettings
 
     /// <summary>
     /// An eighth of the memory that this process may use, at least 64 MiB and at most 8 GiB; taken only as there are blocks to keep. A node is there
-    /// to read: with all blocks in memory a get takes half the time (docs/performance.md).
+    /// to read: with all blocks in memory a get takes half the time (docs/internals/profiles.md).
     /// </summary>
     public static long DefaultBlockCacheBytes { get; } = Math.Clamp(MemoryPlan.AvailableBytes / 8, 64L << 20, 8L << 30);
 
@@ -134,7 +134,7 @@ public sealed record NodeSettings
     /// <summary>
     /// One for each 16 KiB of the memory that this process may use, at least 1,000 and at most 2,000,000: with rows of 150 bytes an
     /// eightieth of it, with the largest that enter a fifteenth, where it is more than the least. Reads of 64 rows that are all there are three
-    /// to four times as fast (docs/performance.md).
+    /// to four times as fast (docs/internals/profiles.md).
     /// </summary>
     public static int DefaultHotRows { get; } = Storage.RowCache.CapacityFor(MemoryPlan.AvailableBytes);
 

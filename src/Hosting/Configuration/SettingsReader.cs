@@ -32,7 +32,7 @@ public static class SettingsReader
 {
     public const string SectionName = Setting.Section;
 
-    /// <summary>Every setting that there is, below the section; docs/configuration.md has a row for each.</summary>
+    /// <summary>Every setting that there is, below the section.</summary>
     internal static IEnumerable<string> Keys => KnownSettings.ByKey.Keys;
 
     /// <summary>
@@ -47,7 +47,7 @@ public static class SettingsReader
         {
             if (!IsKnown(key))
             {
-                throw new ConfigurationException($"{SectionName}:{key}", "...", "unknown setting. Correct the name or remove it; docs/configuration.md lists all settings.");
+                throw new ConfigurationException($"{SectionName}:{key}", "...", "unknown setting. Correct the name or remove it; docs/reference/settings.md lists all settings.");
             }
         }
 

@@ -243,7 +243,7 @@ internal static class KnownSettings
     public static readonly Setting<long> MaxValueBytes =
         new("Limits:MaxValueBytes", 25L << 20, Limits.MaxValueBytes, Limits.MaxLargeValueBytes);
 
-    /// <summary>In a sharded region: disk space for fetched values of shards that the node does not own. 0 turns the cache off.</summary>
+    /// <summary>In a sharded region: disk space for fetched values of shards that the node does not own. 0 is valid too, and turns the cache off.</summary>
     public static readonly Setting<long> CacheMaxBytes = new("Cache:MaxBytes", 1L << 30, 1L << 20, 1L << 50);
 
     /// <summary>Parent of the three data directories.</summary>

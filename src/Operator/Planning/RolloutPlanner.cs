@@ -6,7 +6,7 @@ namespace Quicksilver.Operator;
 /// </summary>
 internal static class RolloutPlanner
 {
-    /// <summary>An idle node and the smallest default block cache, by docs/performance.md.</summary>
+    /// <summary>An idle node and the smallest default block cache, by docs/internals/profiles.md.</summary>
     private const int LeastMemoryMi = 256;
 
     /// <summary>How long after a crash that may repeat a pod counts as healthy again.</summary>

@@ -6,7 +6,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// Options of an embedded replica. Those with the name of a node's setting mean the same (docs/configuration.md). Invalid ones are a
+/// Options of an embedded replica. Those with the name of a node's setting mean the same (docs/reference/settings.md). Invalid ones are a
 /// <see cref="ConfigurationException"/> when the host starts, which names the option, its value and the fix.
 /// </summary>
 public sealed class QuicksilverReplicaOptions

@@ -51,7 +51,7 @@ internal static class CommandPage
         var value = option.Arity.MaximumNumberOfValues == 0 || option.ValueType == typeof(bool) || option.ValueType == typeof(bool?)
             ? ""
             : $" {option.HelpName ?? option.Name.TrimStart('-').ToUpperInvariant()}";
-        var usual = option.HasDefaultValue && option.GetDefaultValue() is { } given and (string or IFormattable)
+        var usual = option.HasDefaultValue && option.GetDefaultValue() is { } given and (string { Length: > 0 } or IFormattable)
             ? string.Create(CultureInfo.InvariantCulture, $". Default: {given}")
             : "";
         return [string.Join(", ", option.Aliases.Select(alias => $"`{alias}`").Prepend($"`{option.Name}{value}`")), Text(option) + usual];

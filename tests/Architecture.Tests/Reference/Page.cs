@@ -44,17 +44,23 @@ internal sealed partial class Page(string title, string introduction)
         }
 
         return comments[$"{type.FullName}.{member.Name}"].Elements(tag).FirstOrDefault() is { } element
-            ? Blanks().Replace(string.Concat(element.Nodes().Select(Markdown)), " ").Trim()
+            ? Blanks().Replace(string.Concat(element.Nodes().Select(node => Markdown(node, type))), " ").Trim()
             : null;
     }
 
-    private static string Markdown(XNode node) => node switch
+    private static string Markdown(XNode node, Type type) => node switch
     {
         XText text => Escape(text.Value),
-        XElement link when link.Attribute("cref") is { } name => $"`{name.Value.Split('(')[0].Split('.')[^1].Split('`')[0]}`",
+        XElement link when link.Attribute("cref") is { } name => $"`{NameOf(name.Value, type)}`",
         XElement code => $"`{code.Attributes().FirstOrDefault()?.Value ?? code.Value}`",
         _ => "",
     };
+
+    /// <summary>A member of another type is named with that type.</summary>
+    private static string NameOf(string reference, Type type) => reference.Split('(', '`')[0].Split('.') is [.., var owner, var member]
+        && reference[0] != 'T' && owner != type.Name
+        ? $"{owner}.{member}"
+        : reference.Split('(', '`')[0].Split('.')[^1];
 
     public static string Escape(string text) =>
         text.Replace("*", "\\*", StringComparison.Ordinal).Replace("<", "&lt;", StringComparison.Ordinal);

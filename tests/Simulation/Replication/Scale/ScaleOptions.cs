@@ -39,7 +39,7 @@ internal sealed record ScaleOptions
     /// <summary>A record of a 100-byte value, as it is stored.</summary>
     public int RecordBytes { get; init; } = 250;
 
-    /// <summary>How many times smaller records are packed. Measured with JSON values (docs/performance.md): 2.93.</summary>
+    /// <summary>How many times smaller records are packed. Measured with JSON values (docs/internals/profiles.md): 2.93.</summary>
     public double Packing { get; init; } = 2.9;
 
     /// <summary>What a page costs beside its records, with or without any: header, message, transport. Assumed.</summary>

@@ -11,7 +11,7 @@ public sealed class ScaleTests
     [Fact]
     public void A_model_of_the_measured_way_of_40_ms_has_the_delay_that_was_measured()
     {
-        // docs/performance.md, replication: 1,000 puts a second, 40 ms one way: p50 46.2, p99 53.1.
+        // docs/internals/profiles.md, replication: 1,000 puts a second, 40 ms one way: p50 46.2, p99 53.1.
         var result = ScaleModel.Run(Small with { Regions = 1, Nodes = 1, RelaysOfRegion = 1, WritesPerSecond = 1_000, Far = (40, 40), Jitter = 0.02 });
         Assert.InRange(result.Relays.Percentile(0.5), 41, 50);
         Assert.InRange(result.Relays.Percentile(0.99), 44, 60);
