@@ -18,7 +18,8 @@ public sealed class WindowsTests(Wine wine) : IClassFixture<Wine>
         await wine.PrepareAsync(Stop, "src/Silo", "src/Cli", "samples/PublicSuffix");
         await using var cluster = new DevelopmentProcess { Wine = wine };
         await cluster.StartAsync(Stop);
-        await new ReadmeTour(cluster).RunAsync(ReadmeTour.Pages.Single(page => page.Path == "README.md"), Stop);
+        await new ReadmeTour(cluster).RunAsync(Document.Read("README.md"), Stop);
+        await new ReadmeTour(cluster).RunAsync(Document.Read("samples/PublicSuffix/README.md"), Stop);
         Assert.True(Directory.Exists(Path.Combine(wine.Home, ".quicksilver", "eu-0", "db")));
 
         // With other ports, so that the lock of the directory is what stops it.
