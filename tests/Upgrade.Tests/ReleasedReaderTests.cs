@@ -102,7 +102,7 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
         await QsAsync($"flag on {Keyspace} sale");
         await QsAsync($"rollout set {Keyspace} --ring eu --bake 1s --quiet 0");
         await Eventually.TrueAsync(() => IsStagedAsync("eu"), "a region that knows the rings", Stop);
-        await using var build = new ReleasedBuild(release);
+        using var build = new ReleasedBuild(release);
         using var released = PackageHost.Build(build, _cluster.Http("eu"), Keyspace);
         using var todays = PackageHost.Build(null, _cluster.Http("eu"), Keyspace);
         await Task.WhenAll(released.StartAsync(Stop), todays.StartAsync(Stop));
