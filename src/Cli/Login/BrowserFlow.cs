@@ -1,4 +1,5 @@
 using System.Net;
+using System.Security.Cryptography;
 using Duende.IdentityModel.Client;
 using Duende.IdentityModel.OidcClient;
 using Microsoft.AspNetCore.Builder;
@@ -8,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
+using Quicksilver.Policies;
 
 namespace Quicksilver.Cli.Login;
 
@@ -39,9 +41,15 @@ internal static class BrowserFlow
         });
         await server.StartAsync(run.Cancellation);
 
-        var client = ClientOf(issuer, scope, server.Urls.Single() + Callback);
-        asked = await client.PrepareLoginAsync(ParametersOf(issuer, scope), run.Cancellation);
+        var redirect = server.Urls.Single() + Callback;
+        var client = ClientOf(issuer, scope, redirect);
+
+        // The standard makes a nonce optional in this flow, but Glewlwyd demands one.
+        var (parameters, nonce) = (ParametersOf(issuer, scope), RandomNumberGenerator.GetHexString(32));
+        parameters.Add("nonce", nonce);
+        asked = await client.PrepareLoginAsync(parameters, run.Cancellation);
         await run.Errors.WriteLineAsync($"Sign in with a browser on this machine:\n{asked.StartUrl}");
+        await run.Errors.WriteLineAsync($"Waiting at {redirect}. If the provider rejects that redirect URI, name its registered port with --port.");
         if (run.Around.ErrorsAreSeen)
         {
             Desktop.TryOpen(new(asked.StartUrl));
@@ -55,7 +63,15 @@ internal static class BrowserFlow
             using var grace = new CancellationTokenSource(TimeSpan.FromSeconds(1));
             await server.StopAsync(grace.Token);
             var result = await client.ProcessResponseAsync(query, asked, cancellationToken: run.Cancellation);
-            return result.IsError ? throw issuer.Refusal(result.Error, result.ErrorDescription) : result.TokenResponse;
+            if (result.IsError)
+            {
+                throw issuer.Refusal(result.Error, result.ErrorDescription);
+            }
+
+            // PKCE ties the code to this sign-in, so a provider that leaves the nonce out is accepted.
+            return TokenClaims.Read(result.IdentityToken ?? "")?.ValuesOf("nonce").Any(given => given != nonce) == true
+                ? throw new LoginException("The issuer has answered with the token of another sign-in. Run 'qs login' again.")
+                : result.TokenResponse;
         }
         catch (TimeoutException)
         {

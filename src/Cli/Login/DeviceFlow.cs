@@ -1,3 +1,6 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Text;
 using Duende.IdentityModel.Client;
 
 namespace Quicksilver.Cli.Login;
@@ -15,14 +18,20 @@ internal static class DeviceFlow
     {
         var endpoint = issuer.Document.DeviceAuthorizationEndpoint
             ?? throw new LoginException("The issuer does not offer the device flow. Use --browser.");
+
+        // A client of Keycloak that requires PKCE does so in this flow too. Other providers ignore the parameters.
+        var verifier = Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(32));
         using var start = issuer.To(endpoint, new DeviceAuthorizationRequest { Scope = scope });
-        var code = await issuer.Http.RequestDeviceAuthorizationAsync(start, run.Cancellation);
+        start.Parameters.Add("code_challenge", Base64Url.EncodeToString(SHA256.HashData(Encoding.ASCII.GetBytes(verifier))));
+        start.Parameters.Add("code_challenge_method", "S256");
+        var code = await IssuerCalls.AskAsync(issuer.Http.RequestDeviceAuthorizationAsync(start, run.Cancellation), run.Cancellation);
         if (code.IsError || code.DeviceCode is not [_, ..])
         {
             throw issuer.Failure(code);
         }
 
-        var address = IssuerCalls.HttpsUrl(code.VerificationUriComplete ?? code.VerificationUri).AbsoluteUri;
+        // The last name is that of Google.
+        var address = IssuerCalls.HttpsUrl(code.VerificationUriComplete ?? code.VerificationUri ?? code.TryGet("verification_url")).AbsoluteUri;
         await run.Errors.WriteLineAsync($"Open this address, and confirm the code {LoginException.Shown(code.UserCode)}:\n{address}");
         var end = TimeProvider.System.GetUtcNow().AddSeconds(code.ExpiresIn ?? 600);
         var (seconds, failures) = (Math.Clamp(code.Interval, 1, 60), 0);
@@ -30,7 +39,8 @@ internal static class DeviceFlow
         {
             await Task.Delay(TimeSpan.FromSeconds(seconds), TimeProvider.System, run.Cancellation);
             using var poll = issuer.To(issuer.Document.TokenEndpoint, new DeviceTokenRequest { DeviceCode = code.DeviceCode });
-            var answer = await issuer.Http.RequestDeviceTokenAsync(poll, run.Cancellation);
+            poll.Parameters.Add("code_verifier", verifier);
+            var answer = await IssuerCalls.AskAsync(issuer.Http.RequestDeviceTokenAsync(poll, run.Cancellation), run.Cancellation);
             if (!answer.IsError)
             {
                 return answer;

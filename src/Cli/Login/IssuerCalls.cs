@@ -35,7 +35,7 @@ internal sealed class IssuerCalls(LoginIssuer issuer, HttpClient http, Discovery
             {
                 Address = issuer.Url, Policy = { ValidateEndpoints = false, RequireKeySet = false, AllowHttpOnLoopback = false },
             };
-            var document = await http.GetDiscoveryDocumentAsync(request, cancellation);
+            var document = await AskAsync(http.GetDiscoveryDocumentAsync(request, cancellation), cancellation);
             cancellation.ThrowIfCancellationRequested();
             return document.IsError ? throw Unreachable(issuer, document) : new(issuer, http, document);
         }
@@ -43,6 +43,20 @@ internal sealed class IssuerCalls(LoginIssuer issuer, HttpClient http, Discovery
         {
             http.Dispose();
             throw;
+        }
+    }
+
+    /// <summary>The library throws if a request times out, which would look like an interruption by the person.</summary>
+    public static async Task<T> AskAsync<T>(Task<T> request, CancellationToken cancellation)
+        where T : ProtocolResponse, new()
+    {
+        try
+        {
+            return await request;
+        }
+        catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
+        {
+            return ProtocolResponse.FromException<T>(e);
         }
     }
 
@@ -75,7 +89,7 @@ internal sealed class IssuerCalls(LoginIssuer issuer, HttpClient http, Discovery
     public async Task<LoginTokens> RenewAsync(LoginTokens old)
     {
         using var request = To(document.TokenEndpoint, new RefreshTokenRequest { RefreshToken = old.RefreshToken! });
-        var answer = await http.RequestRefreshTokenAsync(request, CancellationToken.None);
+        var answer = await AskAsync(http.RequestRefreshTokenAsync(request, CancellationToken.None), CancellationToken.None);
         if (answer.IsError)
         {
             // Without the description, in which some issuers quote the token.
@@ -96,7 +110,7 @@ internal sealed class IssuerCalls(LoginIssuer issuer, HttpClient http, Discovery
         if (document.RevocationEndpoint is { } endpoint)
         {
             using var request = To(endpoint, new TokenRevocationRequest { Token = refreshToken, TokenTypeHint = "refresh_token" });
-            if (await http.RevokeTokenAsync(request, cancellation) is { IsError: true } answer)
+            if (await AskAsync(http.RevokeTokenAsync(request, cancellation), cancellation) is { IsError: true } answer)
             {
                 throw Unreachable(issuer, answer);
             }
@@ -113,7 +127,8 @@ internal sealed class IssuerCalls(LoginIssuer issuer, HttpClient http, Discovery
         }
 
         using var request = new UserInfoRequest { Address = HttpsUrl(document.UserInfoEndpoint).AbsoluteUri, Token = tokens.AccessToken };
-        return await http.GetUserInfoAsync(request, cancellation) is { IsError: false, Json: { ValueKind: JsonValueKind.Object } claims }
+        return await AskAsync(http.GetUserInfoAsync(request, cancellation), cancellation)
+            is { IsError: false, Json: { ValueKind: JsonValueKind.Object } claims }
             ? [.. claims.EnumerateObject().Where(claim => claim.Value.ValueKind != JsonValueKind.Object && has.ValuesOf(claim.Name) is [])
                 .Select(claim => LoginException.Shown(claim.Name))]
             : [];

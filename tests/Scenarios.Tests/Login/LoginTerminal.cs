@@ -48,7 +48,7 @@ internal sealed class LoginTerminal(LoginCompany company)
     /// <summary>As on the next morning.</summary>
     public Task ExpireAsync() => EditAsync(saved => saved with { Tokens = new("expired", saved.Tokens.RefreshToken, default, default) });
 
-    private sealed class Screen : StringWriter
+    internal sealed class Screen : StringWriter
     {
         public TaskCompletionSource<Uri> Address { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
