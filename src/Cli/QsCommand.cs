@@ -47,6 +47,12 @@ public static class QsCommand
     private static async Task<int> RunLineAsync(string[] args, Surroundings around)
     {
         var root = Build(around);
+        if (args is [])
+        {
+            root.WriteHelp(around.Errors);
+            return ExitCodes.Usage;
+        }
+
         Arrangement line;
         try
         {
@@ -86,10 +92,10 @@ public static class QsCommand
     }
 
     /// <summary>The whole tree, which does nothing before it is invoked.</summary>
-    internal static RootCommand Build(Surroundings around)
+    internal static GroupedRoot Build(Surroundings around)
     {
         var common = new CommonOptions();
-        var root = new RootCommand("qs reads, writes and inspects a Quicksilver cluster.");
+        var root = new GroupedRoot("qs reads, writes and inspects a Quicksilver cluster.");
 
         // '/h' and '/?' are keys.
         root.Options.Remove(root.Options.OfType<HelpOption>().Single());
@@ -112,38 +118,20 @@ public static class QsCommand
             return command;
         }
 
-        root.Subcommands.Add(LoginCommand.Build(Add, common));
-        root.Subcommands.Add(LogoutCommand.Build(Add));
-        root.Subcommands.Add(KeyspaceCommands.Build(Add));
-        root.Subcommands.Add(ValueCommands.Put(Add));
-        root.Subcommands.Add(ValueCommands.Get(Add));
-        root.Subcommands.Add(DeleteCommand.Build(Add));
-        root.Subcommands.Add(ScanCommand.Build(Add));
-        root.Subcommands.Add(WatchCommand.Build(Add));
-        root.Subcommands.Add(HistoryCommand.Build(Add));
-        root.Subcommands.Add(UndoCommand.Build(Add));
-        root.Subcommands.Add(ImportCommand.Build(Add));
-        root.Subcommands.Add(ExportCommand.Build(Add));
-        root.Subcommands.Add(ApplyCommands.Plan(Add));
-        root.Subcommands.Add(ApplyCommands.Apply(Add));
-        root.Subcommands.Add(DashboardCommand.Build(Add));
-        root.Subcommands.Add(StatusCommand.Build(Add));
-        root.Subcommands.Add(LagCommand.Build(Add));
-        root.Subcommands.Add(ReadersCommand.Build(Add));
-        root.Subcommands.Add(ReplicationCommands.Build(Add));
-        root.Subcommands.Add(VerifyCommand.Build(Add));
-        root.Subcommands.Add(HubCommands.Build(Add));
-        root.Subcommands.Add(NodeCommands.Build(Add));
-        root.Subcommands.Add(ArchiveCommands.Build(Add));
-        root.Subcommands.Add(ShardCommands.Build(Add));
-        root.Subcommands.Add(CertificateCommands.Build(Add));
-        root.Subcommands.Add(AccessCommands.Build(Add));
-        root.Subcommands.Add(AuditCommand.Build(Add));
-        root.Subcommands.Add(GuardCommands.Build(Add));
-        root.Subcommands.Add(RolloutCommands.Build(Add));
-        root.Subcommands.Add(FlagCommands.Build(Add));
-        root.Subcommands.Add(BackupCommands.Backup(Add));
-        root.Subcommands.Add(BackupCommands.Restore(Add));
+        root.AddGroup(
+            "Keys and flags", ValueCommands.Get(Add), ValueCommands.Put(Add), DeleteCommand.Build(Add), ScanCommand.Build(Add),
+            WatchCommand.Build(Add), FlagCommands.Build(Add), KeyspaceCommands.Build(Add));
+        root.AddGroup("Files", ApplyCommands.Plan(Add), ApplyCommands.Apply(Add), ImportCommand.Build(Add), ExportCommand.Build(Add));
+        root.AddGroup(
+            "Safe changes", RolloutCommands.Build(Add), ReadersCommand.Build(Add), GuardCommands.Build(Add), HistoryCommand.Build(Add),
+            UndoCommand.Build(Add), AuditCommand.Build(Add));
+        root.AddGroup(
+            "Access", LoginCommand.Build(Add, common), LogoutCommand.Build(Add), AccessCommands.Build(Add), CertificateCommands.Build(Add));
+        root.AddGroup(
+            "The cluster", StatusCommand.Build(Add), DashboardCommand.Build(Add), LagCommand.Build(Add), VerifyCommand.Build(Add),
+            BackupCommands.Backup(Add), BackupCommands.Restore(Add), HubCommands.Build(Add), ReplicationCommands.Build(Add),
+            ShardCommands.Build(Add), NodeCommands.Build(Add), ArchiveCommands.Build(Add));
+        root.AddGroup("This tool", HelpCommands.Help(Add), HelpCommands.Version(Add), HelpCommands.Completion(Add));
         return root;
     }
 

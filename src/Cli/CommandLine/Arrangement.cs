@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Help;
+using Quicksilver.Flags;
 
 namespace Quicksilver.Cli.CommandLine;
 
@@ -19,7 +20,7 @@ internal sealed class Arrangement
     /// <summary>Whether <c>--help</c> stands in the place of a key or value: who types it may want help, and a script may mean it.</summary>
     public bool IsHelpInPlaceOfText { get; private set; }
 
-    /// <summary>Throws <see cref="FormatException"/> for an option that there is not.</summary>
+    /// <summary>Throws <see cref="FormatException"/> for an unknown command or option.</summary>
     public static Arrangement Of(RootCommand root, IReadOnlyList<string> args)
     {
         var line = new Arrangement(root);
@@ -54,7 +55,13 @@ internal sealed class Arrangement
             }
             else if (word.Length > 1 && word[0] == '-' && !IsAnyTextNext)
             {
-                throw new FormatException($"There is no option '{word}'. Write '--' before an argument that begins with '-'.");
+                var advice = Suggest(word, Known().Select(known => known.Name)) ?? "Write '--' before an argument that begins with '-'.";
+                throw new FormatException($"There is no option '{word}'. {advice}");
+            }
+            else if (_command is { Subcommands.Count: > 0, Arguments.Count: 0 })
+            {
+                var advice = Suggest(word, _command.Subcommands.Select(command => command.Name));
+                throw new FormatException($"There is no command '{string.Join(' ', _path.Append(word))}'. {advice}".TrimEnd());
             }
             else
             {
@@ -62,6 +69,9 @@ internal sealed class Arrangement
             }
         }
     }
+
+    private static string? Suggest(string word, IEnumerable<string> names) =>
+        FlagNames.Near(word, names) is [var nearest, ..] ? $"Did you mean '{nearest}'?" : null;
 
     private void Add(Option option, string? attached, IReadOnlyList<string> args, ref int i)
     {

@@ -20,6 +20,12 @@ internal sealed class HelpWithExamples(HelpAction inner) : SynchronousCommandLin
 
     public override int Invoke(ParseResult parseResult)
     {
+        if (parseResult.CommandResult.Command is GroupedRoot root)
+        {
+            root.WriteHelp(parseResult.InvocationConfiguration.Output);
+            return ExitCodes.Ok;
+        }
+
         // The library would also show what the commands above take: 'qs backup <directory> verify <directory>'.
         foreach (var above in parseResult.CommandResult.Command.Parents.OfType<Command>())
         {

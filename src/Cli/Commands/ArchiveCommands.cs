@@ -12,13 +12,19 @@ internal static class ArchiveCommands
         var data = new Argument<string>("data") { Description = "The data directory of a node on this machine" };
         var name = new Argument<string>("name") { Description = "The archive, as 'qs archive list' names it" };
         var list = new Verb("list", Needs.Local, "Lists the archives with their sizes and contents", "qs archive list /data/node") { data };
+        var yes = Confirmation.YesOption();
         var delete = new Verb(
             "delete", Needs.Local, "Deletes one archive. This cannot be undone",
-            "qs archive delete /data/node set-aside-20260131T120000000") { data, name };
+            "qs archive delete /data/node set-aside-20260131T120000000") { data, name, yes };
         return new("archive", "Lists and deletes the old data that a node has archived in its data directory")
         {
             add(list, (parsed, run) => Task.FromResult(List(run, Checked(parsed.GetRequiredValue(data))))),
-            add(delete, (parsed, run) => Task.FromResult(Delete(run, Checked(parsed.GetRequiredValue(data)), parsed.GetRequiredValue(name)))),
+            add(delete, async (parsed, run) =>
+            {
+                var directory = Checked(parsed.GetRequiredValue(data));
+                await Confirmation.RequireAsync(run, parsed.GetValue(yes), "This cannot be undone.", "delete");
+                return Delete(run, directory, parsed.GetRequiredValue(name));
+            }),
         };
     }
 

@@ -34,11 +34,15 @@ internal static class KeyspaceCommands
                 await run.Client.Catalog.UpdateAsync(parsed.GetRequiredValue(name), await ChangedAsync(parsed, run, parsed.GetRequiredValue(name), newShards, skip), run.Cancellation),
                 $"changed keyspace {parsed.GetRequiredValue(name)}",
                 $"keyspace {parsed.GetRequiredValue(name)} has these settings already")));
+        var yes = Confirmation.YesOption();
         keyspace.Subcommands.Add(add(
-            new Verb("delete", Needs.Write, "Deletes a keyspace and all its keys, without asking", "qs keyspace delete flags") { name },
-            async (parsed, run) => run.Report(
-                await run.Client.Catalog.DeleteAsync(parsed.GetRequiredValue(name), run.Cancellation),
-                $"deleted keyspace {parsed.GetRequiredValue(name)}")));
+            new Verb("delete", Needs.Write, "Deletes a keyspace and all its keys", "qs keyspace delete flags") { name, yes },
+            async (parsed, run) =>
+            {
+                var deleted = parsed.GetRequiredValue(name);
+                await Confirmation.RequireAsync(run, parsed.GetValue(yes), "This deletes the keyspace and all its keys in all regions.", deleted);
+                return run.Report(await run.Client.Catalog.DeleteAsync(deleted, run.Cancellation), $"deleted keyspace {deleted}");
+            }));
         var into = new Option<string?>("--into") { Description = "The keyspace that gets the keys; by default one of the same name" };
         keyspace.Subcommands.Add(add(
             new Verb(

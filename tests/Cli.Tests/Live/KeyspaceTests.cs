@@ -1,4 +1,6 @@
+using System.Text;
 using System.Text.Json.Nodes;
+using Quicksilver.Cli.Streams;
 
 namespace Quicksilver.Cli.Tests.Live;
 
@@ -23,6 +25,23 @@ public sealed class KeyspaceTests(LiveNode node)
     [Fact]
     public async Task Settings_of_a_keyspace_that_does_not_exist_are_refused() =>
         Assert.Equal(ExitCodes.NotFound, (await node.QsAsync("keyspace", "update", "nowhere", "--skip-unchanged")).Code);
+
+    [Theory]
+    [InlineData("y", "--json", ExitCodes.Usage)]
+    [InlineData("NAME", "--json", ExitCodes.Ok)]
+    [InlineData("", "--yes", ExitCodes.Ok)]
+    public async Task At_a_terminal_a_keyspace_is_deleted_only_after_its_name_is_typed(string typed, string option, int expected)
+    {
+        var keyspace = await node.KeyspaceAsync();
+        var input = Encoding.UTF8.GetBytes($"{(typed == "NAME" ? keyspace : typed)}\n");
+        var terminal = new Surroundings(Stream.Null, TextWriter.Null)
+        {
+            Input = () => new MemoryStream(input), InputIsTyped = true, ErrorsAreSeen = true, Width = 80,
+        };
+
+        Assert.Equal(expected, (await node.QsAsync(terminal, "keyspace", "delete", keyspace, option)).Code);
+        Assert.Equal(expected == ExitCodes.Ok ? ExitCodes.NotFound : ExitCodes.Ok, (await node.QsAsync("scan", keyspace)).Code);
+    }
 
     private async Task<(int Shards, bool SkipUnchanged)> SettingsAsync(string keyspace)
     {

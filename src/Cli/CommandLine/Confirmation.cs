@@ -1,0 +1,28 @@
+using System.CommandLine;
+
+namespace Quicksilver.Cli.CommandLine;
+
+/// <summary>The question before a command destroys data. Only a person at a terminal is asked, so scripts need no option.</summary>
+internal static class Confirmation
+{
+    public static Option<bool> YesOption() => new("--yes") { Description = "Skip the question that is asked at a terminal" };
+
+    /// <summary>Throws <see cref="ArgumentException"/> unless the person types the name.</summary>
+    public static async Task RequireAsync(Invocation run, bool isConfirmed, string consequence, string name)
+    {
+        if (isConfirmed || run.Around is not { InputIsTyped: true, ErrorsAreSeen: true, Width: not null })
+        {
+            return;
+        }
+
+        await run.Errors.WriteAsync($"{consequence} Type '{name}' to confirm: ");
+        await run.Errors.FlushAsync(run.Cancellation);
+
+        // A read of a terminal cannot be cancelled.
+        var typed = await Task.Run(() => new StreamReader(run.Around.Input()).ReadLine()).WaitAsync(run.Cancellation);
+        if (typed?.Trim() != name)
+        {
+            throw new ArgumentException("Nothing was deleted. To skip this question, add --yes.");
+        }
+    }
+}
