@@ -62,7 +62,7 @@ internal sealed class ProbeCommand(Invocation run, ReportSender sender, Uri[] no
 
         return Uri.TryCreate(url?.TrimEnd('/') + "/", UriKind.Absolute, out var node) && node.Scheme == scheme
             ? [node]
-            : throw new ArgumentException($"Set --url to the HTTP port of a node, such as {scheme}://127.0.0.1:8081.");
+            : throw new ArgumentException($"Set --url to the HTTP port of a node, starting with {scheme}://, such as {scheme}://127.0.0.1:8081.");
     }
 
     private async Task<int> RunAsync(string[] command, TimeSpan every)

@@ -142,7 +142,7 @@ internal sealed partial class PeerLink : GatewayPolicy, IAsyncDisposable
         _attempt.Ended.TrySetResult();
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "Cannot reach the gateway port of {Node}, retrying: {Why}. Start that node, open its port, or run 'qs node retire'")]
+    [LoggerMessage(1, LogLevel.Warning, "Cannot reach the gateway port of {Node}, retrying: {Why}. Start that node, or open its port. If it is gone for good, run 'qs node retire', or 'qs hub remove' for a hub member")]
     private partial void LogUnreachable(NodeId node, string why);
 
     [LoggerMessage(2, LogLevel.Information, "{Node} is reachable again")]
