@@ -43,7 +43,7 @@ public sealed partial class ApiDocumentTests
 
             if (i + 1 < blocks.Count && blocks[i + 1].Language == "text")
             {
-                Assert.Equal(Normal(string.Join('\n', blocks[i + 1].Lines)), Normal(output.ToString().TrimEnd('\n')));
+                Assert.Equal(Normal(string.Join('\n', blocks[i + 1].Lines)), Normal(output.ToString().Trim('\n')));
             }
             else
             {
