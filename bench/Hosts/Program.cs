@@ -6,8 +6,12 @@ var rounds = new Option<int>("--rounds") { Description = "How often each fault i
 var store = new Option<bool>("--store") { Description = "With Redis as the membership store." };
 var killSwitch = new Option<bool>("--kill-switch") { Description = "Instead: how soon applications get a write while one node is in trouble." };
 var oneNode = new Option<bool>("--one-node") { Description = "With --kill-switch: the applications have SecondNode = false." };
-var reads = new Option<bool>("--reads") { Description = "Instead: reads while one of two nodes is silent, and during a rolling restart." };
-var root = new RootCommand("Measures how long clients pause when hosts or connections go silent. Needs root.") { rounds, store, killSwitch, oneNode, reads };
+var reads = new Option<bool>("--reads") { Description = "Instead: reads while one of two nodes is silent." };
+var restarts = new Option<bool>("--restarts") { Description = "Instead: reads during a rolling restart, and in the first seconds after it." };
+var root = new RootCommand("Measures how long clients pause when hosts or connections go silent. Needs root.")
+{
+    rounds, store, killSwitch, oneNode, reads, restarts,
+};
 root.SetAction(async (parsed, stop) =>
 {
     if (HostCluster.Missing(parsed.GetValue(store)) is { } missing)
@@ -33,6 +37,11 @@ root.SetAction(async (parsed, stop) =>
             .Print("First of two gateways silent, longest pause of reads (goal: 0.1 s)");
         Console.WriteLine("Gets with a second node, to gets without (goal: 0.95)");
         await HealthyGets.MeasureAsync(cluster, stop);
+        return 0;
+    }
+
+    if (parsed.GetValue(restarts))
+    {
         Console.WriteLine("Gets during a rolling restart (goal: 3 times the idle p99, and no failure)");
         await RollingRestart.MeasureAsync(cluster, count, stop);
         return 0;
