@@ -8,9 +8,10 @@ var killSwitch = new Option<bool>("--kill-switch") { Description = "Instead: how
 var oneNode = new Option<bool>("--one-node") { Description = "With --kill-switch: the applications have SecondNode = false." };
 var reads = new Option<bool>("--reads") { Description = "Instead: reads while one of two nodes is silent." };
 var restarts = new Option<bool>("--restarts") { Description = "Instead: reads during a rolling restart, and in the first seconds after it." };
+var keys = new Option<int>("--keys") { Description = "With --restarts: imports so many keys into a hub of one, and reads them at random." };
 var root = new RootCommand("Measures how long clients pause when hosts or connections go silent. Needs root.")
 {
-    rounds, store, killSwitch, oneNode, reads, restarts,
+    rounds, store, killSwitch, oneNode, reads, restarts, keys,
 };
 root.SetAction(async (parsed, stop) =>
 {
@@ -21,9 +22,9 @@ root.SetAction(async (parsed, stop) =>
     }
 
     var count = parsed.GetValue(rounds);
-    var nodes = parsed.GetValue(killSwitch) ? KillSwitch.Nodes : null;
+    var nodes = parsed.GetValue(killSwitch) ? KillSwitch.Nodes : parsed.GetValue(keys) > 0 ? ["hub-0", "eu-0", "eu-1"] : null;
     await using var cluster = await HostCluster.CreateAsync(parsed.GetValue(store), Console.Error.WriteLine, stop, nodes);
-    if (nodes is not null)
+    if (parsed.GetValue(killSwitch))
     {
         (await new KillSwitch(cluster, !parsed.GetValue(oneNode), stop).MeasureAsync(count))
             .Print("From the acknowledgement to the last application (goal: median 0.25 s, maximum 1 s; 40 s is the limit of a round)");
@@ -43,7 +44,7 @@ root.SetAction(async (parsed, stop) =>
     if (parsed.GetValue(restarts))
     {
         Console.WriteLine("Gets during a rolling restart (goal: 3 times the idle p99, and no failure)");
-        await RollingRestart.MeasureAsync(cluster, count, stop);
+        await new RollingRestart(parsed.GetValue(keys)).MeasureAsync(cluster, count, stop);
         return 0;
     }
 

@@ -7,7 +7,8 @@ using Quicksilver.Testing.Hosts;
 namespace Quicksilver.Hosts;
 
 /// <summary>Clients that know both nodes of the region eu make a get every 5 ms, while each node is stopped and started in turn.</summary>
-internal static class RollingRestart
+/// <param name="keys">The size of the store. With 0, the clients read one absent key.</param>
+internal sealed class RollingRestart(int keys)
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan Idle = TimeSpan.FromSeconds(10);
@@ -15,9 +16,12 @@ internal static class RollingRestart
     /// <summary>Between the readiness of a node and the stop of the next one: one period of a readiness probe.</summary>
     private static readonly TimeSpan Between = TimeSpan.FromSeconds(5);
 
-    public static async Task MeasureAsync(HostCluster cluster, int rounds, CancellationToken stop)
+    private int _seed;
+
+    public async Task MeasureAsync(HostCluster cluster, int rounds, CancellationToken stop)
     {
         Host[] nodes = [cluster["eu-0"], cluster["eu-1"]];
+        await ImportAsync(cluster, stop);
         await using var certified = SilentConnections.Connect(new() { Certificate = cluster.Certificate }, nodes.Select(node => node.Gateway));
         await using var principal = SilentConnections.Connect(new() { Credentials = cluster.Credentials }, nodes.Select(node => node.Http));
         (string Name, QuicksilverClient Client)[] clients = [("certificate", certified), ("credentials", principal)];
@@ -45,8 +49,26 @@ internal static class RollingRestart
         }
     }
 
+    private async Task ImportAsync(HostCluster cluster, CancellationToken stop)
+    {
+        if (keys == 0)
+        {
+            return;
+        }
+
+        var file = cluster.PathOf("rows.jsonl");
+        var rows = Enumerable.Range(0, keys).Select(i => $$"""{"key":"{{KeyOf(i)}}","value":"{{KeyOf(i + 1)}} {{KeyOf(i * 7)}} {{i}}"}""");
+        await File.WriteAllLinesAsync(file, rows, stop);
+        await using var qs = cluster.StartQs(cluster.Hubs, ["import", HostCluster.Keyspace, file]);
+        new QsResult("import", await qs.WaitAsync(stop, TimeSpan.FromHours(3)), qs.Output, qs.Errors).Success();
+        await cluster.ReadyAsync(cluster.Nodes, stop);
+    }
+
+    /// <summary>The multiplication spreads consecutive numbers over all keys.</summary>
+    private static string KeyOf(int number) => $"rule/{unchecked((uint)number * 2_654_435_761):x8}";
+
     /// <summary>New clients, in a process that is warm, connect to a node as soon as it is ready.</summary>
-    private static async Task MeasureFirstSecondsAsync(HostCluster cluster, Host node, CancellationToken stop)
+    private async Task MeasureFirstSecondsAsync(HostCluster cluster, Host node, CancellationToken stop)
     {
         await node.Service.StopAsync();
         node.Service.Start();
@@ -67,16 +89,17 @@ internal static class RollingRestart
         Console.WriteLine(node.Service.Log.LastOrDefault(line => line.Contains("warm", StringComparison.OrdinalIgnoreCase)));
     }
 
-    private static async Task ReadAsync(string phase, (string Name, QuicksilverClient Client)[] clients, Task until)
+    private async Task ReadAsync(string phase, (string Name, QuicksilverClient Client)[] clients, Task until)
     {
         Console.WriteLine(string.Join('\n', await Task.WhenAll(clients.Select(one => ReadAsync($"{phase}, {one.Name}", one.Client, until)))));
         await until;
     }
 
     /// <summary>A get starts whether or not the last one has ended, so a pause counts for all gets that it delays.</summary>
-    private static async Task<string> ReadAsync(string what, QuicksilverClient client, Task until)
+    private async Task<string> ReadAsync(string what, QuicksilverClient client, Task until)
     {
         var (times, gets, failed) = (new ConcurrentBag<double>(), new List<Task>(), 0);
+        var random = new Random(Interlocked.Increment(ref _seed));
         using var timer = new PeriodicTimer(Period);
         while (!until.IsCompleted && await timer.WaitForNextTickAsync())
         {
@@ -94,7 +117,7 @@ internal static class RollingRestart
             var start = TimeProvider.System.GetTimestamp();
             try
             {
-                await client.Keyspace(HostCluster.Keyspace).GetAsync("k");
+                await client.Keyspace(HostCluster.Keyspace).GetAsync(KeyOf(random.Next(keys)));
             }
             catch (QuicksilverException)
             {
