@@ -37,7 +37,10 @@ internal sealed class ReplicaRole : INodeRole
         _steering = new(neighbours.Upstreams, neighbours.IsDownstream, time, loggers.CreateLogger<PullSteering>());
         _link = new(
             settings.NodeId, settings.Link with { Gateways = settings.Upstreams }, neighbours, store, settings.Sources, NewRandom(), time,
-            loggers);
+            loggers)
+        {
+            Restores = new(System.IO.Path.Combine(settings.DataDirectory, RestoreProofs.FileName)),
+        };
         _replicator = new(
             new(settings.NodeId, settings.Region, settings.Gateway), store, _link, _clock, new(), NewRandom(), time,
             loggers.CreateLogger<Replicator>())

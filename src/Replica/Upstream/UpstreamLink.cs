@@ -47,7 +47,7 @@ internal sealed partial class UpstreamLink : IUpstream, IAsyncDisposable
         _writes = new(_link, options, time, loggers, _cluster) { Newest = () => store.Fence.Newest };
     }
 
-    public RestoreProofs Restores { get; } = new();
+    public RestoreProofs Restores { get; init; } = new();
 
     private sealed record SessionMerger(LinkSession Session, HistoryId History, CommitMerger Merger);
 

@@ -1,3 +1,4 @@
+using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;
@@ -23,7 +24,15 @@ public sealed class LimitedRestoreTests(LimitedCluster limited) : IClassFixture<
         await Eventually.TrueAsync(() => cluster["us"].Status.Position.History.IsRestored, "the restored history below the tier", Stop);
         Assert.Equal("limited\n", await limited.QsAsync("access", "certificates"));
 
-        await cluster.StopAsync("hub");
+        // The regions restart without any hub, and still serve and have the signature.
+        await Task.WhenAll(cluster.StopAsync("hub"), cluster.StopAsync("eu"), cluster.StopAsync("us"));
+        await Task.WhenAll(cluster.StartAsync("eu", Stop), cluster.StartAsync("us", Stop));
+        await using (var reader = limited.Connect("reader", "us"))
+        {
+            Assert.Equal("of flags", (await reader.Keyspace("flags").GetAsync("k", cancellation: Stop))?.Text);
+            await Assert.ThrowsAsync<QuicksilverException>(async () => await reader.Keyspace("secrets").GetAsync("k", cancellation: Stop));
+        }
+
         cluster.Change("hub", settings => settings with { DataDirectory = old });
         await cluster.StartAsync("hub", Stop);
         await Eventually.TrueAsync(() => cluster["hub"].Status.Restore is not null, "a fenced old hub", Stop);
