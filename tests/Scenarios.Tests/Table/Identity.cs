@@ -56,6 +56,9 @@ internal sealed record Identity(string Name, string CertificateFile, string Cred
             Put("principal/oncall", "operate\n"), Put("trust/oncall", "idp sub=oncall\n"),
             Put("principal/writers", "write *\n"), Put("trust/writers", "idp roles=staff\n"),
 
+            // These count only if certificates are limited.
+            .. identities.Select(identity => Put(AccessRows.PrincipalPrefix + identity.Name, "read *\nwrite *\n")),
+
             // This rule ends together with the revoked identity.
             Put("principal/former", "read *\nwrite *\n"), Put("trust/former", $"idp roles={(identities.Length > 1 ? "staff" : "none")}\n"),
         ];

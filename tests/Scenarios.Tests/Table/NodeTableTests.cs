@@ -14,6 +14,10 @@ public sealed class NodeTableTests
     [Fact]
     public Task Every_pair_of_values_is_answered_by_the_rules() => RunAsync(Cell.Covering(axes: 2));
 
+    /// <summary>Certificates then have the rights of a principal, and the hub checks the token of each write.</summary>
+    [Fact]
+    public Task Limited_certificates_change_no_answer() => RunAsync(Cell.Covering(axes: 2), isLimited: true);
+
     /// <summary>To enter a state costs more than its cells, so this test has only three.</summary>
     [Fact]
     public Task Every_caller_is_answered_by_the_rules_at_healthy_paused_and_cut_off_nodes()
@@ -42,13 +46,13 @@ public sealed class NodeTableTests
         Assert.Equal(Rules.All.Select(rule => (rule.When, rule.Answer)), table.Rows.Select(row => (row[0], row[1])));
     }
 
-    internal static async Task RunAsync(IReadOnlyList<Cell> cells)
+    internal static async Task RunAsync(IReadOnlyList<Cell> cells, bool isLimited = false)
     {
         Assert.NotEmpty(cells);
         var output = TestContext.Current.TestOutputHelper!;
         var failures = new ConcurrentDictionary<Cell, string>();
         await using var cluster = new TableCluster();
-        await cluster.StartAsync();
+        await cluster.StartAsync(isLimited);
         foreach (var state in Enum.GetValues<State>())
         {
             var start = TimeProvider.System.GetTimestamp();
@@ -73,6 +77,7 @@ public sealed class NodeTableTests
         {
             Assert.Fail(
                 $"{all.Count} of {cells.Count} cells failed: {string.Join(", ", all.Take(MaxShown))}. To run one again: {WholeTableTests.Filter}={first} "
+                + (isLimited ? $"{WholeTableTests.Limited}=1 " : "")
                 + $"artifacts/bin/Scenarios.Tests/release/Scenarios.Tests -explicit only -class '*.{nameof(WholeTableTests)}'");
         }
     }

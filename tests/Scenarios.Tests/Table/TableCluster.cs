@@ -102,7 +102,7 @@ internal sealed class TableCluster : IAsyncDisposable
         };
     }
 
-    public async Task StartAsync()
+    public async Task StartAsync(bool isLimited)
     {
         SetNetwork(isOpen: false);
         await Issuer.StartAsync();
@@ -111,6 +111,13 @@ internal sealed class TableCluster : IAsyncDisposable
         foreach (var keyspace in Rows.Keyspaces.Concat([AccessRows.Keyspace.Value, ShardTable.Keyspace.Value]))
         {
             await Admin.Catalog.CreateAsync(keyspace, cancellation: Stop);
+        }
+
+        if (isLimited)
+        {
+            var rows = Admin.Keyspace(AccessRows.Keyspace.Value);
+            await rows.PutAsync(AccessRows.PrincipalPrefix + CertificateRow.Regions, "read *\noperate\n", cancellation: Stop);
+            await rows.PutAsync(CertificateRow.Key, CertificateRow.WordOf(CertificateMode.Limited), cancellation: Stop);
         }
 
         await WriteTablesAsync(isMoving: false);
