@@ -13,7 +13,7 @@ namespace Quicksilver.Upgrade.Tests;
 internal sealed class Load : IAsyncDisposable
 {
     /// <summary>Has the keys of the load and no others.</summary>
-    private const string Keyspace = "load";
+    public const string Keyspace = "load";
 
     /// <summary>For others who use the cluster at the same time.</summary>
     public const string OtherKeyspace = "beside-the-load";

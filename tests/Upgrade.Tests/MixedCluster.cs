@@ -19,13 +19,14 @@ internal sealed class MixedCluster : IAsyncDisposable
     /// <summary>Starts all nodes as a released build.</summary>
     /// <param name="store">The server with the membership tables; null for directories, if the build needs a store.</param>
     public static async Task<MixedCluster> StartAsync(
-        ReleasedBuild build, int replicas, CancellationToken stop, MembershipServer? store = null)
+        ReleasedBuild build, int replicas, CancellationToken stop, MembershipServer? store = null, bool isSecured = false)
     {
         var builds = new ConcurrentDictionary<string, ReleasedBuild?>();
         var cluster = await ProcessCluster.StartAsync(
             stop, regions: ["eu"], replicasPerRegion: replicas, under: node => builds.GetOrAdd(node, build)?.InPlaceOfNode ?? [],
             prepare: store is not null ? nodes => UseAsync(store, nodes)
                 : ReleasedBuild.NeedsMembershipStore(build.Name) ? nodes => Task.Run(nodes.AddMembershipStore, stop)
+                : isSecured ? nodes => Task.Run(() => nodes.Layout.Nodes.ToList().ForEach(node => nodes.Secure(node.Node)), stop)
                 : null);
         Assert.Equal(cluster.Nodes.Layout.Nodes.Count, builds.Count);
         return new(cluster, builds);

@@ -12,7 +12,8 @@ internal static class ScaleBench
         Description = "Directory for the data; one below it is made and deleted.", DefaultValueFactory = _ => Path.GetTempPath(), Recursive = true,
     };
 
-    public static Command Command() => new("scale", "Measures large stores, long distances and many regions.") { s_data, Far(), Size(), Regions() };
+    public static Command Command() =>
+        new("scale", "Measures large stores, long distances and many regions.") { s_data, Far(), Size(), Regions(), Rights() };
 
     private static Command Far()
     {
@@ -54,6 +55,16 @@ internal static class ScaleBench
         return With(
             new("regions", "The cost of many regions at one hub member, and the time until all have a write.") { count },
             (parsed, data, stop) => ManyRegions.RunAsync(Repository.PathOf(), Path.Combine(data, "cluster"), parsed.GetValue(count), stop));
+    }
+
+    private static Command Rights()
+    {
+        var earlier = new Option<string?>("--earlier") { Description = "A checkout to compare with, whose node and qs are built in Release." };
+        var pairs = new Option<int>("--pairs") { Description = "Slices of each cluster that count.", DefaultValueFactory = _ => 120 };
+        return With(
+            new("rights", "Gets and puts at a region with a limited certificate, and with one that has all rights.") { earlier, pairs },
+            (parsed, data, stop) => CertificateRights.RunAsync(
+                Repository.PathOf(), parsed.GetValue(earlier) ?? Repository.PathOf(), data, parsed.GetValue(pairs), stop));
     }
 
     private static Command With(Command command, Func<ParseResult, string, CancellationToken, Task> run)
