@@ -14,7 +14,7 @@ image:
 namePrefix: null
 
 hub:
-  # False for regions whose hub is in another cluster. They need upstreams and the hub's authority.
+  # False for regions whose hub is in another cluster. They need upstreams and tls.credentialsSecret.
   enabled: true
   # Of this release's members, such as hub-eu. Each release of a spread hub needs its own. It cannot change later.
   name: hub
@@ -79,6 +79,12 @@ nodes:
   minReadySeconds: 30
 
 tls:
+  # True gives regions and applications only the rights of their principals, and lets other clusters join: the hub members get the
+  # authority, and their Services open port 8080. False does not switch back; 'qs access certificates all' does.
+  limited: false
+  # For a release of one region without a hub: a Secret with the credentials of the principal region.NAME, in place of an authority.
+  # Its upstreams must be the hub members.
+  credentialsSecret: ""
   # The name in all certificates. By default that of the authority, or of the release. It cannot change later.
   cluster: ""
   # Your own authority: a Secret with tls.crt and tls.key, and the root as ca.crt if it is an intermediate one.
@@ -92,7 +98,7 @@ tls:
   days: 90
   # More names by which HTTP clients reach the nodes.
   hosts: []
-  # Each gets a certificate with all rights, in the Secret PREFIX-NAME-certificate. "admin" always exists.
+  # Each gets a certificate in the Secret PREFIX-NAME-certificate, with all rights unless they are limited. "admin" always exists.
   # Mount the Secret with defaultMode: 0440 and an fsGroup.
   applications: []
 
@@ -156,7 +162,7 @@ podMonitor:
   enabled: false
   labels: {}
   interval: 30s
-  # A Secret with a static secret as the key "token". Without it, Prometheus gets a certificate, which has all rights.
+  # A Secret with a static secret as the key "token". Without it, Prometheus gets a certificate.
   tokenSecret: ""
 prometheusRule:
   enabled: false

@@ -482,6 +482,34 @@ paths:
                         clientId: { type: string, description: The first audience of the issuer }
                         authorities: { type: array, items: { type: string, description: A certificate as DER in base64 } }
         default: { $ref: "#/components/responses/Problem" }
+  /certificates:
+    post:
+      tags: [node]
+      operationId: signCertificates
+      summary: Signs certificates for the key of the caller's credentials, as `qs certificates join` does. Only at a hub member
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [names, hosts, days]
+              properties:
+                names: { type: array, items: { type: string }, example: [eu-0] }
+                hosts: { type: array, items: { type: string }, example: [10.1.0.1] }
+                days: { type: integer, minimum: 1, maximum: 3650, example: 365 }
+      responses:
+        "200":
+          description: The files, in PEM
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  certificates: { type: object, additionalProperties: { type: string } }
+                  authorities: { type: string }
+                  issuer: { type: string, description: Changes when the authority is renewed or replaced }
+        default: { $ref: "#/components/responses/Problem" }
 components:
   securitySchemes:
     token: { type: http, scheme: bearer, description: "Output of `qs access token FILE`, or over TLS of `qs access secret add`" }

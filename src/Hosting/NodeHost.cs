@@ -212,6 +212,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         app.MapGrpcService<AdminService>();
         var login = new LoginRoute(engines.Node, app.Services.GetRequiredService<HttpApi>());
         app.MapMethods(LoginRoute.Path, Health.Methods, login.AnswerAsync);
+        app.MapPost(JoinRequest.Path, ActivatorUtilities.CreateInstance<JoinRoute>(app.Services, settings, engines).AnswerAsync);
         app.MapMethods(Health.LivePath, Health.Methods, Health.LiveAsync);
         app.MapMethods(Health.ReadyPath, Health.Methods, context => Health.ReadyAsync(context, settings, engines.Monitor.NotReady));
         if (settings.ExportsMetrics)

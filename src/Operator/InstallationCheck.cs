@@ -14,14 +14,14 @@ internal static class InstallationCheck
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    /// <param name="writer">The gateway to write at.</param>
+    /// <param name="writer">The gateway to write at. Empty for the certificate of a region, which may not write.</param>
     /// <param name="readers">A gateway of each region.</param>
     public static async Task<int> RunAsync(string certificate, string writer, string[] readers, CancellationToken stop)
     {
         var time = TimeProvider.System;
         var (began, value) = (time.GetTimestamp(), time.GetUtcNow().ToString("O"));
         var written = Revision.None;
-        var isGood = await RepeatAsync(writer, async client =>
+        var isGood = writer.Length == 0 || await RepeatAsync(writer, async client =>
         {
             var keyspace = await client.EnsureKeyspaceAsync(Keyspace, stop);
             written = (await keyspace.PutAsync("last", value, cancellation: stop)).Revision;
@@ -30,11 +30,17 @@ internal static class InstallationCheck
         foreach (var reader in isGood ? readers : [])
         {
             // Eventual, because the hub would answer a session read for a region that does not replicate.
-            isGood &= await RepeatAsync(reader, async client =>
+            isGood &= await RepeatAsync(reader, writer.Length == 0 ? ReachHubAsync : async client =>
                 (await client.Keyspace(Keyspace).GetAsync("last", ReadOptions.Eventual, stop))?.Revision >= written ? "read it" : null);
         }
 
         return isGood ? ExitCodes.Ok : ExitCodes.Unavailable;
+
+        async Task<string?> ReachHubAsync(IQuicksilverClient client)
+        {
+            await client.Catalog.FindAsync(Keyspace, ReadOptions.Linearizable, stop);
+            return "is ready, and reaches the hub";
+        }
 
         // The attempt returns what it did, or null if it is too early.
         async Task<bool> RepeatAsync(string gateway, Func<IQuicksilverClient, Task<string?>> attempt)

@@ -10,8 +10,15 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
 
     private readonly SetObserver _sets = new(spec, api, time);
     private readonly ClusterObserver _cluster = new(spec, certificate, time);
-    private readonly CertificateKeeper? _certificates = spec.Tls is null ? null : new(spec, spec.Tls, api, certificate, log, time);
-    private readonly BackupKeeper? _backup = spec.Backup is null ? null : new(spec.Backup, spec.Name, api, certificate, log, time);
+    private readonly ICertificateKeeper? _certificates = spec.Tls switch
+    {
+        null => null,
+        { CredentialsSecret: null } tls => new CertificateKeeper(spec, tls, api, certificate, log, time),
+        var tls => new JoinKeeper(spec, tls, api, certificate, log, time),
+    };
+
+    private readonly RightsKeeper? _rights = spec.Tls is null ? null : new(spec, spec.Tls, certificate, time);
+    private readonly BackupKeeper? _backup = spec.Backup is null ? null : new(spec.Backup, spec, api, certificate, log, time);
     private readonly CommandRunner _commands = new(certificate, log, time);
     private readonly VolumeKeeper _volumes = new(api);
     private readonly HubTurn _turn = new(spec.Sets[0].Name, certificate, time);
@@ -54,9 +61,9 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         }
 
         await findings.TryAsync(() => SteerNodesAsync(state, sets, findings, cancellation));
-        if (_backup is not null)
+        if (_backup is not null && _certificates is CertificateKeeper signer)
         {
-            findings.Lines.AddRange(await _backup.KeepAsync(sets, _certificates, cancellation));
+            findings.Lines.AddRange(await _backup.KeepAsync(sets, signer, cancellation));
             findings.Warnings.AddRange(_backup.Warnings);
         }
     }
@@ -71,9 +78,9 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         }
 
         var steps = await PlanAsync(state, sets, view, cancellation);
-        if (steps.Count == 0 && NextForIssuer() is { } issuer)
+        if (steps.Count == 0 && await _rights!.NextAsync(_cluster.Gateways, AccessGateways, _commands.Succeeded(), cancellation) is { } next)
         {
-            steps.Add(issuer);
+            steps.Add(next);
         }
 
         var marked = sets.ConvertAll(set => set with { RememberedMark = state[ApartKey(set)] });
@@ -99,8 +106,8 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         }
     }
 
-    private Step.Run? NextForIssuer() => IssuerPlanner.Next(
-        spec.Issuer, spec.IssuerRegions, spec.IssuerKeysUrl, () => File.ReadAllText(IssuerPlanner.TokenFile), _commands.Succeeded());
+    /// <summary>Those of the hub come first.</summary>
+    private IReadOnlyList<string> AccessGateways => [.. _cluster.HubGateways.Union(spec.Upstreams).Union(_cluster.Gateways)];
 
     private static string ApartKey(NodeSet set) => $"apart.{set.Spec.Name}";
 
@@ -135,7 +142,12 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         switch (step)
         {
             case Step.Run run:
-                return await _commands.StartAsync(run, run.Subject == "hub" ? _cluster.HubGateways : _cluster.Gateways);
+                return await _commands.StartAsync(run, run.Subject switch
+                {
+                    "hub" => _cluster.HubGateways,
+                    RightsKeeper.Subject => AccessGateways,
+                    _ => _cluster.Gateways,
+                });
             case Step.TakeTurn:
                 return await _turn.TakeAsync(_cluster.HubGateways, cancellation) is { } other ? $"{step.Text}: {other} has it" : step.Text;
             case Step.Mark mark:

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Quicksilver.Model;
 
 namespace Quicksilver.Operator;
 
@@ -143,6 +144,12 @@ internal sealed record TlsSpec(string AuthoritySecret, string AuthoritiesConfigM
     /// <summary>True if the operator makes the authority.</summary>
     public bool Generate { get; init; }
 
+    /// <summary>Has the credentials of the release's one region. If it is set, the hub signs, and the authority is not read.</summary>
+    public string? CredentialsSecret { get; init; }
+
+    /// <summary>True if the operator limits the certificates, and gives the hub members the authority.</summary>
+    public bool Limited { get; init; }
+
     public string? Cluster { get; init; }
 
     /// <summary>More authorities in PEM, while one replaces another.</summary>
@@ -151,7 +158,17 @@ internal sealed record TlsSpec(string AuthoritySecret, string AuthoritiesConfigM
     public IReadOnlyList<ApplicationSpec> Applications { get; init; } = [];
 }
 
-internal sealed record ApplicationSpec(string Name, string Secret, IReadOnlyList<string> Hosts);
+internal sealed record ApplicationSpec(string Name, string Secret, IReadOnlyList<string> Hosts)
+{
+    /// <summary>Of its principal, as <c>qs access list</c> shows them. The operator keeps the principal only if there are any.</summary>
+    public IReadOnlyList<string> Rights { get; init; } = [];
+
+    public List<AccessGrant> Grants() =>
+    [
+        .. Rights.Select(line => line.Split(' ')).Select(
+            words => new AccessGrant(Enum.Parse<AccessRight>(words[0], ignoreCase: true), words.ElementAtOrDefault(1) ?? "", default)),
+    ];
+}
 
 /// <param name="Name">A restore of one name is attempted once.</param>
 /// <param name="Options">Of <c>qs restore</c>.</param>

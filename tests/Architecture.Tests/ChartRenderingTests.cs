@@ -14,7 +14,10 @@ public sealed class ChartRenderingTests
 {
     private const string Everything = "regions.ap.owners=3,regions.ap.edges=2,regions.ap.edge.storage=4Gi,dashboard.enabled=true,"
         + "backup.enabled=true,backup.url=s3://b/p,restore.name=first,restore.at=5,hub.external.domain=example.com,tls.applications={shop},"
-        + "workloadIdentity=true,dashboard.clientSecret=company";
+        + "workloadIdentity=true,dashboard.clientSecret=company,tls.limited=true,dashboard.options={--write-guards,--write-access}";
+
+    /// <summary>A release that has only the credentials of its region.</summary>
+    private const string Joined = "hub.enabled=false,tls.credentialsSecret=us,regions.local.enabled=false,regions.us.upstreams={h:30000}";
 
     private const string OtherKinds = "podMonitor.enabled=true,prometheusRule.enabled=true,tls.certManager.issuerRef.name=company";
 
@@ -37,6 +40,8 @@ public sealed class ChartRenderingTests
         Assert.Equal(["a-hub", "a-ap-owner", "a-ap", "a-local"], spec.Sets.Select(set => set.Name));
         Assert.Equal([null, null, 2, 2], spec.Sets.Select(wanted => sets.Single(set => set.Name() == wanted.Name).Spec.Replicas));
         Assert.All(sets, set => Assert.Equal(spec.Revision, set.GetAnnotation(Spec.RevisionAnnotation)));
+        var dashboard = spec.Tls!.Applications.Single(one => one.Name == "dashboard");
+        Assert.Equal(dashboard.Rights, dashboard.Grants().Select(grant => grant.Line));
         Assert.Equal(["--at", "5"], spec.Restore!.Options);
 
         var settings = Document.TablesWith("key", "default").SelectMany(table => table.Rows).Select(row => $"Quicksilver:{row[0].Trim('`')}");
@@ -58,6 +63,16 @@ public sealed class ChartRenderingTests
         made.Add(spec.Backup!.Secret);
         Assert.Subset(made, mounted);
         Assert.Subset(objects.OfType<V1Role>().Single().Rules.SelectMany(rule => rule.ResourceNames ?? []).ToHashSet(), made);
+    }
+
+    [Fact]
+    public async Task A_joined_release_names_no_authority_and_its_operator_may_write_each_mounted_secret()
+    {
+        var objects = await RenderAsync($"{Joined},backup.enabled=true,backup.url=s3://b");
+        var secrets = objects.OfType<V1Role>().Single().Rules.Single(rule => rule.Resources is ["secrets"]).ResourceNames;
+        Assert.Equal(["us", "a-operator-certificate", "a-us-certificates", "a-backup-certificate"], secrets);
+        Assert.Contains("a-operator-certificate", objects.OfType<V1Pod>().Single().Spec.Volumes.Select(volume => volume.Secret?.SecretName));
+        Assert.Equal("us", SpecOf(objects).Tls!.CredentialsSecret);
     }
 
     [Fact]
@@ -141,6 +156,9 @@ public sealed class ChartRenderingTests
     [InlineData("image.repository=r:1", "Put that into image.tag")]
     [InlineData("nodes.resources.requests.memory=4Gi", "request 4Gi of memory, but have a limit of 1Gi")]
     [InlineData($"{Spread},hub.enabled=false,backup.enabled=true,backup.url=s3://b,regions.eu.settings.Keyspaces=a", "nor partial")]
+    [InlineData($"{Joined},hub.enabled=true", "needs the authority")]
+    [InlineData($"{Joined},regions.local.enabled=true", "is for one region")]
+    [InlineData($"{Joined},dashboard.enabled=true", "in the hub's release")]
     [InlineData("hub.growTo=1Gi", "Volumes cannot shrink")]
     [InlineData("tls.alsoTrust=ca.pem", "use --set-file")]
     [InlineData("image.repository=", "Set image.repository")]

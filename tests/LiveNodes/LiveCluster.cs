@@ -150,8 +150,8 @@ public sealed class LiveCluster : IAsyncDisposable
 
     public int ConsulPort(string node) => _settings[node].Consul!.Port;
 
-    public static NodeSettings WithCertificate(NodeSettings settings, string file) =>
-        settings with { Certificate = CertificateFiles.Of(file) };
+    public static NodeSettings WithCertificate(NodeSettings settings, string file, string? authority = null) =>
+        settings with { Certificate = CertificateFiles.Of(file), Authority = authority };
 
     /// <summary>The settings with a Consul port for a keyspace.</summary>
     public static NodeSettings WithConsul(NodeSettings settings, string keyspace, bool isLinearizable = false) =>

@@ -40,20 +40,24 @@ sets:
 tls:
   authoritySecret: {{ include "quicksilver.authoritySecret" . | quote }}
   generate: {{ not (or $tls.authoritySecret $tls.certManager) }}
+  credentialsSecret: {{ $tls.credentialsSecret | default nil | toJson }}
+  limited: {{ $tls.limited | default false }}
   authoritiesConfigMap: {{ $prefix }}authorities
   cluster: {{ $tls.cluster | default nil | toJson }}
   defaultCluster: {{ .Release.Name | quote }}
   days: {{ $tls.days | int }}
   alsoTrust: {{ $tls.alsoTrust | toJson }}
+  {{- if not $tls.credentialsSecret }}
   applications:
     {{- $applications := prepend ($tls.applications | default list) "admin" }}
     {{- if and .Values.podMonitor.enabled (not .Values.podMonitor.tokenSecret) }}{{ $applications = append $applications "prometheus" }}{{ end }}
     {{- range uniq $applications }}
-    - { name: {{ . | quote }}, secret: {{ $prefix }}{{ . }}-certificate, hosts: [] }
+    - { name: {{ . | quote }}, secret: {{ $prefix }}{{ . }}-certificate, hosts: [], rights: [{{ if eq . "prometheus" }}operate{{ end }}] }
     {{- end }}
     {{- if .Values.dashboard.enabled }}
     - name: dashboard
       secret: {{ $prefix }}dashboard-certificate
+      rights: {{ include "quicksilver.dashboardRights" . }}
       hosts:
         - localhost
         - 127.0.0.1
@@ -62,6 +66,7 @@ tls:
         - {{ . | quote }}
         {{- end }}
     {{- end }}
+  {{- end }}
 {{- if and .Values.dashboard.enabled (not .Values.dashboard.usersSecret) }}
 dashboardUsers: {{ $prefix }}dashboard-users
 {{- end }}
@@ -80,4 +85,16 @@ restore: { name: {{ include "quicksilver.text" .name | quote }}, options: {{ toJ
 {{- end }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* What the options of the dashboard let its users do, as a list in JSON. */}}
+{{- define "quicksilver.dashboardRights" -}}
+{{- $options := .Values.dashboard.options | default list }}
+{{- $rights := list "read *" "operate" "audit" }}
+{{- if or (has "--write" $options) (has "--write-guards" $options) (has "--write-access" $options) }}
+  {{- $rights = concat $rights (list "write *" "manage *" "maintain" "write quicksilver.rollouts") }}
+{{- end }}
+{{- if has "--write-guards" $options }}{{ $rights = concat $rights (list "write quicksilver.guards" "manage quicksilver.guards") }}{{ end }}
+{{- if has "--write-access" $options }}{{ $rights = append $rights "access" }}{{ end }}
+{{- toJson $rights }}
 {{- end }}

@@ -38,9 +38,25 @@
   {{- fail (printf "The cluster cannot be named '%s', as one of its certificates is. Set tls.cluster." $cluster) }}
 {{- end }}
 
+{{- if $tls.credentialsSecret }}
+  {{- $regions := list }}
+  {{- range $sets }}{{ $regions = append $regions .region }}{{ end }}
+  {{- if .Values.hub.enabled }}
+    {{- fail "A release with a hub needs the authority. Empty tls.credentialsSecret, or set hub.enabled to false." }}
+  {{- else if or $tls.authoritySecret $tls.certManager $tls.alsoTrust }}
+    {{- fail "With tls.credentialsSecret the hub signs. Empty tls.authoritySecret, tls.certManager and tls.alsoTrust." }}
+  {{- else if gt (len (uniq $regions)) 1 }}
+    {{- fail (printf "tls.credentialsSecret is for one region, and this release has %s. Disable the others." (uniq $regions | join ", ")) }}
+  {{- else if or .Values.dashboard.enabled $tls.applications }}
+    {{- fail "The credentials of a region get no certificate for the dashboard or tls.applications. Set those in the hub's release." }}
+  {{- else if and .Values.podMonitor.enabled (not .Values.podMonitor.tokenSecret) }}
+    {{- fail "With tls.credentialsSecret, Prometheus gets no certificate. Set podMonitor.tokenSecret." }}
+  {{- end }}
+{{- end }}
+
 {{- if not .Values.hub.enabled }}
-  {{- if not (or $tls.authoritySecret (and $tls.certManager $tls.cluster)) }}
-    {{- fail "Without a hub, set tls.authoritySecret to a copy of the hub's authority, or tls.certManager and tls.cluster." }}
+  {{- if not (or $tls.credentialsSecret $tls.authoritySecret (and $tls.certManager $tls.cluster)) }}
+    {{- fail "Without a hub, set tls.credentialsSecret to the credentials of the region. Or set tls.authoritySecret to a copy of the hub's authority, or tls.certManager and tls.cluster." }}
   {{- end }}
   {{- if .Values.restore.name }}
     {{- fail "A restore makes a hub. Set hub.enabled, or restore in the release that has the hub." }}

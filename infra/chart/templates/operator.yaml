@@ -3,6 +3,7 @@
 {{- with $spec.Error }}{{ fail . }}{{ end }}
 {{- $sets := list }}
 {{- $secrets := list $spec.tls.authoritySecret $spec.dashboardUsers | compact }}
+{{- with $spec.tls.credentialsSecret }}{{ $secrets = list . (print $name "-certificate") }}{{ end }}
 {{- $labelled := list }}
 {{- range $set := $spec.sets }}
   {{- range until (int .size) }}{{ $labelled = append $labelled (printf "%s-%d" $set.name .) }}{{ end }}

@@ -82,6 +82,10 @@ spec:
   selector: { statefulset.kubernetes.io/pod-name: {{ $name }} }
   ports:
     - { name: gateway, port: 30000, appProtocol: tcp }
+    {{- if $.Values.tls.limited }}
+    # For the operators of other clusters, which have the hub sign their certificates.
+    - { name: http, port: 8080, appProtocol: tcp }
+    {{- end }}
     {{- if $spread }}
     - { name: raft, port: 32000, appProtocol: tcp }
     {{- end }}

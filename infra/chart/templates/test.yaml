@@ -5,7 +5,14 @@
 {{- end }}
 {{- $gateways = uniq $gateways }}
 {{- /* The first gateway takes the write. Without a hub in this release, a region forwards it. */}}
-{{- if and $gateways (not .Values.hub.enabled) }}{{ $gateways = prepend $gateways (first $gateways) }}{{ end }}
+{{- $holder := "admin" }}
+{{- if .Values.tls.credentialsSecret }}
+  {{- /* A region may not write. */}}
+  {{- $gateways = prepend $gateways "" }}
+  {{- $holder = print $prefix "operator" }}
+{{- else if and $gateways (not .Values.hub.enabled) }}
+  {{- $gateways = prepend $gateways (first $gateways) }}
+{{- end }}
 apiVersion: v1
 kind: Pod
 metadata:
@@ -20,10 +27,10 @@ spec:
   containers:
     - name: test
       {{- include "quicksilver.container" (list . .Values.operator.resources) | nindent 6 }}
-      command: {{ concat (list "/qs/quicksilver-operator" "test" "/etc/quicksilver/admin.pem") $gateways | toJson }}
+      command: {{ concat (list "/qs/quicksilver-operator" "test" (printf "/etc/quicksilver/%s.pem" $holder)) $gateways | toJson }}
       volumeMounts:
         - { name: secrets, mountPath: /etc/quicksilver, readOnly: true }
         - { name: tmp, mountPath: /tmp }
   volumes:
     - { name: tmp, emptyDir: {} }
-    - { name: secrets, secret: { secretName: {{ $prefix }}admin-certificate, defaultMode: 288 } }
+    - { name: secrets, secret: { secretName: {{ eq $holder "admin" | ternary $prefix "" }}{{ $holder }}-certificate, defaultMode: 288 } }

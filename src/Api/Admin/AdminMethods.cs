@@ -32,13 +32,13 @@ internal static class AdminMethods
         .. Of<IIdentityGrain>(Connect, "Describe"),
         .. Of<ISummaryGrain>(Connect, "List"),
 
-        // Principals have these through the SDK's own protocol.
+        // Not relayed. Principals have these through the SDK's own protocol; ReadRules and WriteGate judge a certificate.
         .. Of<ICatalogGrain>(Unspecified, "List", "Audit", "CommitMany"),
         .. Of<IKeyspaceGrain>(Unspecified, "Watch", "History"),
         .. Of<IShardGrain>(Unspecified, "GetMany", "CommitMany"),
         .. Of<IReportGrain>(Unspecified, "Take"),
 
-        // Only nodes and dashboards with a certificate call these.
+        // Not relayed. Only callers with a certificate make these calls, and CallGate judges them.
         .. Of<IOverviewGrain>(Unspecified, "Report", "Wanted"),
         .. Of<IHubGrain>(Unspecified, "Join", "JoinAs", "Progress"),
         .. Of<IReadersGrain>(Unspecified, "OfRings"),

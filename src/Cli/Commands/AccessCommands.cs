@@ -276,6 +276,14 @@ internal static class AccessCommands
                 var name = Check(parsed.GetRequiredValue(principal));
                 var key = (parsed.GetValue(isRole) ? AccessPolicy.RolePrefix : AccessPolicy.PrincipalPrefix) + name;
                 await (parsed.GetValue(isRole) ? Task.CompletedTask : TrustCommands.ForgetAsync(run, name));
+                while (!parsed.GetValue(isRole) && await PrincipalKeys.FindAsync(run, name) is { } found)
+                {
+                    if (await found.TryWriteAsync(run, null) is { } result)
+                    {
+                        return await Removal.ReportAccessAsync(run, result, $"removed {name}");
+                    }
+                }
+
                 return await Removal.RunAsync(
                     run, AccessPolicy.Keyspace, key, $"removed {name}",
                     $"{key} does not exist, so nothing was removed. See qs access list.", removesAccess: true);
@@ -407,8 +415,7 @@ internal static class AccessCommands
                 return null;
             }
 
-            var result = await PutAsync(run, key, change(rule), new() { IfRevision = entry.Revision });
-            if (result.Status != CommitStatus.ConditionFailed)
+            if (await new PrincipalKeys(name, rule, entry.Revision).TryWriteAsync(run, change(rule)) is { } result)
             {
                 return result;
             }

@@ -12,7 +12,7 @@ internal static class CertificateCommands
 
     public static Command Build(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
-        var certificates = new Command("certificates", "Makes, renews and revokes the certificates of a cluster, for TLS on all its ports. Only revocation needs a gateway");
+        var certificates = new Command("certificates", "Makes, renews and revokes the certificates of a cluster, for TLS on all its ports. Only joining and revocation need a gateway");
         var directory = new Option<string>("--directory")
         {
             Description = "Directory with the authority (ca.pem, ca.key) and what it made", DefaultValueFactory = _ => DefaultDirectory, HelpName = "PATH",
@@ -71,6 +71,12 @@ internal static class CertificateCommands
                 using var made = Open(parsed, directory).IssueApplication(parsed.GetRequiredValue(application), parsed.GetValue(hosts) ?? [], TimeSpan.FromDays(parsed.GetValue(days)));
                 return Tell(run, parsed.GetRequiredValue(directory), made, "made");
             }));
+
+        certificates.Subcommands.Add(JoinCommand.Build(add, hosts, days, (run, file) =>
+        {
+            using var made = CertificateAuthority.ReadAll(file)[0];
+            return Tell(run, Path.GetDirectoryName(file)!, made, "made");
+        }));
 
         var names = new Argument<string[]>("names") { Description = "What to renew; ca for the authority. Default: everything in the directory", Arity = ArgumentArity.ZeroOrMore };
         var newKey = new Option<bool>("--new-key") { Description = "Makes new keys, and archives the old certificates so that they can be revoked" };

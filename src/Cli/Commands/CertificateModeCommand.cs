@@ -81,6 +81,10 @@ internal static class CertificateModeCommand
         {
             await RemovalReach.ReportAsync(run, result.Revision, isCertificate: true);
         }
+        else if (before == CertificateMode.Limited)
+        {
+            run.Warn("every certificate now has all rights, also those that applications and regions have got with qs certificates join.");
+        }
 
         return code;
     }

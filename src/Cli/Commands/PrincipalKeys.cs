@@ -54,10 +54,24 @@ internal sealed record PrincipalKeys(string Name, AccessRule Rule, Revision Revi
     public static int NotFound(Invocation run, string name) => Removal.NotFound(run, $"'{name}' does not exist. See qs access list.");
 
     /// <summary>Null if the principal has changed since it was read.</summary>
-    public async Task<CommitResult?> TryReplaceAsync(Invocation run, IReadOnlyList<string> keys)
+    public Task<CommitResult?> TryReplaceAsync(Invocation run, IReadOnlyList<string> keys) => TryWriteAsync(run, Rule with { Keys = keys });
+
+    /// <summary>Also revokes the certificates that the hub may have signed for the keys that it drops.</summary>
+    /// <param name="next">Null removes the principal.</param>
+    /// <returns>Null if the principal has changed since it was read.</returns>
+    public async Task<CommitResult?> TryWriteAsync(Invocation run, AccessRule? next)
     {
-        var result = await run.Client.Keyspace(AccessPolicy.Keyspace.Value).PutAsync(
-            AccessPolicy.PrincipalPrefix + Name, Encoding.ASCII.GetBytes((Rule with { Keys = keys }).ToString()), new() { IfRevision = Revision }, run.Cancellation);
+        var (rows, key) = (run.Client.Keyspace(AccessPolicy.Keyspace.Value), AccessPolicy.PrincipalPrefix + Name);
+        List<Mutation> changes = [next is null ? Mutation.Delete(key) : Mutation.Put(key, Encoding.ASCII.GetBytes(next.ToString()))];
+        var dropped = KeyIds(Rule.Keys.Except(next?.Keys ?? []));
+
+        // Without this row, the certificates were never limited, and the hub has signed none.
+        if (dropped.Count > 0 && await rows.GetAsync(CertificateRow.Key, ReadOptions.Linearizable, run.Cancellation) is not null)
+        {
+            changes.AddRange(dropped.Select(id => Mutation.Put(RevocationRows.Prefix + id, Encoding.ASCII.GetBytes($"removed key of {Name}"))));
+        }
+
+        var result = await rows.CommitAsync([Condition.RevisionIs(key, Revision)], changes, cancellation: run.Cancellation);
         return result.Status == CommitStatus.ConditionFailed ? null : result;
     }
 }

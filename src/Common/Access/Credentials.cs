@@ -33,6 +33,9 @@ internal sealed class Credentials : IDisposable
     /// <summary>The public half, as a policy has it.</summary>
     public string PublicKey => Convert.ToBase64String(_key.ExportSubjectPublicKeyInfo());
 
+    /// <summary>The key as the file beside a certificate has it.</summary>
+    public string PrivateKeyPem => _key.ExportPkcs8PrivateKeyPem() + "\n";
+
     public static Credentials WithNewKey(string principal, string cluster, X509Certificate2Collection authorities) =>
         new(principal, cluster, ECDsa.Create(ECCurve.NamedCurves.nistP256), authorities);
 

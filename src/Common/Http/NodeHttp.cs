@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 
 namespace Quicksilver.Model;
 
@@ -17,6 +18,9 @@ internal sealed record NodeHttp
     /// <summary>A load balancer may keep a client with one node by a cookie.</summary>
     public bool KeepsCookies { get; init; }
 
+    /// <summary>Says why a server that is trusted is still not the one that is wanted, or null.</summary>
+    public Func<X509Certificate2, string?>? ProblemOfServer { get; init; }
+
     /// <summary>
     /// A client with a connection pool of its own and no timeout. Its requests throw <see cref="NoTokenException"/>, or fail with an
     /// <see cref="UntrustedNodeException"/> as their cause.
@@ -33,7 +37,7 @@ internal sealed record NodeHttp
                 var host = FollowsRedirects ? node.IdnHost : ((SslStream)stream).TargetHostName;
                 var problem = FollowsRedirects && node.Scheme == Uri.UriSchemeHttp
                     ? "it uses TLS, and this client has no authority"
-                    : tokens.Trust.ProblemOf(shown, sent, errors, host);
+                    : tokens.Trust.ProblemOf(shown, sent, errors, host) ?? ProblemOfServer?.Invoke((X509Certificate2)shown!);
 
                 // Only an exception takes the reason from a handshake to its caller.
                 return problem is null ? true : throw new UntrustedNodeException(problem);

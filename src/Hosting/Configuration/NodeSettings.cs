@@ -40,6 +40,9 @@ public sealed record NodeSettings
     /// <summary>The node's certificate, which secures all its ports; null for a node without TLS.</summary>
     internal CertificateFiles? Certificate { get; init; }
 
+    /// <summary>The file of the authority with which a hub member signs certificates; null if it signs none.</summary>
+    internal string? Authority { get; init; }
+
     /// <summary>As <see cref="PeerTransport.AllowsPlain"/>.</summary>
     internal bool AllowsPlain { get; init; }
 

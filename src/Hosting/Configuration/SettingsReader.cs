@@ -151,6 +151,7 @@ public static class SettingsReader
             BindAddress = BindAddress(section),
             AdvertisedGateway = AdvertisedGateway(section),
             Certificate = Certificate(section),
+            Authority = Authority(section, role),
             AllowsPlain = Plain(section),
             Ports = ports,
             Consul = ConsulPort.Read(section),
@@ -273,6 +274,31 @@ public static class SettingsReader
             "allow", "a node without a certificate has only plain connections. Set Security:Certificate, or remove it."),
         var other => throw new ConfigurationException(KnownSettings.Plain.Name, other, "use refuse or allow."),
     };
+
+    private static string? Authority(IConfigurationSection section, NodeRole role)
+    {
+        if (section.Text(KnownSettings.Authority) is not { Length: > 0 } file)
+        {
+            return null;
+        }
+
+        if (role != NodeRole.Hub || Certificate(section) is null)
+        {
+            throw new ConfigurationException(
+                KnownSettings.Authority.Name, file,
+                "only a hub member with a certificate signs others. Remove it; the authorities that a node trusts are Security:Authorities.");
+        }
+
+        try
+        {
+            SigningAuthority.Read(file).Dispose();
+            return file;
+        }
+        catch (CertificateException e)
+        {
+            throw new ConfigurationException(KnownSettings.Authority.Name, file, e.Message);
+        }
+    }
 
     private static CertificateFiles? Certificate(IConfigurationSection section)
     {

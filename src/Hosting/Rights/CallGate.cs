@@ -131,7 +131,8 @@ internal sealed class CallGate(
 
         var operation = (method.Info.DeclaringType!.Name, method.Info.Name) switch
         {
-            (nameof(IIdentityGrain), _) or (nameof(IReadersGrain), nameof(IReadersGrain.OfRings)) or (nameof(IHubGrain), nameof(IHubGrain.Progress)) =>
+            (nameof(IIdentityGrain), _) or (nameof(IReadersGrain), nameof(IReadersGrain.OfRings))
+                or (nameof(IHubGrain), nameof(IHubGrain.Progress)) =>
                 AdminOperation.SeeCluster,
             _ => method.OperationWith(values),
         };
@@ -153,7 +154,8 @@ internal sealed class CallGate(
     private static bool MayHash(Holder who, string[] keyspaces) =>
         Array.TrueForAll(keyspaces, keyspace => keyspace is not null && (ReadRules.IsOfNodes(keyspace) || who.Rights.MayReadAll(keyspace)));
 
-    private static Refusal? Require(Holder who, AdminOperation operation) => AdminRights.Permits(who.Rights, operation) ? null : Refusal.Of(operation);
+    private static Refusal? Require(Holder who, AdminOperation operation) =>
+        AdminRights.Permits(who.Rights, operation) ? null : Refusal.Of(operation);
 
     /// <summary>Reports of other regions are left out, not refused, so that the region's own still arrives.</summary>
     private Refusal? Hint(Holder who, bool hasOthers)
@@ -188,7 +190,9 @@ internal sealed class CallGate(
         var inner = method.Unpack(relayed);
         return Require(who, method.Operation == AdminOperation.Connect && !isOwn ? AdminOperation.SeeCluster : method.OperationWith(inner))
             ?? (!isOwn && inner is [SummaryRequest, _] && !MayReadAccess(who) ? ReadRules.ToRead(AccessRows.Keyspace.Value) : null)
-            ?? (!isOwn && ReadRules.IsRead(method) ? _reads.JudgeForAnother(who, method, long.TryParse(relayed.Key, out var key) ? key : 0, inner) : null);
+            ?? (!isOwn && ReadRules.IsRead(method)
+                ? _reads.JudgeForAnother(who, method, long.TryParse(relayed.Key, out var key) ? key : 0, inner)
+                : null);
     }
 
     private async Task<string?> TakeAsync(KeyspaceName keyspace, ReaderReport report, Holder who)

@@ -49,7 +49,8 @@ internal sealed partial class CertificateRights(NodeContext node, PeerTransport?
     /// <summary>Whether a certificate may see the metrics of this node.</summary>
     public bool MayOperate(PeerName? certificate) => certificate is null
         ? Mode != CertificateMode.Limited
-        : Find(certificate) is not { } who || Enforce(who, who.Rights.May(AccessRight.Operate) ? null : Refusal.Of(AdminOperation.SeeCluster)) is null;
+        : Find(certificate) is not { } who
+            || Enforce(who, who.Rights.May(AccessRight.Operate) ? null : Refusal.Of(AdminOperation.SeeCluster)) is null;
 
     /// <summary>Null for a caller that has all rights at this node.</summary>
     public Holder? Find(PeerName? certificate) =>
@@ -116,7 +117,8 @@ internal sealed partial class CertificateRights(NodeContext node, PeerTransport?
     public static QuicksilverException NeedsCertificate() => Denied("This cluster limits certificates, so a caller needs one, or credentials");
 
     public QuicksilverException CannotJudge() =>
-        new(QuicksilverErrorCode.Unavailable, $"{ReadHandler.NoData}. It cannot judge the rights of a certificate before.", WriteOutcome.NotCommitted);
+        new(QuicksilverErrorCode.Unavailable,
+            $"{ReadHandler.NoData}. It cannot judge the rights of a certificate before.", WriteOutcome.NotCommitted);
 
     [LoggerMessage(1, LogLevel.Warning, "{Verdict}: {Why}. If that caller is not yours, revoke its certificate")]
     private partial void LogRefused(string verdict, string why);

@@ -11,7 +11,8 @@ namespace Quicksilver.Hosting;
 /// Judges the calls for the change log and for snapshots. A caller pulls under its own name, only keyspaces that it may read whole, and
 /// only in sessions that it has opened. Safe for concurrent use.
 /// </summary>
-internal sealed partial class PullGate(NodeContext node, SnapshotSource snapshots, CertificateRights rights, TimeProvider time, ILogger<PullGate> logger)
+internal sealed partial class PullGate(
+    NodeContext node, SnapshotSource snapshots, CertificateRights rights, TimeProvider time, ILogger<PullGate> logger)
 {
     /// <summary>Sessions of one connection. A gateway passes calls on to the other nodes of its hub or region.</summary>
     private const int MaxSessions = 64;
@@ -99,7 +100,8 @@ internal sealed partial class PullGate(NodeContext node, SnapshotSource snapshot
 
     /// <summary>A snapshot of this node belongs to the name that has opened it, because it continues after the loss of a connection.</summary>
     private SnapshotOrder? OrderOf(IIncomingGrainCallContext call, PeerName certificate, long session) =>
-        call.TargetId.Key.ToString() == node.Node.Value && snapshots.FindOrder(session) is { } order && certificate.MayPullAs(order.Child) ? order : null;
+        call.TargetId.Key.ToString() == node.Node.Value && snapshots.FindOrder(session) is { } order
+            && certificate.MayPullAs(order.Child) ? order : null;
 
     private static void Remember(IIncomingGrainCallContext call, GatewayCaller caller, bool isSnapshot, long id, string[]? keyspaces)
     {
@@ -139,7 +141,8 @@ internal sealed partial class PullGate(NodeContext node, SnapshotSource snapshot
     }
 
     private PeerProof? ProofOf(OpenPullAnswer answer) => node.Restores is { } heard ? heard.Newest
-        : answer.Source.History == node.Store.Progress.Position.History ? RestoreProofs.Sign(rights.Transport!.Current, answer.Cluster, answer.Source.History)
+        : answer.Source.History == node.Store.Progress.Position.History
+            ? RestoreProofs.Sign(rights.Transport!.Current, answer.Cluster, answer.Source.History)
         : null;
 
     private void Require(PeerName certificate, string[]? keyspaces, bool isBackup)
@@ -162,7 +165,10 @@ internal sealed partial class PullGate(NodeContext node, SnapshotSource snapshot
 
         if (!who.Name.IsNode && wanted.Includes(AccessRows.Keyspace))
         {
-            return Refusal.Of(AdminOperation.TakeBackup) with { What = "copy all data, as a backup does, or an embedded replica without the option Keyspaces" };
+            return Refusal.Of(AdminOperation.TakeBackup) with
+            {
+                What = "copy all data, as a backup does, or an embedded replica without the option Keyspaces",
+            };
         }
 
         // Every replica gets the names of all keyspaces and the states of rollouts, so it needs some right.

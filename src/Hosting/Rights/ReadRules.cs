@@ -84,7 +84,9 @@ internal sealed class ReadRules(NodeContext node)
         // This node would ask its upstream for a keyspace that it does not know.
         if (view.FindKeyspace(id)?.Name.Value is not { } keyspace)
         {
-            return isNode && who.Rights.MayReadAll("*") ? null : new("read a keyspace that this node does not know", null) { Status = ReadStatus.KeyspaceNotFound };
+            return isNode && who.Rights.MayReadAll("*")
+                ? null
+                : new("read a keyspace that this node does not know", null) { Status = ReadStatus.KeyspaceNotFound };
         }
 
         var target = _access.RightsOf(view, keyspace);
@@ -93,7 +95,8 @@ internal sealed class ReadRules(NodeContext node)
 
     public static Refusal ToRead(string keyspace) => new(
         $"read keyspace '{Names.Shown(keyspace)}'",
-        keyspace == AccessRows.Keyspace.Value ? "--access" : $"--read {(keyspace.Contains('*') ? $"'{Names.Shown(keyspace)}'" : Names.Shown(keyspace))}");
+        keyspace == AccessRows.Keyspace.Value ? "--access"
+            : $"--read {(keyspace.Contains('*') ? $"'{Names.Shown(keyspace)}'" : Names.Shown(keyspace))}");
 
     /// <summary>The answer that refuses a read; null for other calls. A client would repeat a read that ends in an exception.</summary>
     public object? Refuse(AdminMethod method, ReadStatus status, string why)

@@ -128,9 +128,11 @@ internal sealed class WriteGate(NodeContext node, CertificateRights rights, Node
         }
 
         var principal = PrincipalOf(write.Command.Span);
-        if (certificate.IsNode || who is not { Exists: true, Mode: CertificateMode.Limited } || (principal ?? certificate.Principal) != certificate.Principal)
+        if (certificate.IsNode || who is not { Exists: true, Mode: CertificateMode.Limited }
+            || (principal ?? certificate.Principal) != certificate.Principal)
         {
-            return Enforce(principal is null && certificate.IsNode ? write with { Author = Author.Of(certificate) } : write, who, RefusalOf(who, write.Command.Span));
+            var authored = principal is null && certificate.IsNode ? write with { Author = Author.Of(certificate) } : write;
+            return Enforce(authored, who, RefusalOf(who, write.Command.Span));
         }
 
         return principal is not null ? write : new(
@@ -151,12 +153,37 @@ internal sealed class WriteGate(NodeContext node, CertificateRights rights, Node
 
         using var view = node.Store.AcquireView();
         var command = Unwrapped(bytes);
+        if (keyspace == ShardTable.Keyspace.Value && who.Rights.May(AccessRight.Operate) && IsOwnShardTable(who.Name, command))
+        {
+            return null;
+        }
+
         var right = keyspace == AccessRows.Keyspace.Value ? "--access"
             : keyspace == ShardTable.Keyspace.Value ? "--maintain"
             : $"--{(command.Kind == CommandKind.Transaction ? "write" : "manage")} {keyspace}";
         return WriteRights.Judge(who.Rights.At(FeatureLevels.Supported), who.Name.Principal, _access.RightsOf(view, keyspace), command) is null
             ? null
             : new($"change keyspace '{keyspace}'", right);
+    }
+
+    /// <summary>A node decides how its own region divides the values.</summary>
+    private static bool IsOwnShardTable(PeerName certificate, in CommandView command)
+    {
+        if (certificate.Region is not { } region || command.Kind is not (CommandKind.CreateKeyspace or CommandKind.Transaction))
+        {
+            return false;
+        }
+
+        if (command.Kind == CommandKind.CreateKeyspace)
+        {
+            command.ReadKeyspaceChange(out _, out var settings);
+            return settings == KeyspaceSettings.Default;
+        }
+
+        var mutations = new ByteReader(command.MutationBytes);
+        return mutations.ReadCount(Limits.MaxMutations, "the number of mutations") == 1
+            && MutationFormat.Read(ref mutations) is { Kind: MutationKind.Put or MutationKind.Delete } mutation
+            && Ascii.Equals(mutation.Key, region.Value);
     }
 
     private string? KeyspaceOf(ReadOnlySpan<byte> bytes)

@@ -24,6 +24,19 @@ internal static class PrivateFiles
         return new(path, options);
     }
 
+    /// <summary>Writes a file whole or not at all: nodes look at certificate files while they change.</summary>
+    public static void Replace(string path, string text, bool isSecret)
+    {
+        var partial = $"{path}.partial";
+        File.Delete(partial);
+        using (var writer = new StreamWriter(Open(partial, new() { Mode = FileMode.Create, Access = FileAccess.Write }, isSecret)))
+        {
+            writer.Write(text);
+        }
+
+        LocalDisk.Replace(partial, path);
+    }
+
     /// <summary>Whether other users can read or write a file. Its group may read it: keys of other owners come so, such as the secrets of Kubernetes.</summary>
     public static bool IsExposed(string path) =>
         !OperatingSystem.IsWindows() && File.Exists(path) && (File.GetUnixFileMode(path) & (UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite)) != 0;

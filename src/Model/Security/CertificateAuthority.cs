@@ -129,8 +129,7 @@ public sealed class CertificateAuthority
     {
         using var old = ReadAll(PathOf(file))[0];
         var name = PeerName.Of(old) ?? throw new IOException($"'{PathOf(file)}' does not name a node or application.");
-        var alternatives = old.Extensions.OfType<X509SubjectAlternativeNameExtension>().First();
-        return Issue(name, [.. alternatives.EnumerateDnsNames(), .. alternatives.EnumerateIPAddresses().Select(address => address.ToString())], life, withNewKey);
+        return Issue(name, CertificateSigning.HostsOf(old), life, withNewKey);
     }
 
     private void WriteAuthority(string cluster, AsymmetricAlgorithm key)
@@ -215,16 +214,5 @@ public sealed class CertificateAuthority
         }
     }
 
-    /// <summary>Whole or not at all: nodes look at the files while they change.</summary>
-    private void Write(string file, string text, bool isSecret)
-    {
-        var partial = PathOf($"{file}.partial");
-        File.Delete(partial);
-        using (var writer = new StreamWriter(PrivateFiles.Open(partial, new() { Mode = FileMode.Create, Access = FileAccess.Write }, isSecret)))
-        {
-            writer.WriteLine(text);
-        }
-
-        LocalDisk.Replace(partial, PathOf(file));
-    }
+    private void Write(string file, string text, bool isSecret) => PrivateFiles.Replace(PathOf(file), text + Environment.NewLine, isSecret);
 }

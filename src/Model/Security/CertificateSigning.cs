@@ -60,6 +60,12 @@ internal static class CertificateSigning
         return request.Create(issuer.SubjectName, signer, now - ClockSlack, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
     }
 
+    public static string[] HostsOf(X509Certificate2 certificate) =>
+    [
+        .. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString()))),
+    ];
+
     public static bool IsOf(X509Certificate2 certificate, AsymmetricAlgorithm key) =>
         certificate.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(key.ExportSubjectPublicKeyInfo());
 

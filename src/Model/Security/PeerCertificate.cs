@@ -90,6 +90,13 @@ internal sealed class PeerCertificate
     /// <summary>The certificates in a file, one at least. Throws <see cref="CertificateException"/>.</summary>
     public static X509Certificate2Collection ReadAll(string file) => Read(file, Pem.RequireCertificates);
 
+    /// <summary>Throws <see cref="CertificateException"/>, also if other users can read the file.</summary>
+    public static AsymmetricAlgorithm ReadPrivateKey(string file)
+    {
+        ThrowIfReadable(file);
+        return Read(file, Pem.ReadKey);
+    }
+
     private static T Read<T>(string file, Func<string, T> parse)
     {
         try
@@ -138,6 +145,8 @@ internal sealed class PeerCertificate
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
         return chain.Build(certificate);
     }
+
+    public bool IsRevoked(string keyId) => _isRevoked?.Invoke(keyId) == true;
 
     private string? RevocationOf(X509Certificate2 certificate) =>
         KeyId.Of(certificate) is var key && _isRevoked?.Invoke(key) == true ? $"the certificate of {PeerName.Of(certificate)} with key {key} is revoked" : null;

@@ -90,6 +90,12 @@ internal static class KnownSettings
     /// <remarks>path of a PEM file</remarks>
     public static readonly Setting Authorities = new("Security:Authorities");
 
+    /// <summary>
+    /// On a hub member: the authority with which it signs for <c>qs certificates join</c>. The key is the file beside it with <c>.key</c>.
+    /// </summary>
+    /// <remarks>path of a PEM file</remarks>
+    public static readonly Setting Authority = new("Security:Authority");
+
     /// <summary><c>allow</c>: connections without TLS are accepted too, while a running cluster is secured.</summary>
     /// <value><c>refuse</c></value>
     /// <remarks><c>refuse</c>, <c>allow</c></remarks>

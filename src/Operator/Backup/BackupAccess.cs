@@ -15,7 +15,9 @@ internal sealed record BackupPlan(BackupSecret Secret, string? Wait = null, stri
 /// Invariant: credentials are replaced only if the hub lacks their key, and a certificate goes only when nodes accept the credentials.
 /// </summary>
 /// <param name="certificate">Path of the operator's own.</param>
-internal sealed class BackupAccess(string principal, string certificate, TimeProvider time) : IAsyncDisposable
+/// <param name="upstreams">Of a release without a hub.</param>
+internal sealed class BackupAccess(string principal, string certificate, TimeProvider time, IReadOnlyList<string>? upstreams = null)
+    : IAsyncDisposable
 {
     /// <summary>An election must not give the job a certificate.</summary>
     private const int RoundsWithoutHub = 3;
@@ -45,7 +47,13 @@ internal sealed class BackupAccess(string principal, string certificate, TimePro
             return isAccepted ? new(BackupSecret.Of(held)) : new(With(held), "a node that answers");
         }
 
-        var grant = await _principal.GrantAsync(held, nodes, trusted, cancellation);
+        var grant = await _principal.GrantAsync(held, [.. nodes.Select(node => $"{node.Gateway}")], trusted, cancellation);
+        if (grant.Result == GrantResult.Refused && upstreams is [_, ..])
+        {
+            // With limited certificates, a region passes on no change of rights that is made with one.
+            grant = await _principal.GrantAsync(held, upstreams, trusted, cancellation) is { Result: GrantResult.Granted } atHub ? atHub : grant;
+        }
+
         using var made = grant.Made;
         _withoutHub = grant.Result == GrantResult.NoHub ? _withoutHub + 1 : 0;
         if (!isAccepted && (grant.Result == GrantResult.Refused || _withoutHub >= RoundsWithoutHub))

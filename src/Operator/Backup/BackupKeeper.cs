@@ -9,12 +9,12 @@ namespace Quicksilver.Operator;
 internal sealed record BackupSpec(string Principal, string Secret, string Set);
 
 /// <summary>Keeps the Secret of the backup job as <see cref="BackupAccess"/> wants it.</summary>
-/// <param name="deployment">The operator's own, with which the Secret is deleted.</param>
+/// <param name="release">The Secret is deleted with the Deployment of its operator.</param>
 /// <param name="certificate">Path of the operator's own.</param>
 internal sealed class BackupKeeper(
-    BackupSpec spec, string deployment, KubernetesApi api, string certificate, Action<string> log, TimeProvider time) : IAsyncDisposable
+    BackupSpec spec, Spec release, KubernetesApi api, string certificate, Action<string> log, TimeProvider time) : IAsyncDisposable
 {
-    private readonly BackupAccess _access = new(spec.Principal, certificate, time);
+    private readonly BackupAccess _access = new(spec.Principal, certificate, time, release.Upstreams);
 
     /// <summary>What the last round has found, and does not keep a job from succeeding.</summary>
     public IReadOnlyList<string> Warnings { get; private set; } = [];
@@ -41,7 +41,7 @@ internal sealed class BackupKeeper(
         if (!next.Secret.IsSameAs(before))
         {
             var metadata = secret?.Metadata
-                ?? new() { Name = spec.Secret, OwnerReferences = [await api.ReferToDeploymentAsync(deployment, cancellation)] };
+                ?? new() { Name = spec.Secret, OwnerReferences = [await api.ReferToDeploymentAsync(release.Name, cancellation)] };
             await api.SaveAsync(new V1Secret { Metadata = metadata, Data = next.Secret.Files }, cancellation);
             log($"wrote the {(next.Secret.HasCertificate ? "certificate" : "credentials")} of the backup job in the Secret {spec.Secret}");
         }

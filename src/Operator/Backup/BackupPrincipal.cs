@@ -32,7 +32,7 @@ internal sealed class BackupPrincipal(string name, string certificate, TimeProvi
     private static readonly AccessGrant Right = new(AccessRight.Backup, "", default);
 
     private QuicksilverClient? _client;
-    private IReadOnlyList<BackupNode> _connected = [];
+    private IReadOnlyList<string> _connected = [];
 
     /// <summary>Whether a node gives the credentials the right to back up, and no other; null if it does not say. Needs no hub.</summary>
     public async Task<bool?> IsAcceptedAsync(Credentials credentials, BackupNode node, CancellationToken cancellation)
@@ -60,9 +60,9 @@ internal sealed class BackupPrincipal(string name, string certificate, TimeProvi
 
     /// <summary>Leaves the principal with one key and one right. A key that the hub lacks is never added: it may be revoked.</summary>
     public async Task<Grant> GrantAsync(
-        Credentials? held, IReadOnlyList<BackupNode> nodes, X509Certificate2Collection trusted, CancellationToken cancellation)
+        Credentials? held, IReadOnlyList<string> gateways, X509Certificate2Collection trusted, CancellationToken cancellation)
     {
-        var client = await ConnectAsync(nodes);
+        var client = await ConnectAsync(gateways);
         var (keyspace, key) = (AccessRows.Keyspace.Value, AccessRows.PrincipalPrefix + name);
         var failure = GrantResult.NoNode;
         Credentials? made = null;
@@ -100,12 +100,12 @@ internal sealed class BackupPrincipal(string name, string certificate, TimeProvi
         }
     }
 
-    private async Task<QuicksilverClient> ConnectAsync(IReadOnlyList<BackupNode> nodes)
+    private async Task<QuicksilverClient> ConnectAsync(IReadOnlyList<string> gateways)
     {
-        if (_client is null || !nodes.SequenceEqual(_connected))
+        if (_client is null || !gateways.SequenceEqual(_connected))
         {
             await DisposeAsync();
-            (_client, _connected) = (OperatorClient.Open(nodes.Select(node => $"{node.Gateway}"), certificate, time, NodeTimeout), nodes);
+            (_client, _connected) = (OperatorClient.Open(gateways, certificate, time, NodeTimeout), gateways);
         }
 
         return _client;

@@ -10,7 +10,7 @@ namespace Quicksilver.Operator;
 internal sealed class BackupSecret(IDictionary<string, byte[]> files)
 {
     private const string Mount = "/etc/quicksilver";
-    private const string Application = "backup";
+    public const string Application = "backup";
     private const string CredentialsFile = "credentials";
 
     public IDictionary<string, byte[]> Files => files;
@@ -39,9 +39,12 @@ internal sealed class BackupSecret(IDictionary<string, byte[]> files)
 
     /// <summary>With a certificate that is made or renewed if necessary.</summary>
     /// <param name="credentials">Are kept until the nodes accept them.</param>
-    public BackupSecret WithCertificate(Credentials? credentials, Authority authority, TimeSpan life, DateTimeOffset now)
+    public BackupSecret WithCertificate(Credentials? credentials, Authority authority, TimeSpan life, DateTimeOffset now) =>
+        OfCertificate(new CertificateBundle(null, [Application], [], life).Update(files, authority, now) ?? new(files), credentials);
+
+    /// <param name="next">Has the certificate, and is changed.</param>
+    public static BackupSecret OfCertificate(Dictionary<string, byte[]> next, Credentials? credentials)
     {
-        var next = new CertificateBundle(null, [Application], [], life).Update(files, authority, now) ?? new(files);
         next.Remove("credentials-path");
         next["certificate-path"] = Encoding.ASCII.GetBytes($"{Mount}/{Application}.pem");
         next["port"] = Encoding.ASCII.GetBytes($"{NodePorts.Gateway}");

@@ -142,6 +142,9 @@ internal sealed class Authority : IDisposable
         return earlier[0] == Cluster ? null : $"The name of the cluster would change to '{Cluster}'. Set tls.cluster to '{earlier[0]}'";
     }
 
+    /// <summary>The file with which a hub member signs.</summary>
+    public string WithKey => (IsRoot(_issuer) ? PemOf([_issuer]) : "") + Chain + _key.ExportPkcs8PrivateKeyPem() + "\n";
+
     /// <summary>Differs for two authorities, and after a renewal of one.</summary>
     public string Thumbprint => _issuer.Thumbprint;
 

@@ -13,22 +13,34 @@ namespace Quicksilver.Operator;
 internal sealed record CertificateBundle(string? Region, IReadOnlyList<string> Holders, IReadOnlyList<string> Hosts, TimeSpan Life)
 {
     /// <summary>A file that says what the certificates were made from, and when they are to be renewed.</summary>
-    private const string IssuedFile = "issued";
+    public const string IssuedFile = "issued";
+
+    /// <summary>The authority with its key, for <c>Security:Authority</c>. It is never removed: a pod with that setting may still run.</summary>
+    private const string AuthorityFile = "authority";
+
+    public bool HasAuthority { get; init; }
+
+    /// <summary>Those of nodes that were scaled away stay, because such a node may still run.</summary>
+    public static List<string> HoldersIn(IDictionary<string, byte[]> files) =>
+        [.. files.Keys.Where(file => file.EndsWith(".key", StringComparison.Ordinal)).Select(file => file[..^4])];
+
+    /// <summary>True if the files were made from something else, or half of their life is over.</summary>
+    public static bool IsDue(IDictionary<string, byte[]> files, string origin, DateTimeOffset now) =>
+        !files.TryGetValue(IssuedFile, out var issued) || Encoding.ASCII.GetString(issued).Split(' ') is not [var from, var until]
+        || from != origin || !long.TryParse(until, out var seconds) || seconds <= now.ToUnixTimeSeconds();
+
+    public static string Hash(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 
     /// <summary>Returns the files with what is missing or due, or null if they are up to date. A renewal keeps the key.</summary>
     public Dictionary<string, byte[]>? Update(IDictionary<string, byte[]> files, Authority authority, DateTimeOffset now)
     {
         string? Text(string name) => files.TryGetValue(name, out var bytes) ? Encoding.ASCII.GetString(bytes) : null;
 
-        var origin = Convert.ToHexString(SHA256.HashData(
-            Encoding.UTF8.GetBytes($"{authority.Thumbprint} {authority.Chain} {authority.Cluster} {Life} {string.Join(' ', Hosts)}")));
-        var isDue = Text(IssuedFile)?.Split(' ') is not [var from, var until] || from != origin
-            || !long.TryParse(until, out var seconds) || seconds <= now.ToUnixTimeSeconds();
-
-        // Those of nodes that were scaled away stay, because such a node may still run.
-        var present = files.Keys.Where(file => file.EndsWith(".key", StringComparison.Ordinal)).Select(file => file[..^4]).ToList();
+        var origin = Hash($"{authority.Thumbprint} {authority.Chain} {authority.Cluster} {Life} {string.Join(' ', Hosts)}");
+        var (isDue, present) = (IsDue(files, origin, now), HoldersIn(files));
+        var signing = HasAuthority || files.ContainsKey(AuthorityFile) ? authority.WithKey : null;
         var toIssue = (isDue ? Holders.Union(present) : Holders.Except(present)).ToList();
-        if (toIssue.Count == 0 && Text(CertificateAuthority.CertificateFile) == authority.Trusted)
+        if (toIssue.Count == 0 && Text(CertificateAuthority.CertificateFile) == authority.Trusted && Text(AuthorityFile) == signing)
         {
             return null;
         }
@@ -45,6 +57,11 @@ internal sealed record CertificateBundle(string? Region, IReadOnlyList<string> H
         }
 
         Set(CertificateAuthority.CertificateFile, authority.Trusted);
+        if (signing is not null)
+        {
+            Set(AuthorityFile, signing);
+        }
+
         if (isDue)
         {
             Set(IssuedFile, $"{origin} {(now + (Life / 2)).ToUnixTimeSeconds()}");

@@ -6,14 +6,16 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Operator;
 
-/// <summary>Makes and renews the Secrets with the authority and the certificates. Nodes use changed files without a restart.</summary>
+/// <summary>Keeps the Secret with the authority, and signs all certificates with it.</summary>
 /// <param name="ownCertificate">Path at which the operator keeps its own.</param>
 internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi api, string ownCertificate, Action<string> log, TimeProvider time)
+    : ICertificateKeeper
 {
-    public const string OwnName = "operator";
+    /// <summary>The application that keeps all rights when certificates are limited.</summary>
+    public const string OwnName = "admin";
 
     /// <summary>Certificates beyond the pods of a region, so that a new pod need not wait for its own.</summary>
-    private const int Spare = 8;
+    public const int Spare = 8;
 
     private const int MaxHubMembers = 5;
 
@@ -27,16 +29,11 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
 
     public TimeSpan Life => TimeSpan.FromDays(tls.Days);
 
-    /// <summary>What the last round has found, and does no harm yet.</summary>
     public IReadOnlyList<string> Warnings { get; private set; } = [];
 
     /// <summary>The last authority that has passed all checks; null before that. Owned by the caller.</summary>
     public Authority? OpenAuthority() => _inUse is null ? null : Authority.Read(_inUse, tls, time.GetUtcNow());
 
-    /// <summary>Throws <see cref="OperatorException"/> if there is no usable authority.</summary>
-    /// <param name="mayStartHub">
-    /// False while a restore is wanted. A hub without certificates then gets none: it would start empty, and its regions would follow it.
-    /// </param>
     public async Task KeepAsync(IReadOnlyList<NodeSet> sets, bool mayStartHub, CancellationToken cancellation)
     {
         var published = await api.FindConfigMapAsync(tls.AuthoritiesConfigMap, cancellation);
@@ -51,7 +48,10 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
         {
             var isHub = set.Spec.Role == SetRole.Hub;
             var count = isHub ? MaxHubMembers : Math.Max(set.Replicas, set.Spec.Size) + Spare;
-            var bundle = new CertificateBundle(set.Spec.Region, set.Spec.FirstNodes(count), set.Spec.Hosts, Life);
+            var bundle = new CertificateBundle(set.Spec.Region, set.Spec.FirstNodes(count), set.Spec.Hosts, Life)
+            {
+                HasAuthority = isHub && tls.Limited,
+            };
             await KeepAsync(set.Spec.CertificatesSecret, bundle, KubernetesApi.ReferTo(set), mayCreate: mayStartHub || !isHub);
         }
 
@@ -147,13 +147,7 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
 
         foreach (var (name, bytes) in files)
         {
-            var path = Path.Combine(Path.GetDirectoryName(ownCertificate)!, name);
-            using (var partial = PrivateFiles.Open($"{path}.partial", new() { Mode = FileMode.Create, Access = FileAccess.Write }))
-            {
-                partial.Write(bytes);
-            }
-
-            LocalDisk.Replace($"{path}.partial", path);
+            PrivateFiles.Replace(Path.Combine(Path.GetDirectoryName(ownCertificate)!, name), Encoding.ASCII.GetString(bytes), isSecret: true);
         }
 
         _own = files;

@@ -34,7 +34,7 @@ public sealed class HubTakeoverTests
         var (eu, us) = (sites[0], sites[1]);
         await InstallAsync(cluster, eu, us);
         await using var euLoad = await eu.StartLoadAsync();
-        await using var usLoad = await us.StartLoadAsync();
+        await using var usLoad = await us.StartLoadAsync(eu);
         await eu.Release.QsAsync("keyspace", "create", "bulk");
         await euLoad.FillAsync("bulk", Mebibytes);
         await usLoad.VerifyAsync();
@@ -55,6 +55,7 @@ public sealed class HubTakeoverTests
         Assert.InRange(lost, 0, SomeWrites / 2);
 
         await RunAsync(cluster, us, "kubectl wait");
+        await us.CopyAuthorityAsync(eu);
         await RunAsync(cluster, us, "hub.name=hub-us");
         await usLoad.ProgressAsync(SomeWrites, Eventually.Deadline);
         var outage = usLoad.LongestGap(before);
@@ -82,16 +83,17 @@ public sealed class HubTakeoverTests
 
     private static async Task InstallAsync(KubeCluster cluster, Site eu, Site us)
     {
-        await eu.ApplyAsync([$"hub.external.domain=eu.{Domain}"]);
+        await eu.ApplyAsync([$"hub.external.domain=eu.{Domain}", "tls.limited=true"]);
         await us.Release.CreateBackupVolumeAsync();
-        await us.CopyAuthorityAsync(eu);
+        await eu.ReadyAsync(240);
+        await us.GetCredentialsAsync(eu);
         var file = cluster.PathOf("us.yaml");
         await File.WriteAllTextAsync(file, Printed("upstreams:"), TestContext.Current.CancellationToken);
-        await us.ApplyAsync([.. BackupValues, "backup.secret="], file);
-        await Task.WhenAll(eu.ReadyAsync(240), us.ReadyAsync(240));
+        await us.ApplyAsync([.. BackupValues, "backup.secret=", "tls.authoritySecret="], file);
+        await us.ReadyAsync(240);
 
         // Without a restore, no hub starts beside a region with data.
-        await us.Release.BeginUpgradeAsync("hub.enabled=true", "hub.name=hub-us");
+        await us.Release.BeginUpgradeAsync("hub.enabled=true", "hub.name=hub-us", "tls.credentialsSecret=", "tls.authoritySecret=store-authority");
         await us.Release.StatusAsync("store-hub-us would start empty", 60);
         await cluster.HelmAsync("-n", us.Region, "rollback", "store");
         await us.ReadyAsync(120);

@@ -60,6 +60,14 @@ internal sealed class Site(KubeCluster cluster, int machine, string region)
         await Release.KubectlAsync("create", "-f", file);
     }
 
+    /// <summary>Makes the credentials of this site's region at the hub, and puts them into a Secret with the region's name.</summary>
+    public async Task GetCredentialsAsync(Site hub)
+    {
+        var file = cluster.PathOf($"{region}.key");
+        await File.WriteAllTextAsync(file, await hub.Release.QsAsync("access", "add", $"region.{region}"), TestContext.Current.CancellationToken);
+        await Release.KubectlAsync("create", "secret", "generic", region, $"--from-file={file}");
+    }
+
     /// <summary>Waits until the operator with the newest values has found nothing missing, in a round that began after this call.</summary>
     public async Task ReadyAsync(int seconds)
     {
@@ -69,9 +77,12 @@ internal sealed class Site(KubeCluster cluster, int machine, string region)
     }
 
     /// <summary>Starts a load in this site, which writes through its region.</summary>
-    public async Task<KubeLoad> StartLoadAsync(params string[] fallbacks) => await KubeLoad.StartAsync(
-        cluster, await Release.SaveCertificateAsync(), [Release.GatewayOf(region), .. fallbacks], TestContext.Current.CancellationToken,
-        machine);
+    public Task<KubeLoad> StartLoadAsync(params string[] fallbacks) => StartLoadAsync(this, fallbacks);
+
+    /// <summary>The same with the certificate <c>admin</c> of another site.</summary>
+    public async Task<KubeLoad> StartLoadAsync(Site certified, params string[] fallbacks) => await KubeLoad.StartAsync(
+        cluster, await certified.Release.SaveCertificateAsync(), [Release.GatewayOf(region), .. fallbacks],
+        TestContext.Current.CancellationToken, machine);
 
     /// <summary>Runs the precompiled <c>qs</c> of a pod, with its node as the gateway.</summary>
     public Task<KubeResult> TryQsAsync(string pod, params string[] args) =>

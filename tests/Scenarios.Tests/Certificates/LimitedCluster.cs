@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
+using Quicksilver.Contracts;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -45,6 +46,7 @@ public sealed class LimitedCluster : IAsyncLifetime
             return settings with
             {
                 Certificate = CertificateFiles.Of(CertificateOf(settings.NodeId.Value)), Upstreams = settings.NodeId.Value == "us" ? [tier] : settings.Upstreams,
+                Authority = settings.Role == NodeRole.Hub ? CertificateOf("ca") : null,
             };
         });
         await using var admin = Connect("admin", "hub");

@@ -1,0 +1,69 @@
+using System.CommandLine;
+using Quicksilver.Cli.CommandLine;
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary><c>qs certificates join</c></summary>
+internal static class JoinCommand
+{
+    /// <param name="tell">Reports the certificate in a file.</param>
+    public static Command Build(
+        Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add, Option<string[]> hosts, Option<int> days,
+        Func<Invocation, string, Task<int>> tell)
+    {
+        var name = new Argument<string?>("name")
+        {
+            Description = "The node's NodeId. An application leaves it out, and gets the name of its principal", Arity = ArgumentArity.ZeroOrOne,
+        };
+        var directory = new Option<string>("--directory")
+        {
+            Description = "Directory for the certificate, its key and ca.pem", DefaultValueFactory = _ => "certificates", HelpName = "PATH",
+        };
+        var verb = new Verb(
+            "join", Needs.Read, "Has a hub member sign or renew a certificate for the key of credentials. A renewal keeps its hosts",
+            "qs certificates join eu-0 --credentials eu.key --gateway 10.0.0.1:8080") { name, hosts, days, directory };
+        return add(verb, async (parsed, run) =>
+        {
+            using var credentials = Credentials.Read(run.Credentials ?? throw new ArgumentException(
+                "This needs --credentials. An administrator makes those of region eu with: qs access add region.eu > eu.key"));
+            var (place, holder) = (parsed.GetRequiredValue(directory), HolderOf(parsed.GetValue(name), credentials.Principal));
+            if (File.Exists(Path.Combine(place, CertificateAuthority.KeyFile)))
+            {
+                throw new ArgumentException($"'{place}' has an authority, whose files must not be replaced. Choose another --directory.");
+            }
+
+            var file = Path.Combine(place, $"{holder}.pem");
+            var named = parsed.GetValue(hosts) is [_, ..] given ? given
+                : File.Exists(file) ? CertificateSigning.HostsOf(CertificateAuthority.ReadAll(file)[0])
+                : [];
+            var answer = await new JoinClient(credentials, run.Gateways, run.Deadline, TimeProvider.System)
+                .AskAsync(new([holder], named, parsed.GetValue(days)), run.Cancellation);
+            PrivateFiles.CreateDirectory(place);
+            PrivateFiles.Replace(Path.Combine(place, CertificateAuthority.CertificateFile), answer.Authorities, isSecret: false);
+
+            // A renewal leaves the key's file, and so its owner.
+            if (Path.ChangeExtension(file, ".key") is var key && !(File.Exists(key) && File.ReadAllText(key) == credentials.PrivateKeyPem))
+            {
+                PrivateFiles.Replace(key, credentials.PrivateKeyPem, isSecret: true);
+            }
+
+            PrivateFiles.Replace(file, answer.Certificates[holder], isSecret: false);
+            return await tell(run, file);
+        });
+    }
+
+    private static string HolderOf(string? name, string principal)
+    {
+        if (name is null && JoinRequest.RegionOf(principal) is { } region)
+        {
+            throw new ArgumentException($"Name the node of region {region}, for example: qs certificates join {region}-0");
+        }
+
+        var holder = AccessCommands.Check(name ?? principal);
+        return $"{holder}.pem" == CertificateAuthority.CertificateFile
+            ? throw new ArgumentException($"The name '{holder}' is taken by the files of the authority. Use another one.")
+            : holder;
+    }
+}

@@ -1,0 +1,89 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>
+/// Has the hub sign certificates for the key of credentials.
+/// Invariant: it believes only a hub member, because the answer has the authorities that the caller will trust.
+/// </summary>
+/// <param name="members">The HTTP addresses of hub members, as HOST:PORT.</param>
+/// <param name="timeout">For each member.</param>
+internal sealed class JoinClient(Credentials credentials, IReadOnlyList<string> members, TimeSpan timeout, TimeProvider time)
+{
+    private const int MaxAnswerBytes = 8 << 20;
+
+    /// <summary>Asks the members in turn. Throws <see cref="QuicksilverException"/>.</summary>
+    public async Task<JoinAnswer> AskAsync(JoinRequest request, CancellationToken cancellation)
+    {
+        if (credentials.Authorities.Count == 0)
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.InvalidRequest, "The credentials lack the cluster's authority. Append ca.pem to their file.");
+        }
+
+        List<string> problems = [];
+        foreach (var member in members)
+        {
+            var (answer, problem) = await TryAsync(new($"https://{member}{JoinRequest.Path}"), request, cancellation).ConfigureAwait(false);
+            if (answer is not null)
+            {
+                return answer;
+            }
+
+            problems.Add($"{member}: {problem.TrimEnd('.')}.");
+        }
+
+        throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"No hub member has signed. {string.Join(' ', problems)}");
+    }
+
+    private async Task<(JoinAnswer? Answer, string Problem)> TryAsync(Uri address, JoinRequest request, CancellationToken cancellation)
+    {
+        using var token = new FixedToken(credentials.CreateToken(time.GetUtcNow()), address.Scheme, new(credentials.Authorities, time));
+        using var http = new NodeHttp { ProblemOfServer = ProblemOfServer }.Open(address, token);
+        (http.Timeout, http.MaxResponseContentBufferSize) = (timeout, MaxAnswerBytes);
+        using var content = new StringContent(JsonSerializer.Serialize(request, JoinJson.Default.JoinRequest), Encoding.UTF8, "application/json");
+        try
+        {
+            using var response = await http.PostAsync(address, content, cancellation).ConfigureAwait(false);
+            if (response.StatusCode == HttpStatusCode.NotFound)
+            {
+                return (null, "it runs a version before 0.5, which signs nothing. Upgrade the hub");
+            }
+
+            var body = JsonElement.Parse(await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false));
+            var detail = body.TryGetProperty("detail", out var said) ? $"{said}" : $"it answers {(int)response.StatusCode}";
+            return response.StatusCode switch
+            {
+                HttpStatusCode.OK => (body.Deserialize(JoinJson.Default.JoinAnswer), ""),
+                HttpStatusCode.BadRequest => throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, detail),
+                HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, detail),
+                _ => (null, detail),
+            };
+        }
+        catch (HttpRequestException e) when (e.GetBaseException() is UntrustedNodeException untrusted)
+        {
+            return (null, untrusted.Problem);
+        }
+        catch (Exception e) when (e is HttpRequestException or JsonException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        {
+            var cause = e is OperationCanceledException ? $"no answer within {timeout.TotalSeconds:0.#} s" : e.GetBaseException().Message;
+            return (null, $"it does not respond as the HTTP port of a node, by default 8080 ({cause})");
+        }
+    }
+
+    private static string? ProblemOfServer(X509Certificate2 certificate) => PeerName.Of(certificate) switch
+    {
+        { IsOfHub: true } => null,
+        var other => $"it is {(other is null ? "a proxy" : $"a node of region {other.Region}")}, and only the hub signs. Name a hub member",
+    };
+}
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(JoinRequest))]
+[JsonSerializable(typeof(JoinAnswer))]
+internal sealed partial class JoinJson : JsonSerializerContext;
