@@ -80,7 +80,8 @@ nodes:
 
 tls:
   # True gives regions and applications only the rights of their principals, and lets other clusters join: the hub members get the
-  # authority, and their Services open port 8080. False does not switch back; 'qs access certificates all' does.
+  # authority, and their Services open port 8080. To switch back, set false, and run 'qs access certificates all'.
+  # The operator gives the dashboard's principal the rights that its options need, and removes none.
   limited: false
   # For a release of one region without a hub: a Secret with the credentials of the principal region.NAME, in place of an authority.
   # Its upstreams must be the hub members.

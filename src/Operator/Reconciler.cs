@@ -39,6 +39,11 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
         await restore.RefuseCopyAsync(sets, cancellation);
         await new FirstStartGuard(spec, api, state).RefuseEmptyHubAsync(sets, cancellation);
 
+        if (!restore.IsSettled)
+        {
+            _rights!.CheckAgain();
+        }
+
         // With a broken authority the nodes still have their certificates, and the rest goes on.
         await findings.TryAsync(() => _certificates.KeepAsync(sets, mayStartHub: restore.IsSettled, cancellation));
         findings.Warnings.AddRange([.. _certificates.Warnings, .. restore.Warnings]);

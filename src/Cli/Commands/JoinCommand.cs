@@ -34,7 +34,12 @@ internal static class JoinCommand
                 throw new ArgumentException($"'{place}' has an authority, whose files must not be replaced. Choose another --directory.");
             }
 
-            var file = Path.Combine(place, $"{holder}.pem");
+            var (file, key) = (Path.Combine(place, $"{holder}.pem"), Path.Combine(place, $"{holder}.key"));
+            if (Path.GetFullPath(key) == Path.GetFullPath(run.Credentials))
+            {
+                throw new ArgumentException($"The certificate's key would replace the credentials in '{key}'. Choose another --directory.");
+            }
+
             var named = parsed.GetValue(hosts) is [_, ..] given ? given
                 : File.Exists(file) ? CertificateSigning.HostsOf(CertificateAuthority.ReadAll(file)[0])
                 : [];
@@ -44,7 +49,7 @@ internal static class JoinCommand
             PrivateFiles.Replace(Path.Combine(place, CertificateAuthority.CertificateFile), answer.Authorities, isSecret: false);
 
             // A renewal leaves the key's file, and so its owner.
-            if (Path.ChangeExtension(file, ".key") is var key && !(File.Exists(key) && File.ReadAllText(key) == credentials.PrivateKeyPem))
+            if (!File.Exists(key) || File.ReadAllText(key) != credentials.PrivateKeyPem)
             {
                 PrivateFiles.Replace(key, credentials.PrivateKeyPem, isSecret: true);
             }

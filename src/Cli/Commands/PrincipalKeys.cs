@@ -1,4 +1,3 @@
-using System.Text;
 using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Policies;
@@ -56,22 +55,13 @@ internal sealed record PrincipalKeys(string Name, AccessRule Rule, Revision Revi
     /// <summary>Null if the principal has changed since it was read.</summary>
     public Task<CommitResult?> TryReplaceAsync(Invocation run, IReadOnlyList<string> keys) => TryWriteAsync(run, Rule with { Keys = keys });
 
-    /// <summary>Also revokes the certificates that the hub may have signed for the keys that it drops.</summary>
+    /// <inheritdoc cref="PrincipalChange"/>
     /// <param name="next">Null removes the principal.</param>
     /// <returns>Null if the principal has changed since it was read.</returns>
     public async Task<CommitResult?> TryWriteAsync(Invocation run, AccessRule? next)
     {
-        var (rows, key) = (run.Client.Keyspace(AccessPolicy.Keyspace.Value), AccessPolicy.PrincipalPrefix + Name);
-        List<Mutation> changes = [next is null ? Mutation.Delete(key) : Mutation.Put(key, Encoding.ASCII.GetBytes(next.ToString()))];
-        var dropped = KeyIds(Rule.Keys.Except(next?.Keys ?? []));
-
-        // Without this row, the certificates were never limited, and the hub has signed none.
-        if (dropped.Count > 0 && await rows.GetAsync(CertificateRow.Key, ReadOptions.Linearizable, run.Cancellation) is not null)
-        {
-            changes.AddRange(dropped.Select(id => Mutation.Put(RevocationRows.Prefix + id, Encoding.ASCII.GetBytes($"removed key of {Name}"))));
-        }
-
-        var result = await rows.CommitAsync([Condition.RevisionIs(key, Revision)], changes, cancellation: run.Cancellation);
+        var rows = run.Client.Keyspace(AccessPolicy.Keyspace.Value);
+        var result = await PrincipalChange.CommitAsync(rows, Name, (Rule.Keys, Revision), next, run.Cancellation);
         return result.Status == CommitStatus.ConditionFailed ? null : result;
     }
 }

@@ -42,6 +42,14 @@ internal static class RevocationCommands
                 }
 
                 var code = run.Report(result, $"revoked key {id} of {name}", $"key {id} of {name} is revoked already");
+                while (await PrincipalKeys.FindAsync(run, name.Principal) is { } owner && PrincipalKeys.KeyIds(owner.Rule.Keys).Contains(id))
+                {
+                    // Whoever has the key of a joined certificate could still sign tokens with it.
+                    if (await owner.TryReplaceAsync(run, [.. owner.Rule.Keys.Where(other => KeyId.Of(other) != id)]) is not null)
+                    {
+                        await run.Errors.WriteLineAsync($"qs: also removed this key from '{owner.Name}'. Make a new one with qs access key.");
+                    }
+                }
 
                 // A node that does not apply knows the revision of the row, and need not know the newest one.
                 var row = result.Status == CommitStatus.Unchanged ? await access.GetAsync(key, cancellation: run.Cancellation) : null;

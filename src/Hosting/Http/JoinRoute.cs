@@ -47,6 +47,11 @@ internal sealed partial class JoinRoute(
             throw Denied($"The key of these credentials is revoked. Make new ones with 'qs access key {principal} --only'");
         }
 
+        if (rule is not { MaxCalls: null, MaxWrites: null })
+        {
+            throw Denied($"'{principal}' has --max-calls or --max-writes, which do not apply to a certificate. Use its credentials instead");
+        }
+
         var names = request.Names.Distinct().Select(name => NameFor(principal, name, own.Name.Cluster)).ToList();
         if (request.Hosts.Count > 0 && JoinRequest.RegionOf(principal) is null && !policy.Of(principal, _access.Now).May(AccessRight.Operate))
         {

@@ -25,12 +25,15 @@ internal sealed class BackupAccess(string principal, string certificate, TimePro
     private readonly BackupPrincipal _principal = new(principal, certificate, time);
     private int _withoutHub;
 
+    /// <summary>The region of the nodes if certificates are limited; otherwise null.</summary>
+    public string? LimitedRegion { get; init; }
+
     /// <param name="life">Of a certificate.</param>
     public async Task<BackupPlan> NextAsync(
         BackupSecret secret, IReadOnlyList<BackupNode> nodes, Authority authority, TimeSpan life, CancellationToken cancellation)
     {
         BackupSecret With(Credentials? credentials, bool needsCertificate = false) => needsCertificate || secret.HasCertificate
-            ? secret.WithCertificate(credentials, authority, life, time.GetUtcNow())
+            ? secret.WithCertificate(credentials, authority, life, time.GetUtcNow(), LimitedRegion)
             : BackupSecret.Of(credentials);
 
         var trusted = Pem.ReadCertificates(authority.Trusted);

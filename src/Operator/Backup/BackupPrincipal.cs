@@ -1,6 +1,5 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using System.Text.Json;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -73,15 +72,14 @@ internal sealed class BackupPrincipal(string name, string certificate, TimeProvi
             var rows = await client.EnsureKeyspaceAsync(keyspace, cancellation);
             var row = await rows.GetAsync(key, ReadOptions.Linearizable, cancellation);
             var cluster = client.Session!.Value.Cluster;
-            var isKnown = held?.Principal == name && held.Cluster == cluster.ToString()
-                && row is { } found && AccessRule.TryParse(found.Value.Span, out var rule, out _) && rule.Keys.Contains(held.PublicKey);
+            var keys = row is not null && AccessRule.TryParse(row.Value.Span, out var rule, out _) ? rule.Keys : [];
+            var isKnown = held?.Principal == name && held.Cluster == cluster.ToString() && keys.Contains(held.PublicKey);
             made = isKnown ? null : Credentials.Create(name, cluster, trusted);
-            var wanted = Encoding.ASCII.GetBytes(new AccessRule { Keys = [(made ?? held)!.PublicKey], Grants = [Right] }.ToString());
-            if (row?.Value.Span.SequenceEqual(wanted) != true)
+            var wanted = new AccessRule { Keys = [(made ?? held)!.PublicKey], Grants = [Right] };
+            if (row?.Text != wanted.ToString())
             {
                 // The condition stops a late write of an earlier round. If it stops this one, the next round sees the key refused.
-                WriteOptions unchanged = row is { } old ? new() { IfRevision = old.Revision } : new() { IfAbsent = true };
-                await rows.PutAsync(key, wanted, unchanged, cancellation);
+                await PrincipalChange.CommitAsync(rows, name, (keys, row?.Revision ?? Revision.None), wanted, cancellation);
             }
 
             return new(GrantResult.Granted, Made: made);

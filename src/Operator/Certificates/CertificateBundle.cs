@@ -18,6 +18,9 @@ internal sealed record CertificateBundle(string? Region, IReadOnlyList<string> H
     /// <summary>The authority with its key, for <c>Security:Authority</c>. It is never removed: a pod with that setting may still run.</summary>
     private const string AuthorityFile = "authority";
 
+    /// <summary>Starts the <see cref="IssuedFile"/> if the key is that of credentials. It is revoked with them, so the authority makes a new one.</summary>
+    public const string JoinedMark = "joined-";
+
     public bool HasAuthority { get; init; }
 
     /// <summary>Those of nodes that were scaled away stay, because such a node may still run.</summary>
@@ -48,7 +51,9 @@ internal sealed record CertificateBundle(string? Region, IReadOnlyList<string> H
         var updated = new Dictionary<string, byte[]>(files);
         void Set(string name, string text) => updated[name] = Encoding.ASCII.GetBytes(text);
 
-        using var key = present.Count > 0 ? Pem.ReadKey(Text($"{present[0]}.key")!) : ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var key = present.Count > 0 && Text(IssuedFile)?.StartsWith(JoinedMark, StringComparison.Ordinal) != true
+            ? Pem.ReadKey(Text($"{present[0]}.key")!)
+            : ECDsa.Create(ECCurve.NamedCurves.nistP256);
         foreach (var holder in toIssue)
         {
             var name = new PeerName(authority.Cluster, Region is null ? null : RegionName.Parse(Region), NodeId.Parse(holder));

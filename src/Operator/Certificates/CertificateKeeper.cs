@@ -19,7 +19,7 @@ internal sealed class CertificateKeeper(Spec spec, TlsSpec tls, KubernetesApi ap
 
     private const int MaxHubMembers = 5;
 
-    private const string SignerAnnotation = "quicksilver-orleans/signer";
+    public const string SignerAnnotation = "quicksilver-orleans/signer";
 
     /// <summary>How long before its end a generated authority is renewed. Applications need that time to get its new certificate.</summary>
     private static readonly TimeSpan AuthorityMargin = TimeSpan.FromDays(2 * 365);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using k8s;
 using k8s.Models;
 using Quicksilver.Model;
 
@@ -28,7 +29,7 @@ internal sealed class JoinKeeper(Spec spec, TlsSpec tls, KubernetesApi api, stri
         string? problem = null;
         var own = await KeepAsync(ownSecret, deployment, [spec.Name], []);
         KeepOwn(own);
-        await PublishAsync(Encoding.ASCII.GetString(own[CertificateAuthority.CertificateFile]), cancellation);
+        await PublishAsync(own, cancellation);
         foreach (var set in sets)
         {
             var count = Math.Max(set.Replicas, set.Spec.Size);
@@ -103,12 +104,19 @@ internal sealed class JoinKeeper(Spec spec, TlsSpec tls, KubernetesApi api, stri
         }
     }
 
-    private async Task PublishAsync(string authorities, CancellationToken cancellation)
+    /// <summary>With the <see cref="Authority.Signer"/>, against which a copy of the authority is checked if the hub moves here.</summary>
+    private async Task PublishAsync(IDictionary<string, byte[]> own, CancellationToken cancellation)
     {
+        var authorities = Encoding.ASCII.GetString(own[CertificateAuthority.CertificateFile]);
+        var certificates = Pem.RequireCertificates(Encoding.ASCII.GetString(own[$"{spec.Name}.pem"]));
+        using var chain = NodeTrust.ChainOf(certificates, Pem.ReadCertificates(authorities), time.GetUtcNow());
+        chain.Build(certificates[0]);
+        var signer = $"{PeerName.Of(certificates[0])!.Cluster} {KeyId.Of(chain.ChainElements[^1].Certificate)}";
         var map = await api.FindConfigMapAsync(tls.AuthoritiesConfigMap, cancellation)
             ?? new() { Metadata = new() { Name = tls.AuthoritiesConfigMap } };
-        if (map.Data?.Values.SequenceEqual([authorities]) != true)
+        if (map.Data?.Values.SequenceEqual([authorities]) != true || map.GetAnnotation(CertificateKeeper.SignerAnnotation) != signer)
         {
+            map.SetAnnotation(CertificateKeeper.SignerAnnotation, signer);
             map.Data = new Dictionary<string, string> { [CertificateAuthority.CertificateFile] = authorities };
             await api.SaveAsync(map, cancellation);
         }

@@ -26,8 +26,8 @@ internal sealed class JoinedCertificates(IReadOnlyList<string> members, int days
             _described = known = (await hub.AskAsync(new([], [], days), cancellation), credentials.PublicKey, time.GetTimestamp());
         }
 
-        string OriginOf(JoinAnswer answer) =>
-            CertificateBundle.Hash($"{answer.Issuer} {answer.Authorities} {credentials.PublicKey} {days} {string.Join(' ', hosts)}");
+        string OriginOf(JoinAnswer answer) => CertificateBundle.JoinedMark
+            + CertificateBundle.Hash($"{answer.Issuer} {answer.Authorities} {credentials.PublicKey} {days} {string.Join(' ', hosts)}");
 
         var (present, now) = (CertificateBundle.HoldersIn(files), time.GetUtcNow());
         List<string> all = [.. present.Union(holders)];

@@ -11,10 +11,11 @@ internal sealed class RightsKeeper(Spec spec, TlsSpec tls, string certificate, T
     /// <summary>Commands with this subject are sent to the hub: a region passes on no change of rights that is made with a certificate.</summary>
     public const string Subject = "access";
 
-    private const string LimitedKey = "limited";
-
-    private bool _hasPrincipals;
+    private bool _isLimited;
     private bool _hasIssuer;
+
+    /// <summary>A restore can bring back earlier rights.</summary>
+    public void CheckAgain() => _isLimited = false;
 
     /// <summary>Null if nothing is left to do.</summary>
     /// <param name="own">Gateways of this release.</param>
@@ -36,14 +37,19 @@ internal sealed class RightsKeeper(Spec spec, TlsSpec tls, string certificate, T
             return issuer with { Subject = Subject };
         }
 
-        if (!tls.Limited || succeeded.Contains(LimitedKey))
+        if (!tls.Limited || _isLimited)
         {
             return null;
         }
 
-        await (_hasPrincipals ? Task.CompletedTask : WritePrincipalsAsync(hub, cancellation));
-        _hasPrincipals = true;
-        return new Step.Run(Subject, "access certificates limited") { Key = LimitedKey };
+        await using var client = OperatorClient.Open(hub, certificate, time);
+        var rows = await client.EnsureKeyspaceAsync(AccessRows.Keyspace.Value, cancellation);
+        await WritePrincipalsAsync(rows, cancellation);
+
+        // The command is not repeated, because it also gives rights to the regions that say they are tiers.
+        var mode = await rows.GetAsync(CertificateRow.Key, ReadOptions.Linearizable, cancellation);
+        _isLimited = CertificateRow.Read(mode?.Text) == CertificateMode.Limited;
+        return _isLimited ? null : new Step.Run(Subject, "access certificates limited");
     }
 
     private async Task<bool> HasIssuerAsync(IReadOnlyList<string> gateways, CancellationToken cancellation)
@@ -58,11 +64,9 @@ internal sealed class RightsKeeper(Spec spec, TlsSpec tls, string certificate, T
         return _hasIssuer;
     }
 
-    /// <summary>Adds the missing rights, and keeps the keys and rights that an administrator has added.</summary>
-    private async Task WritePrincipalsAsync(IReadOnlyList<string> gateways, CancellationToken cancellation)
+    /// <summary>Adds the missing rights, and keeps those that an administrator has added.</summary>
+    private async Task WritePrincipalsAsync(IKeyspace rows, CancellationToken cancellation)
     {
-        await using var client = OperatorClient.Open(gateways, certificate, time);
-        var rows = await client.EnsureKeyspaceAsync(AccessRows.Keyspace.Value, cancellation);
         foreach (var application in tls.Applications.Where(application => application.Rights.Count > 0))
         {
             var key = AccessRows.PrincipalPrefix + application.Name;
@@ -72,6 +76,13 @@ internal sealed class RightsKeeper(Spec spec, TlsSpec tls, string certificate, T
             if (missing.Count == 0)
             {
                 continue;
+            }
+
+            if (rule.Keys.Count > 0 || await rows.GetAsync(AccessRows.TrustPrefix + application.Name, ReadOptions.Linearizable, cancellation) is not null)
+            {
+                var options = string.Join(' ', missing.Select(grant => $"--{grant.Line.Replace("*", "'*'", StringComparison.Ordinal)}"));
+                throw new OperatorException($"The principal '{application.Name}' has credentials or a trust rule, so the operator does not "
+                    + $"widen it. If they may have these rights, run: qs access grant {application.Name} {options}");
             }
 
             var wanted = Encoding.ASCII.GetBytes((rule with { Grants = [.. rule.Grants, .. missing] }).ToString());

@@ -54,6 +54,9 @@ public sealed class JoinedCertificatesTests : IDisposable
         var old = new Dictionary<string, byte[]>(more) { ["issued"] = Encoding.ASCII.GetBytes($"{origin} {Now.ToUnixTimeSeconds()}") };
         Assert.NotEqual(more["us-0.pem"], (await RoundAsync(old, "us-0"))!["us-0.pem"]);
 
+        // When the hub moves here, the nodes must not end with the credentials.
+        Assert.NotEqual(more["us-0.key"], new CertificateBundle("us", ["us-0"], [], Life).Update(more, authority, Now)!["us-0.key"]);
+
         var next = Encoding.ASCII.GetString(Authority.Generate("store", Now)[Authority.CertificateKey]);
         using var trustingBoth = Authority.Read(secret, Tls with { AlsoTrust = next }, Now);
         Mount("hub", new CertificateBundle("hub", ["hub"], [], Life).Update(ofHub, trustingBoth, Now)!);

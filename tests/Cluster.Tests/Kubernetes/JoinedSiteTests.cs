@@ -56,16 +56,14 @@ public sealed class JoinedSiteTests
         network.Reconnect();
         await us.ReadyAsync(180);
 
+        const string Closed = "connections with quicksilver://store/us/";
+        var (start, log) = (TimeProvider.System.GetUtcNow(), "");
         await eu.Release.QsAsync("access", "remove", "region.us");
-        var closed = "";
-        await UntilAsync("closed connections", () => closed, async () =>
-            (closed = await eu.Release.KubectlAsync("logs", eu.Member)).Contains("connections with quicksilver://store/us/", StringComparison.Ordinal), 10);
-        var removedAt = System.Text.Json.JsonElement.Parse(await eu.Release.QsAsync("audit", "quicksilver.access", "--limit", "1", "--json"))
-            .GetProperty("time").GetDateTimeOffset();
-        var line = closed.Split('\n').Last(one => one.Contains("connections with quicksilver://store/us/", StringComparison.Ordinal));
-        var took = DateTimeOffset.Parse(line.Split(' ')[0], null) - removedAt;
-        Note($"FIGURE the region was cut off {took.TotalSeconds:0.0} s after the removal");
-        Assert.InRange(took, TimeSpan.FromSeconds(-1), TimeSpan.FromSeconds(5));
+        await UntilAsync("closed connections", () => log, async () =>
+            (log = await eu.Release.KubectlAsync("logs", eu.Member)).Contains(Closed, StringComparison.Ordinal));
+        var took = DateTimeOffset.Parse(log.Split('\n').Last(line => line.Contains(Closed, StringComparison.Ordinal)).Split(' ')[0], null) - start;
+        Note($"FIGURE the region was cut off {took.TotalSeconds:0.0} s after the start of the command");
+        Assert.InRange(took, TimeSpan.Zero, TimeSpan.FromSeconds(5));
     }
 
     private static Task<string> CertificateAsync(Site site) =>

@@ -65,6 +65,20 @@ public sealed class JoinTests(LimitedCluster limited) : IClassFixture<LimitedClu
         await Eventually.TrueAsync(async () => (await Cluster.QsAsync("hub", ["get", "flags", "k", .. own])).ExitCode != 0, "the refusal", Stop);
     }
 
+    [Fact]
+    public async Task A_revoked_certificate_takes_its_credentials_with_it_and_a_join_neither_replaces_them_nor_sheds_a_limit()
+    {
+        await AddAsync("leaked", "--read", "flags");
+        var beside = await QsRun.StartAsync("certificates", "join", "--credentials", limited.PathOf("leaked.key"), "--directory", limited.PathOf(""));
+        Assert.Contains("would replace the credentials", beside.Errors, StringComparison.Ordinal);
+        Assert.Equal(0, (await JoinAsync("leaked")).ExitCode);
+        await limited.QsAsync("certificates", "revoke", limited.PathOf("leaked/leaked.pem"));
+        Assert.Empty(await limited.QsAsync("access", "keys", "leaked"));
+
+        await AddAsync("slow", "--max-writes", "1");
+        Assert.Contains("do not apply to a certificate", (await JoinAsync("slow")).Errors, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("admin", "admin", "signs nothing for 'admin'")]
     [InlineData("region.hub", "hub-9", "signs nothing for 'region.hub'")]
