@@ -22,7 +22,7 @@ internal static class JoinCommand
             Description = "Directory for the certificate, its key and ca.pem", DefaultValueFactory = _ => "certificates", HelpName = "PATH",
         };
         var verb = new Verb(
-            "join", Needs.Read, "Has a hub member sign or renew a certificate for the key of credentials. A renewal keeps its hosts",
+            "join", Needs.Read, "Has a hub member sign or renew a certificate for the key of credentials. One that is in the directory keeps its hosts",
             "qs certificates join eu-0 --credentials eu.key --gateway 10.0.0.1:8080") { name, hosts, days, directory };
         return add(verb, async (parsed, run) =>
         {
@@ -55,6 +55,11 @@ internal static class JoinCommand
             }
 
             PrivateFiles.Replace(file, answer.Certificates[holder], isSecret: false);
+            if (named.Length == 0 && JoinRequest.RegionOf(credentials.Principal) is not null)
+            {
+                run.Warn("the certificate names no host, so curl, browsers and Prometheus will refuse it. To name one, repeat this with --host.");
+            }
+
             return await tell(run, file);
         });
     }

@@ -67,7 +67,9 @@ internal sealed class JoinClient(Credentials credentials, IReadOnlyList<string> 
         }
         catch (HttpRequestException e) when (e.GetBaseException() is UntrustedNodeException untrusted)
         {
-            return (null, untrusted.Problem);
+            return (null, untrusted.Problem == ChainProblems.OtherAuthority
+                ? "its certificate is not from an authority in the credentials. Check the address, or append the hub's ca.pem to their file"
+                : untrusted.Problem);
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {

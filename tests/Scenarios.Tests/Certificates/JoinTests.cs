@@ -101,7 +101,7 @@ public sealed class JoinTests(LimitedCluster limited) : IClassFixture<LimitedClu
     public async Task A_certificate_ends_with_its_principal_and_none_is_signed_while_all_have_all_rights()
     {
         await AddAsync("region.brief", "--expires", "2h");
-        Assert.Equal(0, (await JoinAsync("region.brief", "brief-0")).ExitCode);
+        Assert.Contains("names no host", (await JoinAsync("region.brief", "brief-0")).Errors, StringComparison.Ordinal);
         var now = TimeProvider.System.GetUtcNow();
         Assert.InRange(PeerCertificate.Load(CertificateFiles.Of(limited.PathOf("region.brief/brief-0.pem")), now).Expires, now, now.AddHours(2));
         await limited.QsAsync("access", "certificates", "log");
