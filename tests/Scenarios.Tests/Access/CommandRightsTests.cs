@@ -16,8 +16,8 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
     private const string Read = "--read *";
     private const string Write = $"{Read} --write * --manage * --write quicksilver.guards --write quicksilver.rollouts";
 
-    /// <summary>These need no right to start. Tests of routes, reports and sign-ins cover them.</summary>
-    private static readonly string[] s_forEverybody = ["dashboard", "probe", "whoami"];
+    /// <summary>These need no right to start. Tests of routes, reports and sign-ins, and <see cref="JoinTests"/>, cover them.</summary>
+    private static readonly string[] s_forEverybody = ["qs dashboard", "qs rollout probe", "qs access whoami", "qs certificates join"];
 
     private readonly Dictionary<string, string> _tokens = [];
     private Revision _beforeChange;
@@ -45,7 +45,7 @@ public sealed partial class CommandRightsTests(IssuerCluster cluster) : IClassFi
     public async Task Each_command_works_with_its_right_and_is_refused_with_none_a_lower_or_a_removed_one()
     {
         var verbs = AllOf(QsCommand.Build(Stream.Null, TextWriter.Null)).Where(command => command.Action is not null)
-            .Select(Assert.IsType<Verb>).Where(verb => !verb.Needs.IsLocal && !s_forEverybody.Contains(verb.Name)).ToList();
+            .Select(Assert.IsType<Verb>).Where(verb => !verb.Needs.IsLocal && !s_forEverybody.Any(verb.Examples[0].StartsWith)).ToList();
         Assert.True(verbs.Count > 70, $"Only {verbs.Count} commands were found.");
         await PrepareAsync(verbs);
         var before = cluster.Live["hub"].Status.Position;

@@ -46,6 +46,11 @@ public sealed class JoinTests(LimitedCluster limited) : IClassFixture<LimitedClu
         Assert.True(Cluster["sa"].Status.Position.Revision < Cluster["hub"].Status.Position.Revision);
         Assert.Contains("The token is refused", (await JoinAsync("region.sa", "sa")).Errors, StringComparison.Ordinal);
         await Cluster.StopAsync("sa");
+
+        // A region that stays silent would keep another test from switching to limited.
+        await Eventually.TrueAsync(
+            async () => (await Cluster.QsAsync("hub", ["node", "retire", "sa", "--certificate", limited.CertificateOf("admin")])).ExitCode == 0,
+            "a retired node", Stop);
     }
 
     [Theory]

@@ -132,8 +132,8 @@ public sealed partial class ApiDocumentTests
         var calls = Quicksilver.Api.V1.Quicksilver.Descriptor.Methods.Select(method => char.ToLowerInvariant(method.Name[0]) + method.Name[1..]);
 
         // A watch is a parameter of a scan, a history one of a get, and an audit one of the list: the address is that of what is asked for. Get and put stream by
-        // themselves, for which gRPC has read and write. Its get takes many keys. Only HTTP takes reports.
+        // themselves, for which gRPC has read and write. Its get takes many keys. Only HTTP takes reports and signs certificates.
         Assert.Equal(calls.Where(call => call is not ("watch" or "history" or "audit" or "read" or "write"))
-            .Concat(["getMany", "login", "report"]).Order(), operations);
+            .Concat(["getMany", "login", "report", "signCertificates"]).Order(), operations);
     }
 }
