@@ -31,6 +31,34 @@ internal static class CertificateModeCommand
         });
     }
 
+    /// <summary>Tells a person that a secured cluster has not switched. Scripts get the output that they have always had.</summary>
+    public static async Task WarnOfAllRightsAsync(Invocation run, Inspection inspection)
+    {
+        if (!run.Around.ErrorsAreSeen || inspection.IsDegraded || ProblemOf(inspection) is not null)
+        {
+            return;
+        }
+
+        try
+        {
+            var row = await run.Client.Keyspace(AccessRows.Keyspace.Value).GetAsync(CertificateRow.Key, cancellation: run.Cancellation);
+            if (CertificateRow.Read(row?.Text) == CertificateMode.Limited)
+            {
+                return;
+            }
+        }
+        catch (QuicksilverException e)
+        {
+            // Only a missing keyspace shows the mode. A caller that may not read it learns nothing.
+            if (e.Code != QuicksilverErrorCode.KeyspaceNotFound)
+            {
+                return;
+            }
+        }
+
+        run.Warn("every certificate has all rights. To limit them, see 'qs access certificates --help'.");
+    }
+
     private static int Show(Invocation run, CertificateMode mode)
     {
         if (run.Json)

@@ -59,6 +59,7 @@ internal static class StatusCommand
             await run.Errors.WriteLineAsync($"qs: {silent.Address}: {silent.Why}");
         }
 
+        await CertificateModeCommand.WarnOfAllRightsAsync(run, inspection);
         return inspection.IsDegraded ? ExitCodes.Unavailable : ExitCodes.Ok;
     }
 

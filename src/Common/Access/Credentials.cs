@@ -60,6 +60,7 @@ internal sealed class Credentials : IDisposable
             throw new FormatException(text.StartsWith(SecretPrefix, StringComparison.Ordinal)
                 ? "it has a static secret, which is for the header Authorization or the part Secret of a connection string. "
                     + "qs access key makes credentials."
+                : text.Length == 0 ? "it is empty, so the command that should have written it has failed. 'qs access key NAME' makes new credentials."
                 : "it is not a file of credentials, because it lacks the lines 'principal: NAME' and 'cluster: UUID'. qs access add makes one.");
         }
 

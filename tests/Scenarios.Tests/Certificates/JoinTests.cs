@@ -80,6 +80,9 @@ public sealed class JoinTests(LimitedCluster limited) : IClassFixture<LimitedClu
         await limited.QsAsync("certificates", "revoke", limited.PathOf("leaked/leaked.pem"));
         Assert.Empty(await limited.QsAsync("access", "keys", "leaked"));
 
+        await File.WriteAllTextAsync(limited.PathOf("empty.key"), "", Stop);
+        Assert.Contains("it is empty", (await JoinAsync("empty")).Errors, StringComparison.Ordinal);
+
         await AddAsync("slow", "--max-writes", "1");
         Assert.Contains("do not apply to a certificate", (await JoinAsync("slow")).Errors, StringComparison.Ordinal);
     }

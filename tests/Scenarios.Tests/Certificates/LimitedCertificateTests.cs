@@ -2,6 +2,8 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Cli;
+using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Grains;
@@ -193,6 +195,32 @@ public sealed class LimitedCertificateTests(LimitedCluster limited) : IClassFixt
             var run = await limited.Cluster.QsAsync("hub", "access", "certificates", "limited", "--certificate", limited.CertificateOf("reader"));
             Assert.Contains("would lose the right to switch back", run.Errors, StringComparison.Ordinal);
             Assert.Equal("log\n", await limited.QsAsync("access", "certificates"));
+        }
+        finally
+        {
+            await limited.QsAsync("access", "certificates", "limited");
+            await limited.Cluster.LevelAsync("us", Stop);
+        }
+    }
+
+    [Fact]
+    public async Task The_status_tells_a_person_if_all_certificates_have_all_rights()
+    {
+        async Task<string> MessagesAsync(string certificate, bool isTerminal = true)
+        {
+            await using var errors = new StringWriter();
+            string[] args = ["status", "--gateway", limited.Cluster.Gateway("hub"), "--certificate", limited.CertificateOf(certificate), "--timeout", "60"];
+            await Eventually.TrueAsync(
+                async () => await QsCommand.RunAsync(args, new Surroundings(Stream.Null, errors) { ErrorsAreSeen = isTerminal }) == 0, "a healthy status", Stop);
+            return errors.ToString();
+        }
+
+        Assert.DoesNotContain("all rights", await MessagesAsync("admin") + await MessagesAsync("operator"), StringComparison.Ordinal);
+        await limited.QsAsync("access", "certificates", "log");
+        try
+        {
+            Assert.Contains("every certificate has all rights", await MessagesAsync("admin"), StringComparison.Ordinal);
+            Assert.DoesNotContain("all rights", await MessagesAsync("admin", isTerminal: false), StringComparison.Ordinal);
         }
         finally
         {
