@@ -49,8 +49,8 @@ internal static class CertificateModeCommand
         }
         catch (QuicksilverException e)
         {
-            // Only a missing keyspace shows the mode. A caller that may not read it learns nothing.
-            if (e.Code != QuicksilverErrorCode.KeyspaceNotFound)
+            // The keyspace also seems to be missing to a caller that may not read it.
+            if (e.Code != QuicksilverErrorCode.KeyspaceNotFound || NameOf(run) is not { HasAllRights: true })
             {
                 return;
             }
@@ -130,7 +130,7 @@ internal static class CertificateModeCommand
     /// <summary>Only the principal's own row is looked at: a right that comes from a role can be given to it directly.</summary>
     private static async Task<string?> ProblemOfCallerAsync(Invocation run, IKeyspace rows)
     {
-        if (run.IsOfPrincipal || run.Certificate is not { } file || PeerName.Of(PeerCertificate.ReadAll(file)[0]) is not { HasAllRights: false } own)
+        if (NameOf(run) is not { HasAllRights: false } own)
         {
             return null;
         }
@@ -141,6 +141,10 @@ internal static class CertificateModeCommand
             : $"your certificate, {own}, would lose the right to switch back. Use the certificate of the application 'admin', "
                 + $"or give '{own.Principal}' the right --access first.";
     }
+
+    /// <summary>Null if the caller has no certificate.</summary>
+    private static PeerName? NameOf(Invocation run) =>
+        run.IsOfPrincipal || run.Certificate is not { } file ? null : PeerName.Of(PeerCertificate.ReadAll(file)[0]);
 
     private static async Task<(AccessRule? Rule, Revision? Revision)> RuleOfAsync(Invocation run, IKeyspace rows, string principal) =>
         await rows.GetAsync(AccessRows.PrincipalPrefix + principal, ReadOptions.Linearizable, run.Cancellation) is { } row
