@@ -60,7 +60,7 @@ internal static class ScaleBench
     private static Command Rights()
     {
         var earlier = new Option<string?>("--earlier") { Description = "A checkout to compare with, whose node and qs are built in Release." };
-        var pairs = new Option<int>("--pairs") { Description = "Slices of each cluster that count.", DefaultValueFactory = _ => 120 };
+        var pairs = new Option<int>("--pairs") { Description = "Slices of each cluster that count.", DefaultValueFactory = _ => 300 };
         return With(
             new("rights", "Gets and puts at a region with a limited certificate, and with one that has all rights.") { earlier, pairs },
             (parsed, data, stop) => CertificateRights.RunAsync(

@@ -22,6 +22,16 @@ internal sealed class WriteGate(NodeContext node, CertificateRights rights, Node
         public CommitOutcome? Refusal { get; init; }
     }
 
+    /// <summary>What the hub has found out about one call of a region, so that it does not repeat that for each command.</summary>
+    private sealed class RegionCall(Holder? region)
+    {
+        /// <summary>Null if the region has all rights.</summary>
+        public Holder? Region => region;
+
+        /// <summary>The last token that was valid for a transaction.</summary>
+        public (string Token, KeyspaceId Keyspace, PeerName Signer, Holder? Rights)? Valid { get; set; }
+    }
+
     /// <summary>The request as the grain gets it.</summary>
     public CommitManyRequest Bind(CommitManyRequest request, PeerName certificate)
     {
@@ -64,13 +74,22 @@ internal sealed class WriteGate(NodeContext node, CertificateRights rights, Node
         Func<IReadOnlyList<ReadOnlyMemory<byte>>, ValueTask<CommitManyAnswer>> send)
     {
         var writes = new Write[commands.Count];
+        RegionCall? call = null;
+        string? credential = null, token = null, passedOn = null;
         for (var i = 0; i < writes.Length; i++)
         {
             var write = new Write(commands[i], AuthoredCommands.AuthorOf(commands, i), AuthoredCommands.CredentialOf(commands, i));
-            var token = CredentialId.TokenOf(write.Credential) ?? clientToken;
-            writes[i] = node.Role != NodeRole.Hub ? JudgeAtRegion(write, caller, token)
-                : caller.IsNode && token is not null ? await JudgeByTokenAsync(write, caller, token).ConfigureAwait(false)
-                : JudgeAs(write, caller);
+            if (i == 0 || write.Credential != credential)
+            {
+                // A token is about a kilobyte. Commands that follow each other share its string, which Orleans then sends once.
+                credential = write.Credential;
+                token = CredentialId.TokenOf(credential) ?? clientToken;
+                passedOn = token is null || node.Role == NodeRole.Hub ? null : CredentialId.WithToken(credential, token);
+            }
+
+            writes[i] = node.Role != NodeRole.Hub ? JudgeAtRegion(write, caller, passedOn)
+                : caller.IsNode && token is not null ? await JudgeByTokenAsync(write, call ??= new(rights.Find(caller)), token).ConfigureAwait(false)
+                : JudgeAs(write, rights.Find(caller));
         }
 
         var sent = Array.FindAll(writes, write => write.Refusal is null);
@@ -82,14 +101,14 @@ internal sealed class WriteGate(NodeContext node, CertificateRights rights, Node
     }
 
     /// <summary>This node vouches for each write that leaves it without a token. It does so for its own callers, and never for another region.</summary>
-    private Write JudgeAtRegion(Write write, PeerName caller, string? token) =>
-        token is not null ? write with { Credential = CredentialId.WithToken(write.Credential, token) }
+    private Write JudgeAtRegion(Write write, PeerName caller, string? credentialWithToken) =>
+        credentialWithToken is not null ? write with { Credential = credentialWithToken }
         : caller.IsNode && rights.Find(caller) is { } who ? Enforce(write, who, new("pass on a write without the token of its caller", null))
-        : JudgeAs(write, caller);
+        : JudgeAs(write, rights.Find(caller));
 
-    private async ValueTask<Write> JudgeByTokenAsync(Write write, PeerName caller, string token)
+    private async ValueTask<Write> JudgeByTokenAsync(Write write, RegionCall call, string token)
     {
-        if (rights.Find(caller) is not { } region)
+        if (call.Region is not { } region)
         {
             return write;
         }
@@ -111,18 +130,34 @@ internal sealed class WriteGate(NodeContext node, CertificateRights rights, Node
             }
         }
 
+        var keyspace = KeyspaceOfTransaction(write.Command.Span);
+        if (call.Valid is { } known && known.Keyspace == keyspace && known.Token == token)
+        {
+            return JudgeAs(write with { Author = TrueAuthor(write.Author, known.Signer) }, known.Rights);
+        }
+
         var problem = _tokens!.ProblemOf(token, out var valid)
             ?? (valid!.Scopes.Contains(WriteTokens.ScopeOf(write.Command.Span)) ? null : "it is for another keyspace");
-        return problem is not null ? Enforce(write, region, new($"pass on this write, whose token is refused: {problem}", null))
-            : KeyspaceOf(write.Command.Span) == AccessRows.Keyspace.Value
-                ? Enforce(write, region, new("pass on a change of access rights that is made with a certificate. Name a hub node in --gateway", null))
-            : JudgeAs(write with { Author = TrueAuthor(write.Author, valid!.Signer) }, valid!.Signer);
+        if (problem is not null)
+        {
+            return Enforce(write, region, new($"pass on this write, whose token is refused: {problem}", null));
+        }
+
+        if (KeyspaceOf(write.Command.Span) is var name && name == AccessRows.Keyspace.Value)
+        {
+            return Enforce(write, region, new("pass on a change of access rights that is made with a certificate. Name a hub node in --gateway", null));
+        }
+
+        var who = rights.Find(valid!.Signer);
+        call.Valid = keyspace is { } id && name is not null ? (token, id, valid.Signer, who) : null;
+        return JudgeAs(write with { Author = TrueAuthor(write.Author, valid.Signer) }, who);
     }
 
     /// <summary>An application writes as its principal, which apply judges. Any other write needs the right of the certificate here.</summary>
-    private Write JudgeAs(Write write, PeerName certificate)
+    /// <param name="who">Null for a certificate that has all rights.</param>
+    private Write JudgeAs(Write write, Holder? who)
     {
-        if (rights.Find(certificate) is not { } who)
+        if (who is not { Name: var certificate })
         {
             return write;
         }
@@ -192,6 +227,10 @@ internal sealed class WriteGate(NodeContext node, CertificateRights rights, Node
         var command = Unwrapped(bytes);
         return (WriteRights.NamedBy(command) ?? view.FindKeyspace(command.Keyspace)?.Name)?.Value;
     }
+
+    /// <summary>Null for other commands.</summary>
+    private static KeyspaceId? KeyspaceOfTransaction(ReadOnlySpan<byte> bytes) =>
+        Unwrapped(bytes) is { Kind: CommandKind.Transaction } command ? command.Keyspace : null;
 
     private static CommandView Unwrapped(ReadOnlySpan<byte> bytes) =>
         CommandView.Parse(bytes) is { Kind: CommandKind.OnBehalf } wrapper ? wrapper.ReadOnBehalf(out _) : CommandView.Parse(bytes);

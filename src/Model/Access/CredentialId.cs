@@ -19,6 +19,8 @@ internal static class CredentialId
 
     public static string WithoutToken(string credential) => credential.IndexOf(' ') is >= 0 and var space ? credential[..space] : credential;
 
+    public static bool HasToken(string? credential) => credential?.Contains(' ') == true;
+
     /// <summary>Null if there is only an id.</summary>
     public static string? TokenOf(string? credential) => credential?.IndexOf(' ') is >= 0 and var space ? credential[(space + 1)..] : null;
 

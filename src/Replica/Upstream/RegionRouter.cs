@@ -52,7 +52,7 @@ internal sealed class RegionRouter(NodeContext node, UpstreamLink upstream, Writ
         }
 
         string Signed(ReadOnlyMemory<byte> command, int index) => AuthoredCommands.CredentialOf(commands, index) is var credential
-            && CredentialId.TokenOf(credential) is null ? CredentialId.WithToken(credential, tokens.For([command])) : credential!;
+            && !CredentialId.HasToken(credential) ? CredentialId.WithToken(credential, tokens.For([command])) : credential!;
         return AuthoredCommands.Of([.. commands], AuthoredCommands.AuthorsOf([commands]), [.. commands.Select(Signed)]);
     }
 

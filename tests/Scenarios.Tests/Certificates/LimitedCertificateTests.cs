@@ -99,6 +99,16 @@ public sealed class LimitedCertificateTests(LimitedCluster limited) : IClassFixt
         }
 
         Assert.Equal(CommitKind.Committed, await SendAsync(Put(), admin.For([Put()])));
+
+        // A token that is valid for one command of a call is not valid for the next, and lends nothing to another token.
+        var (valid, limitedToken) = (admin.For([Put()]), new WriteTokens(limited.TransportOf("reader")).For([Put()]));
+        var call = new CommitManyRequest(CommandBatch.Pack([Put(), Put(), Commands.Put(limited.Secrets, "planted", "x"), Put()]))
+        {
+            Credentials = [.. new[] { valid, valid, valid, limitedToken }.Select(token => CredentialId.WithToken(null, token))],
+        };
+        Assert.Equal(
+            [CommitKind.Committed, CommitKind.Committed, CommitKind.Denied, CommitKind.Denied],
+            (await tier.CommitMany(call, Stop)).Outcomes.Select(outcome => outcome.Kind));
     }
 
     [Fact]
