@@ -85,25 +85,27 @@ internal static class CertificateModeCommand
         }
 
         await run.Client.EnsureKeyspaceAsync(AccessRows.Keyspace.Value, run.Cancellation);
+        var needs = inspection.Nodes
+            .Where(node => node.Role != NodeRole.Hub && node.Children.Any(child => child.Gateway.Length > 0 && child.Region != node.Region))
+            .Select(node => node.Region).Distinct()
+            .Select(tier => new Need($"{CertificateRow.Regions}.{tier}", IsOnlyNew: false, [new(AccessRight.Upstream, "", default)]))
+            .ToList();
         if (before == CertificateMode.All && mode != before)
         {
-            // First, because the hub may not know modes yet. Regions must forward tokens before the hub demands them.
-            var logged = await rows.PutAsync(CertificateRow.Key, CertificateRow.WordOf(CertificateMode.Log), cancellation: run.Cancellation);
-            await GrantAsync(run, rows, CertificateRow.Regions, isOnlyNew: true, new(AccessRight.Read, "*", default), new(AccessRight.Operate, "", default));
-            var position = run.Client.Session!.Value.Position with { Revision = logged.Revision };
-            if (mode == CertificateMode.Limited)
-            {
-                await NodeReach.WaitAsync(run, node => !(node.AccessPosition ?? node.Position).Covers(position), node => node.Condition != NodeCondition.Disconnected);
-            }
+            AccessGrant[] grants = [new(AccessRight.Read, "*", default), new(AccessRight.Operate, "", default)];
+            needs.Insert(0, new(CertificateRow.Regions, IsOnlyNew: true, grants));
         }
 
-        var tiers = inspection.Nodes.Where(node => node.Role != NodeRole.Hub && node.Children.Any(child => child.Gateway.Length > 0 && child.Region != node.Region));
-        foreach (var tier in tiers.Select(node => node.Region).Distinct())
+        if (before == CertificateMode.All && mode == CertificateMode.Limited)
         {
-            await GrantAsync(run, rows, $"{CertificateRow.Regions}.{tier}", isOnlyNew: false, new AccessGrant(AccessRight.Upstream, "", default));
+            // Regions must forward tokens before the hub demands them.
+            var logged = await CommitAsync(run, rows, CertificateMode.Log, needs);
+            var position = run.Client.Session!.Value.Position with { Revision = logged.Revision };
+            await NodeReach.WaitAsync(
+                run, node => !(node.AccessPosition ?? node.Position).Covers(position), node => node.Condition != NodeCondition.Disconnected);
         }
 
-        var result = await rows.PutAsync(CertificateRow.Key, CertificateRow.WordOf(mode), cancellation: run.Cancellation);
+        var result = await CommitAsync(run, rows, mode, needs);
         var code = run.Report(result, $"set certificates to {CertificateRow.WordOf(mode)}");
         if (mode == CertificateMode.Limited)
         {
@@ -151,24 +153,39 @@ internal static class CertificateModeCommand
             ? (AccessRule.TryParse(row.Value.Span, out var rule, out _) ? rule : null, row.Revision)
             : default;
 
-    /// <param name="isOnlyNew">Leaves a principal that exists as its administrator has made it.</param>
-    private static async Task GrantAsync(Invocation run, IKeyspace rows, string principal, bool isOnlyNew, params AccessGrant[] grants)
+    /// <summary>Writes the mode and the rights that it needs in one transaction, so that no node judges a call between them.</summary>
+    private static async Task<CommitResult> CommitAsync(Invocation run, IKeyspace rows, CertificateMode mode, List<Need> needs)
     {
-        CommitResult result;
-        do
+        while (true)
         {
-            var (rule, revision) = await RuleOfAsync(run, rows, principal);
-            if (rule is not null && (isOnlyNew || grants.All(grant => rule.Grants.Any(had => had.Line == grant.Line))))
+            List<Condition> unchanged = [];
+            List<Mutation> changes = [Mutation.Put(CertificateRow.Key, Encoding.ASCII.GetBytes(CertificateRow.WordOf(mode)))];
+            List<string> given = [];
+            foreach (var (principal, isOnlyNew, grants) in needs)
             {
-                return;
+                var (rule, revision) = await RuleOfAsync(run, rows, principal);
+                if (rule is not null && (isOnlyNew || grants.All(grant => rule.Grants.Any(had => had.Line == grant.Line))))
+                {
+                    continue;
+                }
+
+                var key = AccessRows.PrincipalPrefix + principal;
+                var next = (rule ?? new()) with { Grants = [.. rule?.Grants ?? [], .. grants] };
+                unchanged.Add(revision is { } read ? Condition.RevisionIs(key, read) : Condition.Absent(key));
+                changes.Add(Mutation.Put(key, Encoding.ASCII.GetBytes(next.ToString())));
+                given.Add($"qs: gave '{principal}' these rights: {string.Join(", ", grants.Select(grant => grant.Line))}");
             }
 
-            var next = (rule ?? new()) with { Grants = [.. rule?.Grants ?? [], .. grants] };
-            var condition = revision is { } read ? new WriteOptions { IfRevision = read } : new() { IfAbsent = true };
-            result = await rows.PutAsync(AccessRows.PrincipalPrefix + principal, Encoding.ASCII.GetBytes(next.ToString()), condition, run.Cancellation);
+            var result = await rows.CommitAsync(unchanged, changes, cancellation: run.Cancellation);
+            if (result.Status != CommitStatus.ConditionFailed)
+            {
+                given.ForEach(run.Errors.WriteLine);
+                return result;
+            }
         }
-        while (result.Status == CommitStatus.ConditionFailed);
-
-        await run.Errors.WriteLineAsync($"qs: gave '{principal}' these rights: {string.Join(", ", grants.Select(grant => grant.Line))}");
     }
+
+    /// <summary>The rights that a principal must get with a mode.</summary>
+    /// <param name="IsOnlyNew">Leaves a principal that exists as its administrator has made it.</param>
+    private sealed record Need(string Principal, bool IsOnlyNew, AccessGrant[] Grants);
 }

@@ -214,7 +214,21 @@ public sealed class LimitedCertificateTests(LimitedCluster limited) : IClassFixt
     }
 
     [Fact]
-    public async Task The_status_tells_a_person_if_all_certificates_have_all_rights()
+    public async Task The_regions_get_their_rights_in_the_revision_that_first_sets_a_mode()
+    {
+        await using var admin = limited.Connect("admin", "hub");
+        var history = admin.Keyspace(AccessRows.Keyspace.Value).History;
+        async Task<Revision> CreationAsync(string key) => (await history.ListAsync(key, Stop).LastAsync(Stop)).Revision;
+
+        var first = await CreationAsync(CertificateRow.Key);
+        Assert.Equal(first, await CreationAsync("principal/region"));
+        Assert.Equal(first, await CreationAsync("principal/region.eu"));
+    }
+
+    [Theory]
+    [InlineData("all")]
+    [InlineData("log")]
+    public async Task The_status_tells_a_person_if_all_certificates_have_all_rights(string mode)
     {
         async Task<string> MessagesAsync(string certificate, bool isTerminal = true)
         {
@@ -226,7 +240,7 @@ public sealed class LimitedCertificateTests(LimitedCluster limited) : IClassFixt
         }
 
         Assert.DoesNotContain("all rights", await MessagesAsync("admin") + await MessagesAsync("operator"), StringComparison.Ordinal);
-        await limited.QsAsync("access", "certificates", "log");
+        await limited.QsAsync("access", "certificates", mode);
         try
         {
             Assert.Contains("every certificate has all rights", await MessagesAsync("admin"), StringComparison.Ordinal);
