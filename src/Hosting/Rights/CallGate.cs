@@ -45,6 +45,11 @@ internal sealed class CallGate(
                 rights.OnForeignReport(certificate);
                 call.Request.SetArgument(0, report with { Regions = [] });
                 return call.Invoke();
+            case GetManyRequest { Requirement.OnBehalf: null, Stubs.Length: 0 } get
+                when !certificate.IsNode && rights.Find(certificate) is { Exists: true, Mode: CertificateMode.Limited }:
+                // An application's own get is the hot path. The View that answers it judges the principal.
+                call.Request.SetArgument(0, get with { Requirement = ReadRules.AsPrincipal(get.Requirement, certificate) });
+                return call.Invoke();
             default:
                 return rights.Find(certificate) is { } who ? InvokeLimitedAsync(call, who) : call.Invoke();
         }

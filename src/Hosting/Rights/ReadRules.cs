@@ -22,6 +22,10 @@ internal sealed class ReadRules(NodeContext node)
     public static bool IsOfNodes(string keyspace) =>
         keyspace == AccessRows.Keyspace.Value || keyspace == RolloutNames.Keyspace.Value || keyspace == ShardTable.Keyspace.Value;
 
+    /// <summary>Makes a read that of the principal of an application's certificate.</summary>
+    public static ReadRequirement AsPrincipal(ReadRequirement read, PeerName certificate) =>
+        read with { OnBehalf = certificate.Principal, Credential = null };
+
     /// <summary>Null if the read is permitted with the values as they are on return.</summary>
     /// <param name="key">Of the grain.</param>
     public Refusal? Judge(Holder who, AdminMethod method, long key, object?[] values)
@@ -37,7 +41,7 @@ internal sealed class ReadRules(NodeContext node)
             return JudgeForAnother(who, method, key, values);
         }
 
-        values[at] = With(values[at], RequirementOf(values[at])!.Value with { OnBehalf = who.Name.Principal, Credential = null });
+        values[at] = With(values[at], AsPrincipal(RequirementOf(values[at])!.Value, who.Name));
         return who is { Exists: true, Mode: CertificateMode.Limited } ? null : Predict(who, method, key, values[0]);
     }
 
