@@ -20,9 +20,8 @@ public sealed class SecuringTests
     public async Task The_documented_steps_secure_a_cluster_under_load_without_a_failed_call()
     {
         await using var cluster = await ProcessCluster.StartAsync(Stop, regions: ["eu"]);
-        var commands = Document.All.Single(page => page.Path == Page).Blocks().Where(block => block.Language == "sh").SelectMany(block => block.Commands())
-            .Where(command => command.StartsWith("qs certificates ", StringComparison.Ordinal))
-            .TakeWhile(command => !command.StartsWith("qs certificates renew", StringComparison.Ordinal)).ToList();
+        var commands = Document.Read(Page).Blocks().Where(block => block is { Heading: "Make the certificates", Language: "sh" })
+            .SelectMany(block => block.Commands()).ToList();
         Assert.NotEmpty(commands);
         foreach (var command in commands)
         {

@@ -22,9 +22,8 @@ public sealed class SecuringTests : IDisposable
     {
         await using var cluster = await LiveCluster.StartAsync(Stop, hubs: 3);
         string[] nodes = ["eu", "us", .. cluster.Hubs];
-        var commands = Document.All.Single(page => page.Path == "docs/security.md").Blocks().Where(block => block.Language == "sh").SelectMany(block => block.Commands())
-            .Where(command => command.StartsWith("qs certificates ", StringComparison.Ordinal))
-            .TakeWhile(command => !command.StartsWith("qs certificates renew", StringComparison.Ordinal)).ToList();
+        var commands = Document.Read("docs/security.md").Blocks().Where(block => block is { Heading: "Make the certificates", Language: "sh" })
+            .SelectMany(block => block.Commands()).ToList();
         Assert.NotEmpty(commands);
 
         // The regions have other names here.
