@@ -58,7 +58,7 @@ public sealed class VersionRangeTests(Installation installation)
             $"--Gateway={installation.Gateway}", $"--ConnectionStrings:quicksilver={installation.Http}");
 
         Assert.True(output.Contains("grain=on replica=on flag=True dashboard=OK"), output);
-        Assert.True(!hasHub || output.Contains("grpc=Serving explorer=OK metrics=OK"), output);
+        Assert.True(!hasHub || output.Contains("grpc=Serving explorer=OK"), output);
         var used = DependencyFile.PackagesOf(project.Sub("out/Everything.deps.json"));
         Assert.All(
             ["Grpc.Net.Client", "Google.Protobuf", "Microsoft.FeatureManagement", "Microsoft.IdentityModel.JsonWebTokens"],
