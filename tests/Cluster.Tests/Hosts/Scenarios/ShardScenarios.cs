@@ -134,13 +134,13 @@ public sealed class ShardScenarios() : HostTest(withStore: true)
             }
         }
 
-        /// <summary>With less than 5 % free, a node stops replicating.</summary>
+        /// <summary>With less than 64 MiB of such a disk free, a node stops replicating.</summary>
         public async ValueTask DisposeAsync()
         {
             await _timer.DisposeAsync();
             foreach (var (node, used) in _mostUsed)
             {
-                _run.Expect(used < DiskBytes * 0.95, "No disk fills", $"{node} with {used >> 20} MiB");
+                _run.Expect(used < DiskBytes - (64L << 20), "No disk fills", $"{node} with {used >> 20} MiB");
             }
         }
     }
