@@ -290,9 +290,18 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IWatchedNode
     }
 
     /// <inheritdoc/>
-    public void OnRefused(HttpContext request, string why) => _audit.Refused(
-        request.Connection.RemoteIpAddress, request.Request.Method, why,
-        Author.ShownUserOf((request.Features.Get<Sender>()?.Caller ?? request.Features.Get<Authenticated>())?.Writer));
+    public void OnRefused(HttpContext request, string why)
+    {
+        // The warm-up calls this port with the node's own certificate, and expects the refusal.
+        if (_engines.Monitor.IsWarmingUp && NodeSecurity.NameOf(request) is { IsNode: true } caller && caller.Name == _settings.NodeId)
+        {
+            return;
+        }
+
+        _audit.Refused(
+            request.Connection.RemoteIpAddress, request.Request.Method, why,
+            Author.ShownUserOf((request.Features.Get<Sender>()?.Caller ?? request.Features.Get<Authenticated>())?.Writer));
+    }
 
     /// <inheritdoc/>
     public async ValueTask<NodeStatus> StatusAsync(HttpContext request)

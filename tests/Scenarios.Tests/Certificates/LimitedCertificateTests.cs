@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Cli;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
@@ -211,6 +212,25 @@ public sealed class LimitedCertificateTests(LimitedCluster limited) : IClassFixt
             await limited.QsAsync("access", "certificates", "limited");
             await limited.Cluster.LevelAsync("us", Stop);
         }
+    }
+
+    [Fact]
+    public async Task A_node_audits_calls_with_its_own_certificate_except_those_of_its_warm_up()
+    {
+        var node = limited.Cluster["us"];
+        async Task<bool> IsAuditedAsync(bool isWarmingUp)
+        {
+            node.Engines.Monitor.IsWarmingUp = isWarmingUp;
+
+            // The clock stands still, so that a slow machine does not reach the limit of the warm-up.
+            await WarmUp.RunAsync(node.Settings, new FakeTimeProvider(TimeProvider.System.GetUtcNow()), NullLogger.Instance, Stop)
+                .WaitAsync(Eventually.Deadline, Stop);
+            node.Engines.Monitor.IsWarmingUp = false;
+            return limited.Log.Has("The certificate of node us is for the node");
+        }
+
+        Assert.False(await IsAuditedAsync(isWarmingUp: true));
+        Assert.True(await IsAuditedAsync(isWarmingUp: false));
     }
 
     [Fact]
