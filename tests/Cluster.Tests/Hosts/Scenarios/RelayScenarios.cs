@@ -20,8 +20,7 @@ public sealed class RelayScenarios() : HostTest(withStore: false)
     public Task Region_pulls_once_and_replaces_a_relay_that_is_killed() => RunAsync(
         async run =>
         {
-            await SourcesAsync(run, "eu-0<hub-0 eu-1<eu-0 eu-2<eu-0");
-            await ExpectOnePullAsync(run, "eu-0");
+            await ExpectOnePullAsync(run, "eu-0", "eu-0<hub-0 eu-1<eu-0 eu-2<eu-0");
             await TakeoverAsync(run, new Kill("eu-0"));
             await run.HealAndSettleAsync();
         },
@@ -35,7 +34,7 @@ public sealed class RelayScenarios() : HostTest(withStore: false)
             var start = await TakeoverAsync(run, new Cut("eu-0", "hub"));
             await SourcesAsync(run, "eu-0<eu-[12] eu-1<hub-0 .*");
             run.Journal.Say($"eu-0 replicates from a neighbour after {Journal.Text(TimeProvider.System.GetElapsedTime(start))}");
-            await ExpectOnePullAsync(run, "eu-1");
+            await ExpectOnePullAsync(run, "eu-1", "eu-0<eu-[12] eu-1<hub-0 eu-2<eu-[01]");
             await run.HealAndSettleAsync();
         },
         Names);
@@ -78,7 +77,27 @@ public sealed class RelayScenarios() : HostTest(withStore: false)
     }
 
     /// <summary>The hub sends as many bytes as one node applies, and not two or three times as many.</summary>
-    private static async Task ExpectOnePullAsync(HostRun run, string relay)
+    private static async Task ExpectOnePullAsync(HostRun run, string relay, string sources)
+    {
+        // On shared cores a relay can stall for 150 ms, and its successor then rightly pulls from the hub for a while.
+        int CountStalls() =>
+            run.Find("eu").SelectMany(node => node.Service.Log).Count(line => line.Contains("relay has not delivered", StringComparison.Ordinal));
+
+        for (var attempt = 1; ; attempt++)
+        {
+            var stalls = CountStalls();
+            await SourcesAsync(run, sources);
+            var sent = await MeasurePullAsync(run, relay);
+            if (CountStalls() == stalls || attempt == 3)
+            {
+                run.Expect(sent is > 1_000_000 and < 1_500_000, "1 MB of values crosses the WAN once", sent);
+                return;
+            }
+        }
+    }
+
+    /// <summary>Writes 1 MB of values, and returns the bytes of records that the hub has sent meanwhile.</summary>
+    private static async Task<double> MeasurePullAsync(HostRun run, string relay)
     {
         async Task<(double Sent, double Applied)> CountAsync() =>
             (await CounterAsync(run, "hub-0", "quicksilver_pages_records"), await CounterAsync(run, relay, "quicksilver_replication_bytes"));
@@ -99,7 +118,7 @@ public sealed class RelayScenarios() : HostTest(withStore: false)
             "new values of the counters", Limits.GiveUp, () => $"{after}", Stop);
         var (sent, applied) = (after.Sent - before.Sent, after.Applied - before.Applied);
         run.Journal.Say($"the hub sent {sent} bytes of records, and {relay} applied {applied}");
-        run.Expect(sent is > 1_000_000 and < 1_500_000, "1 MB of values crosses the WAN once", sent);
+        return sent;
     }
 
     private static async Task<double> CounterAsync(HostRun run, string node, string name)
