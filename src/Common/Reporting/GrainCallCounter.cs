@@ -21,9 +21,15 @@ internal class GrainCallCounter : DispatchProxy
     public static Type? FilterType =>
         RuntimeFeature.IsDynamicCodeSupported ? Type.GetType("Orleans.IIncomingGrainCallFilter, Orleans.Core.Abstractions") : null;
 
-    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "FilterType is null without dynamic code.")]
+    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "The analyzer of .NET 8 does not know the check for dynamic code.")]
     public static object Create(ReportingHost host)
     {
+        // The AOT compiler leaves out the proxy, and its warning, only if the check is in this method.
+        if (!RuntimeFeature.IsDynamicCodeSupported)
+        {
+            throw new NotSupportedException("A filter of grain calls needs dynamic code.");
+        }
+
         var context = Type.GetType("Orleans.IGrainCallContext, Orleans.Core.Abstractions", throwOnError: true)!;
         var filter = (GrainCallCounter)Create(FilterType!, typeof(GrainCallCounter));
         filter._host = host;
