@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Quicksilver.Testing.Hosts;
@@ -57,7 +58,7 @@ public sealed class HostHttp(string certificate) : IDisposable
                 (int)response.StatusCode, await response.Content.ReadAsStringAsync(bound.Token),
                 response.Headers.TryGetValues(SessionHeader, out var tokens) ? tokens.Single() : null);
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+        catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException)
         {
             return new(0, e is OperationCanceledException ? TimedOut : e.Message);
         }
