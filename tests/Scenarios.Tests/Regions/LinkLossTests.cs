@@ -46,10 +46,14 @@ public sealed class LinkLossTests(SharedCluster shared)
     [Fact]
     public async Task A_link_that_missed_its_heartbeat_comes_back_although_what_it_let_go_of_threw()
     {
-        // No answer of a node is that fast: every heartbeat is missed as soon as it is due.
-        await using var link = Link(shared.Cluster.Gateway("hub"), heartbeatTimeout: TimeSpan.FromTicks(1));
+        await using var network = new TcpProxy(IPEndPoint.Parse(shared.Cluster.Gateway("hub")).Port);
+        await using var link = Link(network.Address, heartbeatTimeout: TimeSpan.FromTicks(1));
         var session = await link.ConnectAsync(Patience, Stop);
         var handedOut = ThrowWhenLost(link, session);
+
+        // The short timeout is not enough: on a busy machine the answer can arrive before the wait for it begins.
+        network.BlackHole();
+        session.Lost.Register(network.Heal);
         _time.LetOneBeDue();
         Assert.Null(await handedOut);
         var next = await link.ConnectAsync(Patience, Stop);
