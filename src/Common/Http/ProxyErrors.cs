@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+
 namespace Quicksilver.Model;
 
 /// <summary>
@@ -18,6 +20,11 @@ internal sealed class ProxyErrors(SocketsHttpHandler inner) : DelegatingHandler(
             throw new HttpRequestException(
                 e.HttpRequestError,
                 $"The proxy {proxy.Authority} {fault}. Correct HTTPS_PROXY and HTTP_PROXY, or add {request.RequestUri!.Host} to NO_PROXY.");
+        }
+        catch (SocketException e)
+        {
+            // The runtime does not wrap this exception if a server or a proxy resets a connection that it has just accepted.
+            throw new HttpRequestException(HttpRequestError.ConnectionError, e.Message, e);
         }
     }
 
