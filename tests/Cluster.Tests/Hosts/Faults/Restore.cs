@@ -102,5 +102,13 @@ internal sealed class Restore(bool keepsOldDisks = false) : IFault
             $"the old {hub} to serve or to exit", Limits.GiveUp, () => last, run.Stop);
     }));
 
+    /// <summary>
+    /// Waits until the old members have restarted, because they cannot archive data that they serve. As after every restore, the time to
+    /// be in sync counts from their start.
+    /// </summary>
+    public static Task RestartedAsync(HostRun run, IReadOnlyList<Host> old) => Poll.UntilAsync(
+        () => Task.FromResult(old.All(hub => hub.Service.Exits.Contains(Removed) && hub.Service.IsRunning)),
+        $"the old members to exit with {Removed} and start again", Limits.Sync, () => null, run.Stop);
+
     public override string ToString() => keepsOldDisks ? "restore, and two members return with their old disks" : "restore";
 }

@@ -32,11 +32,8 @@ public abstract class RestoreScenarios(bool withStore) : HostTest(withStore)
         run.Expect(old.TrueForAll(hub => hub.Service.Exits.Count == 0), "A member that only hears of a restore keeps running", "an exit");
         await run.Cluster.ReadyAsync(old, Stop);
 
-        // They cannot archive data that they serve. As after every restore, the time to be in sync counts from their start.
         first.Service.Start();
-        await Poll.UntilAsync(
-            () => Task.FromResult(old.TrueForAll(hub => hub.Service.Exits.Contains(15) && hub.Service.IsRunning)),
-            "the old members to exit with 15 and start again", Limits.Sync, () => null, Stop);
+        await Restore.RestartedAsync(run, old);
         await run.SettleAsync();
     });
 

@@ -29,7 +29,9 @@ public abstract class StatusScenarios(bool withStore) : HostTest(withStore)
         UseDatabase("");
         var status = await StatusCheck.AskAsync(run);
         Assert.True(status.Code != 0 && Regex.IsMatch(status.Errors, "histor|restore"), $"Two hubs commit, and {status}");
-        await run.HealAndSettleAsync();
+        await run.HealAsync();
+        await Restore.RestartedAsync(run, old);
+        await run.SettleAsync();
 
         // Nor can the store: for this one start they have a table of their own.
         void UseDatabase(string option)
