@@ -4,7 +4,7 @@ namespace Quicksilver.Model;
 
 /// <summary>
 /// Replaces the errors of a forward proxy. The runtime quotes the proxy's URL with its password if it refuses, and does not mention the
-/// proxy if it cannot be reached.
+/// proxy if it cannot be reached. This handler also reports a connection that a proxy or a server resets at once as a failed request.
 /// </summary>
 internal sealed class ProxyErrors(SocketsHttpHandler inner) : DelegatingHandler(inner)
 {
