@@ -94,5 +94,5 @@ internal static class FeatureLevels
     public const int CertificateModes = 7;
 
     /// <summary>The highest level that this build can apply.</summary>
-    public const int Supported = 7;
+    public const int Supported = 8;
 }
