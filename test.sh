@@ -8,10 +8,11 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 area_lines() { grep '^[a-z]' tests/areas.txt; }
 
 areas=($(area_lines | awk '!seen[$1]++ { print $1 }'))
-# The tests of these projects are quick, and those of all others are integration tests. A trait overrides that (tests/Testing/Tier.cs).
-export quick_projects="Sequencing.Tests Replication.Tests Storage.Tests Replica.Tests Client.Tests Simulation Model.Tests Architecture.Tests Testing.Tests"
-# The longest project starts first.
-projects=($(cd tests && printf '%s\n' Scenarios.Tests Cluster.Tests $quick_projects *.Tests | awk '!seen[$1]++'))
+# The longest projects start first.
+projects=($(cd tests && printf '%s\n' {Scenarios,Cluster,Sequencing,Replication,Storage}.Tests Simulation *.Tests | awk '!seen[$1]++'))
+# A project declares the tier of its tests. A trait overrides that (tests/Testing/Tier.cs).
+quick_projects=$(for name in "${projects[@]}"; do grep -qF '<TestTier>Quick<' "tests/$name/$name.csproj" && echo "$name"; done | paste -sd' ')
+export quick_projects
 
 help() {
     cat <<END
@@ -150,7 +151,9 @@ needs_programs() { [[ $tier != quick && ($tier != short || " $quick_projects " !
 ! needs_programs || { install_packages; install_programs; } &
 installing=$!
 export PATH="$work/programs/bin:$PATH"
-export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 QUICKSILVER_LOGIN=off
+export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
+# The programs of the tests must find the runtime of this SDK, wherever it is installed.
+export DOTNET_ROOT=${DOTNET_ROOT:-$(dotnet --list-sdks | sed -n '$s/.*\[\(.*\)\/sdk\]$/\1/p')}
 
 # The compiler and the processes of tests live for seconds, so profiles for a better second compilation cost them time and give nothing.
 export DOTNET_TieredPGO=0
@@ -165,6 +168,8 @@ if [[ $tier == short || $tier == soak ]]; then
     solution=$work/selected.slnf
 fi
 build() {
+    # Runs the analyzers, and makes warnings errors.
+    local -x CheckCode=${CheckCode:-true}
     # By itself, so that the time for downloads can be told from that of the compiler.
     dotnet restore "$solution" -p:Configuration=Release --nologo -v quiet -clp:ErrorsOnly || return
     echo "Restored packages in $((SECONDS - start)) s."
@@ -177,6 +182,9 @@ build || {
 }
 wait "$installing"
 echo "Built in $((SECONDS - start)) s."
+
+# A test builds a release that it lacks, but the compiler would then slow down the tests beside it. A failure shows in those tests.
+[ "$tier" != integration ] || tests/Upgrade.Tests/Released/build.sh
 
 # The arguments of a project's runner that select the tier, the class or the area, one on each line.
 filters_of() {
@@ -210,13 +218,9 @@ run_project() {
     export QS_LOGS=$results/logs
     options+=(-noColor -explicit "$explicit" -result-xml "$results/results.xml")
 
-    # Tests with several processes each: more than two at a time would measure the machine.
-    [ "$name" = Cluster.Tests ] && threads="-maxThreads 2"
     # Proofs have deadlines, and get the machine for themselves.
     [ "$tier" = proof ] && threads="-maxThreads 1"
-    # These wait for networks and timers most of the time.
-    [ "$name" = Scenarios.Tests ] && threads="-maxThreads 4"
-    # Their many nodes share one large heap. With the default sizes, a sixth of the time would go to collecting it.
+    # The many nodes of the scenarios share one large heap. With the default sizes, a sixth of the time would go to collecting it.
     [ "$explicit $name" = "off Scenarios.Tests" ] && export DOTNET_GCgen0size=0x10000000
     # Far above what any takes: one that hangs must not hang everything in silence. At an interrupt it ends its nodes, which would go on without it.
     limit="timeout --foreground -s INT -k 60 2400 env --default-signal=INT"

@@ -69,6 +69,10 @@ jobs:
       - uses: actions/checkout@v5.0.0
         with:
           persist-credentials: false
+          # Earlier releases are built from their commits.
+          fetch-depth: 0
+      - name: Let git read the clone, which belongs to the user of the runner
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-dotnet@v5.0.0
         with:
           global-json-file: global.json
@@ -80,9 +84,15 @@ jobs:
           micromamba-version: 2.9.0-0
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - name: Type checks and linters
+        if: matrix.run == 'quick'
+        run: .ci/lint
       - name: Quick tests
         if: matrix.run == 'quick'
         run: ./test.sh
+      - name: Quick start with the oldest SDK
+        if: matrix.run == 'quick'
+        run: .ci/oldest-sdk
       - name: Integration tests
         if: matrix.run == 'integration'
         run: ./test.sh --integration

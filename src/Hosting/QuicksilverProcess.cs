@@ -285,7 +285,7 @@ public static class QuicksilverProcess
 
         output.WriteLine("Try, in another terminal:");
         var hub = settings.Nodes[0].GatewayText;
-        var qs = IsTool ? "qs" : "dotnet run --project src/Cli --";
+        var qs = IsTool ? "qs" : ThisProcess.QsOfClone;
         output.WriteLine($"  {qs} keyspace create flags{(hub == QuicksilverClientOptions.DefaultGateway ? "" : $" --gateway {hub}")}");
         output.WriteLine($"  {qs} put flags checkout on --gateway {settings.Nodes[^1].GatewayText}");
         output.WriteLine($"  {qs} get flags checkout --gateway {settings.Nodes[1].GatewayText}");

@@ -24,6 +24,9 @@ public sealed class DevelopmentProcess : IAsyncDisposable
     /// <summary>If set, it is the build for Windows, with the default data directory.</summary>
     public Wine? Wine { get; init; }
 
+    /// <summary>The path of another build's node; null for this build's.</summary>
+    public string? Program { get; init; }
+
     /// <summary>What it prints before the directory of each node.</summary>
     public string DataPrefix => Wine is null ? Directory.Sub("data") + "/" : @".quicksilver\";
 
@@ -54,7 +57,8 @@ public sealed class DevelopmentProcess : IAsyncDisposable
             return;
         }
 
-        _process = Wine?.Start(Executable, Arguments) ?? StartSilo([$"--Quicksilver:Development:DataDirectory={Directory.Sub("data")}", .. Arguments], environment);
+        string[] args = [$"--Quicksilver:Development:DataDirectory={Directory.Sub("data")}", .. Arguments];
+        _process = Wine?.Start(Executable, Arguments) ?? (Program is null ? StartSilo(args, environment) : ChildProcess.StartFile(Program, args));
 
         // The last line it says, so that all of them are there.
         await _process.WaitForOutputAsync("Ctrl-C stops it; the data stays.", stop);

@@ -16,7 +16,6 @@ internal sealed partial class ReadmeTour(DevelopmentProcess cluster)
 
     private static readonly Dictionary<string, (string Project, string Executable)> Programs = new()
     {
-        ["src/Cli"] = ("Quicksilver.Cli", "qs"),
         ["samples/PublicSuffix"] = ("PublicSuffix", "PublicSuffix"),
     };
 
@@ -38,7 +37,7 @@ internal sealed partial class ReadmeTour(DevelopmentProcess cluster)
         Assert.All(blocks[0].Lines, line => Assert.Contains(Normal(Here(line)), started, StringComparison.Ordinal));
 
         // No port is the default here, so a command that the cluster suggests needs its gateway.
-        Assert.All(cluster.Process.Output.Split('\n').Where(line => line.Contains("src/Cli", StringComparison.Ordinal)), line => Assert.Contains("--gateway 127.0.0.1:", line, StringComparison.Ordinal));
+        Assert.All(cluster.Process.Output.Split('\n').Where(line => line.Contains(" flags", StringComparison.Ordinal)), line => Assert.Contains("--gateway 127.0.0.1:", line, StringComparison.Ordinal));
 
         var commands = 0;
         for (var i = 1; i < blocks.Count; i++)
@@ -66,7 +65,7 @@ internal sealed partial class ReadmeTour(DevelopmentProcess cluster)
     /// <summary>The program of a command and its arguments, or null if it is none that a tour can run.</summary>
     private static (string Project, string Executable, string[] Args)? Parse(string command) => DocumentBlock.Words(command).ToArray() switch
     {
-        ["qs", .. var args] => ("Quicksilver.Cli", "qs", args),
+        ["qs" or "./qs", .. var args] => ("Quicksilver.Cli", "qs", args),
         ["dotnet", "run", "--project", var project, "--", .. var args] when Programs.TryGetValue(project, out var program) => (program.Project, program.Executable, args),
         _ => null,
     };

@@ -11,19 +11,19 @@ using Quicksilver.Testing;
 namespace Quicksilver.Upgrade.Tests;
 
 /// <summary>
-/// A build that was released, unpacked for a run of the tests (see Released/README.md). Its programs run with the very packages that they were built
-/// with: each lists them in its <c>.deps.json</c>, and the build of this project has brought them onto the machine.
+/// A build that was released, with its data unpacked for a test (see Released/README.md). Its programs are built from its commit, and run
+/// with the very packages that their <c>.deps.json</c> lists.
 /// </summary>
 public sealed class ReleasedBuild : IDisposable
 {
-    private static readonly string s_folder = Repository.PathOf("tests", "Upgrade.Tests", "Released");
+    private static readonly string s_folder = Releases.Folder;
 
     private readonly TempDirectory _directory = new();
 
     public ReleasedBuild(string name)
     {
         Name = name;
-        Unpack("build");
+        FileTree.Copy(Releases.Build(name), Sub("build"));
         Unpack("data");
         LinkNativeLibraries();
         foreach (var program in Directory.GetFiles(Sub("build"), "*.runtimeconfig.json").Select(file => Path.GetFileName(file).Replace(".runtimeconfig.json", "", StringComparison.Ordinal)))
@@ -39,7 +39,7 @@ public sealed class ReleasedBuild : IDisposable
     public const string Version01 = "02-56bad22";
 
     /// <summary>All there are, the oldest first.</summary>
-    public static IReadOnlyList<string> Names { get; } = [.. Directory.GetDirectories(s_folder).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
+    public static IReadOnlyList<string> Names => Releases.Names;
 
     /// <summary>For a theory: the newest build in the integration tests, and the older ones in the soak.</summary>
     public static IEnumerable<TheoryDataRow<string>> Rows(IEnumerable<string> names) =>

@@ -40,6 +40,9 @@ internal static class Libc
     [DllImport("libc", EntryPoint = "setenv")]
     public static extern int SetVariable(byte[] name, byte[] value, int overwrite);
 
+    [DllImport("libc", EntryPoint = "tcgetpgrp")]
+    public static extern int ForegroundGroup(int descriptor);
+
     /// <summary>Linux only.</summary>
     [DllImport("libc", EntryPoint = "statx")]
     public static extern int Status(int directory, byte[] path, int flags, uint mask, [Out] byte[] status);

@@ -12,6 +12,15 @@ internal static class ThisProcess
     public static System.Diagnostics.ProcessStartInfo InShell(string line) =>
         OperatingSystem.IsWindows() ? new("cmd.exe", $"/d /s /c \"{line}\"") : new("/bin/sh", ["-c", line]);
 
+    /// <summary>How the shell of the system starts qs in a clone of the repository.</summary>
+    public static string QsOfClone => OperatingSystem.IsWindows() ? "dotnet run --project src/Cli --" : "./qs";
+
+    /// <summary>
+    /// True if a person has typed the command. An interactive shell makes each command the leader of the terminal's foreground process
+    /// group, and a script does not. Windows does not tell the two apart, so there it is false.
+    /// </summary>
+    public static bool WasTyped => !OperatingSystem.IsWindows() && Libc.ForegroundGroup(0) == Environment.ProcessId;
+
     /// <summary>False on Linux without a graphical session, where no browser can be opened.</summary>
     public static bool HasDesktop =>
         !OperatingSystem.IsLinux() || Environment.GetEnvironmentVariable("DISPLAY") is { Length: > 0 } || Environment.GetEnvironmentVariable("WAYLAND_DISPLAY") is { Length: > 0 };

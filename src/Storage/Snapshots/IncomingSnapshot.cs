@@ -127,7 +127,7 @@ public sealed class IncomingSnapshot : IDisposable
         }
 
         var (last, isLast) = SnapshotBlock.Parse(block, Section, After.Span, onRow: null, Header.Progress.HasStubs);
-        return isLast ? (Header.SectionAfter(Section), default) : (Section, last!);
+        return isLast ? (Header.SectionAfter(Section), default) : (Section, new ReadOnlyMemory<byte>(last));
     }
 
     /// <summary>

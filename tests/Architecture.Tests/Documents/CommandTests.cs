@@ -10,8 +10,6 @@ namespace Quicksilver.Architecture.Tests.Documents;
 /// </summary>
 public sealed class CommandTests
 {
-    private const string DotnetQs = "dotnet run --project src/Cli -- ";
-
     /// <summary>What documents say in capitals, and what somebody may type there.</summary>
     private static readonly Dictionary<string, string> Samples = new()
     {
@@ -36,8 +34,8 @@ public sealed class CommandTests
 
     private readonly RootCommand _qs = QsCommand.Build(Stream.Null, TextWriter.Null);
 
-    private static IEnumerable<(string Place, string Command)> Commands() =>
-        from document in Document.All
+    private static IEnumerable<(string Place, string Command)> Commands(IEnumerable<Document>? documents = null) =>
+        from document in documents ?? Document.All
         from block in document.Blocks()
         where block.Language == "sh"
         from command in block.Commands()
@@ -47,7 +45,7 @@ public sealed class CommandTests
     private static string? ArgumentsOfQs(string command)
     {
         var line = command.StartsWith("QUICKSILVER_GATEWAY=", StringComparison.Ordinal) ? command[(command.IndexOf(' ', StringComparison.Ordinal) + 1)..] : command;
-        return new[] { "qs ", DotnetQs }.Where(name => line.StartsWith(name, StringComparison.Ordinal)).Select(name => line[name.Length..]).FirstOrDefault();
+        return new[] { "qs ", "./qs " }.Where(name => line.StartsWith(name, StringComparison.Ordinal)).Select(name => line[name.Length..]).FirstOrDefault();
     }
 
     [Fact]
@@ -63,10 +61,21 @@ public sealed class CommandTests
     }
 
     [Fact]
-    public void Every_command_of_qs_is_understood()
+    public void Every_command_of_qs_is_understood() => AssertUnderstood(Document.All);
+
+    [Fact]
+    [Trait(Tier.Name, Tier.Integration)]
+    public void Every_command_of_the_last_release_is_still_understood()
+    {
+        using var source = new TempDirectory();
+        Releases.Extract(Releases.Names[^1], source.Path);
+        AssertUnderstood(Directory.GetFiles(source.Path, "*.md", SearchOption.AllDirectories).Select(Document.Read));
+    }
+
+    private void AssertUnderstood(IEnumerable<Document> documents)
     {
         var seen = 0;
-        foreach (var (place, command) in Commands())
+        foreach (var (place, command) in Commands(documents))
         {
             if (ArgumentsOfQs(command) is not { } arguments)
             {

@@ -4,7 +4,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Dashboard.Tests;
 
 /// <summary>
-/// Goal: the page that is committed is that of its source. Method: compare the hashes that its build recorded; in the soak, build it again elsewhere.
+/// Goal: the page that is committed is that of its source. Method: compare the hashes that its build recorded, and build it again elsewhere.
 /// </summary>
 public sealed class BundleTests
 {
@@ -26,7 +26,7 @@ public sealed class BundleTests
         Assert.True(differing.Count == 0, $"The bundle is stale ({names}): run 'npm run build' in src/Dashboard/page and commit the result.");
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task The_committed_page_is_what_its_source_gives()
     {
         Needs.Program("npm", "npm");

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Adds the build of a commit to those that today's build is tested against: its own assemblies, the application compiled with its SDK, and data
-# that it has written. See README.md.
+# Adds the build of a commit to those that today's build is tested against, with data that it has written. See README.md.
 #   Released/add.sh COMMIT [FIRST-OF-FIFTY-FREE-PORTS]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
@@ -21,30 +20,10 @@ trap cleanup EXIT
 echo "Building $commit ..."
 git worktree add --quiet --detach "$work/source" "$commit"
 cd "$work/source"
-mkdir application
-cp "$here/../Application.cs" application/
-cat >application/Main.cs <<'END'
-System.Console.Write(await Quicksilver.Upgrade.Tests.Application.RunAsync(args[0], args[1], default));
-END
-cat >application/application.csproj <<'END'
-<Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType></PropertyGroup>
-  <ItemGroup><ProjectReference Include="../src/Client/Quicksilver.Client.csproj" /></ItemGroup>
-</Project>
-END
-for project in src/Silo src/Cli src/FeatureManagement src/TestServer src/Aspire application; do
+for project in src/Silo src/Cli; do
     dotnet build "$project" -c Release --nologo -v quiet -clp:ErrorsOnly -p:RunAnalyzers=false
 done
-
-mkdir "$work/build"
 bin=$work/source/artifacts/bin
-for program in Quicksilver.Silo/release/Quicksilver.Orleans.Silo Quicksilver.Cli/release/qs application/release/application; do
-    cp "$bin/$program".{dll,deps.json,runtimeconfig.json} "$work/build/"
-done
-cp "$bin"/Quicksilver.Silo/release/Quicksilver.Orleans.*.dll "$work/build/"
-for library in Configuration=release_net10.0 FeatureManagement=release_net10.0 TestServer=release Aspire=release; do
-    cp -n "$bin/Quicksilver.${library/=//}"/Quicksilver.Orleans.*.dll "$work/build/"
-done
 
 echo "Writing data ..."
 mkdir "$work/data"
@@ -91,6 +70,9 @@ qs backup "$features/backup"
 qs guard set shop --not-empty --yes
 qs put shop large/second --file "$features/large.bin"
 
+qs flag segment shop testers --where targetingKey=ada
+qs flag target shop sale --segment testers
+
 # The region has one node, which has stubs only if it is cache-only.
 qs region shard set us --owners us-0 --copies 1 --cache-only
 qs backup "$features/backup"
@@ -127,6 +109,8 @@ for keyspace in running held; do
     done
 done
 qs rollout abort held
+qs keyspace create approved
+qs rollout set approved --ring hub --ring '*' --approve 1
 
 openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=issuer -addext subjectAltName=IP:127.0.0.1 -days 36500 \
     -keyout "$features/issuer.key" -out "$work/issuer.pem" 2>/dev/null
@@ -152,7 +136,6 @@ mv "$work/alone" "$features/staged/hub-0"
 
 mkdir "$here/$name"
 cd "$here/$name"
-tar --sort=name --owner=0 --group=0 --numeric-owner -czf build.tar.gz -C "$work/build" $(ls "$work/build")
 tar --sort=name --owner=0 --group=0 --numeric-owner -czf data.tar.gz -C "$work/data" $(ls "$work/data")
 manifests=$work/source/infra/kubernetes
 tar --sort=name --owner=0 --group=0 --numeric-owner -czf kubernetes.tar.gz -C "$manifests" $(ls "$manifests")
@@ -160,6 +143,6 @@ tar --sort=name --owner=0 --group=0 --numeric-owner --dereference -czf chart.tar
 tar --sort=name --owner=0 --group=0 --numeric-owner -czf azure.tar.gz -C "$work/source/infra/azure" .
 head -n 1 "$work/verified" >verified.json
 head -n 1 "$work/verified-hub" >verified-hub.json
-cat "$work"/build/*.deps.json | grep -B 1 '"type": "package"' | grep -oE '[A-Za-z][^"/ ]*/[0-9][^"]*' | sort -u >packages.txt
-(cd "$work/build" && ls Quicksilver.Orleans.*.dll) | grep -vxF Quicksilver.Orleans.Silo.dll >libraries.txt
-echo "Added $name: $(du -sh . | cut -f 1), $(wc -l <packages.txt) packages."
+"$here/build.sh" "$name"
+(cd "$here/../../../artifacts/released/$name" && ls Quicksilver.Orleans.*.dll) | grep -vxF Quicksilver.Orleans.Silo.dll >libraries.txt
+echo "Added $name: $(du -sh . | cut -f 1)."

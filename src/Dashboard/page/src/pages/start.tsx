@@ -124,7 +124,7 @@ function Example() {
                     <Command line={`dotnet run -- --ConnectionStrings:quicksilver=${http}`} />
                     <p>In any language, and in the clone:</p>
                     <Command line={`curl ${http}/v1/${keyspace}/${flag}`} />
-                    <Command line={`dotnet run --project src/Cli -- get ${keyspace} ${flag} --gateway ${gateway}`} />
+                    <Command line={`./qs get ${keyspace} ${flag} --gateway ${gateway}`} />
                 </section>
             </details>
         </section>

@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# Builds releases from their commits into artifacts/released/NAME, unless they are there. See README.md.
+#   Released/build.sh [NAME...]     such as 06-13910176; by default all
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")"
+here=$PWD
+root=$(cd ../../.. && pwd)
+cache=$root/artifacts/released
+packages=${NUGET_PACKAGES:-$HOME/.nuget/packages}
+recipe=$(cat build.sh ../Application.cs | sha256sum)
+
+# Outside of the repository, whose settings must not reach the build.
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# The programs run with the packages in NuGet's folder, which may have been cleared since.
+is_built() {
+    local package
+    [ "$(cat "$cache/$1/recipe" 2>/dev/null)" = "$recipe" ] || return 1
+    while read -r package; do
+        [ -d "$packages/${package,,}" ] || return 1
+    done <"$cache/$1/packages.txt"
+}
+
+add_application() {
+    mkdir application
+    cp "$here/../Application.cs" application/
+    echo 'System.Console.Write(await Quicksilver.Upgrade.Tests.Application.RunAsync(args[0], args[1], default));' >application/Main.cs
+    cat >application/application.csproj <<'END'
+<Project Sdk="Microsoft.NET.Sdk">
+  <PropertyGroup><OutputType>Exe</OutputType></PropertyGroup>
+  <ItemGroup><ProjectReference Include="../src/Client/Quicksilver.Client.csproj" /></ItemGroup>
+</Project>
+END
+}
+
+build() {
+    local commit=${1#*-} output=$cache/$1 program
+    if ! git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null; then
+        echo "The release $1 needs git, and a clone with the commit $commit (git fetch --unshallow)." >&2
+        exit 1
+    fi
+
+    echo "Building the release $1 ..."
+    mkdir "$work/$1"
+    cd "$work/$1"
+    git -C "$root" archive "$commit" | tar -x
+    cp "$root/global.json" .
+    add_application
+
+    # Early releases lack some of these projects.
+    shopt -s nullglob
+    {
+        echo '<Solution>'
+        printf '<Project Path="%s" />\n' {src/{Silo,Cli,FeatureManagement,TestServer,Aspire},application}/*.csproj
+        echo '</Solution>'
+    } >released.slnx
+    dotnet build released.slnx -c Release --nologo -v quiet -clp:ErrorsOnly -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false \
+        -p:NuGetAudit=false -p:ShouldUnsetParentConfigurationAndPlatform=false >build.log 9>&- || { cat build.log >&2; exit 1; }
+
+    rm -rf "$output"
+    mkdir "$output"
+    cd artifacts/bin
+    for program in Quicksilver.Silo/release/Quicksilver.Orleans.Silo Quicksilver.Cli/release/qs application/release/application; do
+        cp "$program".{dll,deps.json,runtimeconfig.json} "$output/"
+    done
+    for program in Quicksilver.{FeatureManagement/release_net10.0,{TestServer,Aspire,Silo}/release}/Quicksilver.Orleans.*.dll; do
+        cp "$program" "$output/"
+    done
+    grep -h -B 1 '"type": "package"' "$output"/*.deps.json | grep -oE '[A-Za-z][^"/ ]*/[0-9][^"]*' | sort -u >"$output/packages.txt"
+    echo "$recipe" >"$output/recipe"
+}
+
+[ $# -gt 0 ] || set -- [0-9]*
+mkdir -p "$cache"
+
+# Several tests may ask for a release at once. The servers that a build leaves running must not inherit the lock.
+exec 9>"$cache/lock"
+flock 9
+for name in "$@"; do
+    is_built "$name" || build "$name"
+done
