@@ -14,6 +14,9 @@ internal sealed record FlagManager(FeatureManager Registered, FeatureManager InU
     {
         var registered = services.GetRequiredService<FeatureManager>();
         DropRepeatedTimeWindows(registered);
+
+        // The counter is not registered as an ISessionManager, because it would displace the application's own.
+        registered.SessionManagers = [.. registered.SessionManagers, services.GetRequiredService<FlagCounter>()];
         var provider = services.GetRequiredService<IFeatureDefinitionProvider>();
         var options = services.GetRequiredService<IOptions<FeatureManagementOptions>>().Value;
         var sources = services.GetRequiredService<FlagSources>();

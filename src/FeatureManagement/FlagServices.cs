@@ -16,7 +16,17 @@ internal static class FlagServices
     {
         ReflectedMembers.Keep();
         var isScoped = services.Any(one => one.ServiceType == typeof(IFeatureManager) && one.Lifetime == ServiceLifetime.Scoped);
-        return isScoped ? services.AddScopedFeatureManagement() : services.AddFeatureManagement();
+        var before = services.Count;
+        var classes = services.Where(one => !one.IsKeyedService && one.ServiceType.IsClass).Select(one => one.ServiceType).ToHashSet();
+        var features = isScoped ? services.AddScopedFeatureManagement() : services.AddFeatureManagement();
+
+        // Each call registers the classes of the library again, which would displace a FeatureManager that the application has set up.
+        foreach (var repeated in services.Skip(before).Where(one => classes.Contains(one.ServiceType)).ToList())
+        {
+            services.Remove(repeated);
+        }
+
+        return features;
     }
 
     /// <summary>After <see cref="AddFeatureManagement"/>.</summary>
@@ -37,7 +47,7 @@ internal static class FlagServices
             return ActivatorUtilities.CreateInstance<FlagSources>(provider);
         });
         services.AddSingleton<IFlagSegments>(provider => provider.GetRequiredService<FlagSources>());
-        services.AddSingleton<ISessionManager, FlagCounter>();
+        services.AddSingleton<FlagCounter>();
         services.Add(new(typeof(FlagManager), provider => FlagManager.Create(provider, lifetime), lifetime));
         services.Add(new(typeof(IFeatureFilterMetadata), provider => CreateAudienceFilter(provider, isAmbient: false), lifetime));
         services.Add(new(

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Semver;
 
 namespace Quicksilver.Flags;
 
@@ -25,13 +24,12 @@ internal sealed class CallerAttributes(string? user, IReadOnlyDictionary<string,
 
         // Without a whole date, the parser would take today's.
         AttributeKind.Time => text is [_, _, _, _, '-', ..] && !FlagTimes.LacksOffset(text) ? FlagTimes.Parse(text) : null,
-        AttributeKind.Version => SemVersion.TryParse(text, SemVersionStyles.Any, out var version) ? version : null,
+        AttributeKind.Version => SemanticVersion.Parse(text),
         _ => text,
     };
 
     /// <summary>Of two results of <see cref="Parse"/> for one kind.</summary>
-    public static int Compare(object one, object other) =>
-        one is SemVersion version ? version.ComparePrecedenceTo((SemVersion)other) : ((IComparable)one).CompareTo(other);
+    public static int Compare(object one, object other) => ((IComparable)one).CompareTo(other);
 
     public string? TextOf(string name) => (name == User && !string.IsNullOrEmpty(user) ? user : values?.GetValueOrDefault(name)) switch
     {
