@@ -43,19 +43,19 @@ internal sealed class Arrangement
                 return;
             }
 
-            if (_arguments.Count == 0 && _command.Subcommands.FirstOrDefault(command => command.Name == word || command.Aliases.Contains(word)) is { } next)
+            if (_arguments.Count == 0 && SubcommandOf(_command, word) is { } next)
             {
                 _path.Add(word);
                 _command = next;
             }
-            else if (Find(word, out var attached) is { } option)
+            else if ((Find(word, _command, out var attached) ?? Find(word, CommandAhead(args.Skip(i + 1)), out attached)) is { } option)
             {
                 IsHelpInPlaceOfText |= option is HelpOption && IsAnyTextNext;
                 Add(option, attached, args, ref i);
             }
             else if (word.Length > 1 && word[0] == '-' && !IsAnyTextNext)
             {
-                var advice = Suggest(word, Known().Select(known => known.Name)) ?? "Write '--' before an argument that begins with '-'.";
+                var advice = Suggest(word, Known(_command).Select(known => known.Name)) ?? "Write '--' before an argument that begins with '-'.";
                 throw new FormatException($"There is no option '{word}'. {advice}");
             }
             else if (_command is { Subcommands.Count: > 0, Arguments.Count: 0 })
@@ -80,10 +80,8 @@ internal sealed class Arrangement
 
     private void Add(Option option, string? attached, IReadOnlyList<string> args, ref int i)
     {
-        var isFlag = option.ValueType == typeof(bool);
-        if (attached is null && i + 1 < args.Count && (!isFlag || (!IsAnyTextNext && bool.TryParse(args[i + 1], out _))))
+        if (attached is null && i + 1 < args.Count && IsValueOf(option, args[i + 1]))
         {
-            // Whatever it looks like: what stands behind an option is its value.
             attached = args[++i];
         }
 
@@ -96,8 +94,27 @@ internal sealed class Arrangement
         });
     }
 
+    private bool IsValueOf(Option option, string next) => option switch
+    {
+        { Arity.MaximumNumberOfValues: 0 } => false,
+        _ when option.ValueType == typeof(bool) => !IsAnyTextNext && bool.TryParse(next, out _),
+
+        // The only values that may be left out are times, as in --wait.
+        { Arity: { MinimumNumberOfValues: 0, MaximumNumberOfValues: 1 } } => double.IsFinite(TimeOptions.SecondsOf(next)),
+
+        // An option that needs a value takes the next word, whatever it looks like.
+        _ => true,
+    };
+
+    /// <summary>The command that the rest of the line names, for an option that stands before its command.</summary>
+    private Command CommandAhead(IEnumerable<string> rest) =>
+        _arguments.Count > 0 ? _command : rest.Aggregate(_command, (command, word) => SubcommandOf(command, word) ?? command);
+
+    private static Command? SubcommandOf(Command command, string word) =>
+        command.Subcommands.FirstOrDefault(next => next.Name == word || next.Aliases.Contains(word));
+
     /// <summary>The option that a word names, as <c>--name</c>, <c>--name=value</c>, <c>--name:value</c> or <c>-gvalue</c>.</summary>
-    private Option? Find(string word, out string? attached)
+    private Option? Find(string word, Command command, out string? attached)
     {
         attached = null;
         if (word.Length < 2 || word[0] != '-')
@@ -105,7 +122,7 @@ internal sealed class Arrangement
             return null;
         }
 
-        var known = Known().ToList();
+        var known = Known(command).ToList();
         if (known.Find(option => Names(option).Contains(word)) is { } exact)
         {
             // In the place of a key '-h' is one. '--help' is what people type who do not know how to go on.
@@ -130,14 +147,14 @@ internal sealed class Arrangement
 
     private static IEnumerable<string> Names(Option option) => option.Aliases.Prepend(option.Name);
 
-    private IEnumerable<Option> Known()
+    private static IEnumerable<Option> Known(Command command)
     {
-        foreach (var option in _command.Options)
+        foreach (var option in command.Options)
         {
             yield return option;
         }
 
-        for (var parent = _command.Parents.OfType<Command>().FirstOrDefault(); parent is not null; parent = parent.Parents.OfType<Command>().FirstOrDefault())
+        for (var parent = command.Parents.OfType<Command>().FirstOrDefault(); parent is not null; parent = parent.Parents.OfType<Command>().FirstOrDefault())
         {
             foreach (var option in parent.Options.Where(option => option.Recursive))
             {

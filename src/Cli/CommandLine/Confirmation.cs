@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Quicksilver.Cli.CommandLine;
 
-/// <summary>The question before a command destroys data. Only a person at a terminal is asked, so scripts need no option.</summary>
+/// <summary>The question before a command destroys data. Only a person who has typed the command is asked, so scripts need no option.</summary>
 internal static class Confirmation
 {
     public static Option<bool> YesOption() => new("--yes") { Description = "Skip the question that is asked at a terminal" };
@@ -10,7 +10,7 @@ internal static class Confirmation
     /// <summary>Throws <see cref="ArgumentException"/> unless the person types the name.</summary>
     public static async Task RequireAsync(Invocation run, bool isConfirmed, string consequence, string name)
     {
-        if (isConfirmed || run.Around is not { InputIsTyped: true, ErrorsAreSeen: true, Width: not null })
+        if (isConfirmed || run.Around is not { CommandIsTyped: true, ErrorsAreSeen: true, Width: not null })
         {
             return;
         }

@@ -23,6 +23,17 @@ internal static class TimeOptions
         }
     }
 
+    /// <summary>Reads a duration, or a number of seconds. Returns NaN for any other text.</summary>
+    public static double SecondsOf(string text)
+    {
+        if (Durations.TryParse(text, out var duration))
+        {
+            return duration.TotalSeconds;
+        }
+
+        return double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : double.NaN;
+    }
+
     /// <summary>An option that also takes a number without a unit, as seconds.</summary>
     public static Option<double> Seconds(string name, string description, double fallback, double least, double most, bool isRecursive = false) => new(name)
     {
@@ -32,9 +43,7 @@ internal static class TimeOptions
         CustomParser = result =>
         {
             var text = result.Tokens[^1].Value;
-            var seconds = Durations.TryParse(text, out var duration) ? duration.TotalSeconds
-                : double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number
-                : double.NaN;
+            var seconds = SecondsOf(text);
             if (!(seconds >= least && seconds <= most))
             {
                 result.AddError(string.Create(CultureInfo.InvariantCulture, $"{name} is {text}; it must be {least} to {most} seconds, written as 1.5, 500ms or 2m."));

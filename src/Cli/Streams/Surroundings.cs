@@ -17,6 +17,9 @@ internal sealed record Surroundings(Stream Output, TextWriter Errors)
     /// <summary>Whether standard input is a keyboard.</summary>
     public bool InputIsTyped { get; init; }
 
+    /// <summary>Whether a person has typed the command. A script that runs at a terminal has a keyboard too.</summary>
+    public bool CommandIsTyped { get; init; }
+
     /// <summary>Cancelled by the first interrupt.</summary>
     public CancellationToken Interrupted { get; init; }
 
@@ -37,6 +40,7 @@ internal sealed record Surroundings(Stream Output, TextWriter Errors)
         Width = Console.IsOutputRedirected ? null : TerminalWidth(),
         ErrorsAreSeen = !Console.IsErrorRedirected,
         InputIsTyped = !Console.IsInputRedirected,
+        CommandIsTyped = ThisProcess.WasTyped,
         Interrupted = interrupted,
         Exit = Environment.Exit,
         OwnsProcess = true,

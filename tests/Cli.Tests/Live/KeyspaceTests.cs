@@ -36,11 +36,27 @@ public sealed class KeyspaceTests(LiveNode node)
         var input = Encoding.UTF8.GetBytes($"{(typed == "NAME" ? keyspace : typed)}\n");
         var terminal = new Surroundings(Stream.Null, TextWriter.Null)
         {
-            Input = () => new MemoryStream(input), InputIsTyped = true, ErrorsAreSeen = true, Width = 80,
+            Input = () => new MemoryStream(input), CommandIsTyped = true, ErrorsAreSeen = true, Width = 80,
         };
 
         Assert.Equal(expected, (await node.QsAsync(terminal, "keyspace", "delete", keyspace, option)).Code);
         Assert.Equal(expected == ExitCodes.Ok ? ExitCodes.NotFound : ExitCodes.Ok, (await node.QsAsync("scan", keyspace)).Code);
+    }
+
+    [Theory]
+    [InlineData("bash --norc -i", true)]
+    [InlineData("bash", false)]
+    public async Task Only_a_typed_command_asks_at_a_real_terminal(string shell, bool isAsked)
+    {
+        Testing.Needs.Program("script", "bsdutils");
+        var keyspace = await node.KeyspaceAsync();
+
+        var run = await node.ShellAsync(
+            $"echo no | script -qc \"{shell} -c 'qs keyspace delete {keyspace} --timeout 60; echo ended'\" /dev/null",
+            TestContext.Current.CancellationToken);
+
+        Assert.True(isAsked == run.Output.Contains("to confirm", StringComparison.Ordinal), run.Output);
+        Assert.Equal(isAsked ? ExitCodes.Ok : ExitCodes.NotFound, (await node.QsAsync("scan", keyspace)).Code);
     }
 
     private async Task<(int Shards, bool SkipUnchanged)> SettingsAsync(string keyspace)
