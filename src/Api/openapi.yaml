@@ -156,7 +156,8 @@ paths:
         gets status 200 and `retry:` instead of an error, so that an `EventSource` continues by itself. Close it after an event with `end`.
         `Last-Event-ID` overrides `initial`, and events before `loaded` have no ID.
 
-        With the header `Quicksilver-Stream: first`, the response of a watch names the node in `Quicksilver-Node`, and a node that is paused or not
+        With the header `Quicksilver-Stream: first`, the response of a watch names the node in `Quicksilver-Node` and its region in
+        `Quicksilver-Region`. It has `Quicksilver-Paused` if an operator has paused the node. A node that is paused or not
         ready sends `{"stale":"REASON"}` in place of empty lines. A reader marks its watch at a further node with `second`, which is rejected once
         half of a limit of watches is used.
       parameters:

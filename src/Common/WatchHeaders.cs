@@ -6,6 +6,12 @@ internal static class WatchHeaders
     /// <summary>Of the response: the name of the node.</summary>
     public const string Node = "Quicksilver-Node";
 
+    /// <summary>Of the response: the region of the node.</summary>
+    public const string Region = "Quicksilver-Region";
+
+    /// <summary>Of the response: is present while an operator has paused the node's replication.</summary>
+    public const string Paused = "Quicksilver-Paused";
+
     /// <summary>
     /// Of the request: <see cref="First"/> or <see cref="Second"/>. With either, an idle node that may lack changes sends a line with
     /// the field <see cref="StaleField"/> in place of an empty line.

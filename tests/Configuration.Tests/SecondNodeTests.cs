@@ -16,6 +16,8 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
 {
     private static int s_keyspaces;
 
+    private const string Neighbour = "eu-1";
+
     private readonly LiveCluster _cluster = shared.Cluster;
     private readonly FakeTimeProvider _time = new();
     private readonly string _keyspace = $"flags{Interlocked.Increment(ref s_keyspaces)}";
@@ -30,7 +32,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
     {
         await CreateAsync();
         await using var first = new TcpProxy(_cluster.HttpPort("eu"));
-        using var app = Start($"http://{first.Address},{UrlOf("us")}");
+        using var app = Start($"http://{first.Address},{UrlOf(Neighbour)}");
         await app.UntilAsync(() => FollowerOf(app).HasSecondNode);
         if (trouble == "paused")
         {
@@ -70,7 +72,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
         await app.UntilAsync(() => balancer.Accepted == 2);
         Assert.False(FollowerOf(app).HasSecondNode);
 
-        balancer.Target = _cluster.HttpPort("us");
+        balancer.Target = _cluster.HttpPort(Neighbour);
         await app.UntilAsync(() => Advance(10) && FollowerOf(app).HasSecondNode);
         first.BlackHole();
         await QsAsync($"put {_keyspace} checkout off");
@@ -121,7 +123,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
     {
         const int Revisions = 200;
         await CreateAsync();
-        await using TcpProxy one = new(_cluster.HttpPort("eu")), other = new(_cluster.HttpPort("us"));
+        await using TcpProxy one = new(_cluster.HttpPort("eu")), other = new(_cluster.HttpPort(Neighbour));
         using var app = Start($"http://{one.Address},http://{other.Address}", options => options.Time = TimeProvider.System);
         await app.UntilAsync(() => FollowerOf(app).HasSecondNode);
         List<(int Count, int Keys)> seen = [];
@@ -217,7 +219,7 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
     public async Task A_renewed_stream_does_not_return_to_a_node_that_is_still_silent()
     {
         await CreateAsync();
-        await using TcpProxy first = new(_cluster.HttpPort("eu")), second = new(_cluster.HttpPort("us"));
+        await using TcpProxy first = new(_cluster.HttpPort("eu")), second = new(_cluster.HttpPort(Neighbour));
         using var app = Start($"http://{first.Address},http://{second.Address}", options => options.ReportState = false);
         await app.UntilAsync(() => FollowerOf(app).HasSecondNode);
         first.BlackHole();
@@ -270,9 +272,15 @@ public sealed class SecondNodeTests(SharedCluster shared) : IClassFixture<Shared
 
     private async Task CreateAsync()
     {
+        if (!_cluster.IsRunning(Neighbour))
+        {
+            _cluster.Add(Neighbour, like: "eu");
+            await _cluster.StartAsync(Neighbour, Stop);
+        }
+
         await QsAsync($"keyspace create {_keyspace}");
         await QsAsync($"put {_keyspace} checkout on");
-        await Task.WhenAll(_cluster.LevelAsync("eu", Stop), _cluster.LevelAsync("us", Stop));
+        await Task.WhenAll(_cluster.LevelAsync("eu", Stop), _cluster.LevelAsync(Neighbour, Stop), _cluster.LevelAsync("us", Stop));
     }
 
     private async Task<string> QsAsync(string line)

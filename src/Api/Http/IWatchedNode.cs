@@ -7,6 +7,11 @@ internal interface IWatchedNode
 {
     string Name { get; }
 
+    string Region { get; }
+
+    /// <summary>True while an operator has paused the node's replication.</summary>
+    bool IsPaused { get; }
+
     /// <summary>The most watches that can wait for a change.</summary>
     int MaxWatches { get; }
 

@@ -59,6 +59,8 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
         if (described is not null)
         {
             context.Response.Headers[WatchHeaders.Node] = described.Name;
+            context.Response.Headers[WatchHeaders.Region] = described.Region;
+            context.Response.Headers[WatchHeaders.Paused] = described.IsPaused ? "true" : null;
         }
 
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, host.ApplicationStopping);

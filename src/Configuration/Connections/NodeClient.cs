@@ -17,13 +17,13 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
     {
         try
         {
-            var response = await WatchAsync(plan.Keyspace, null, isSecond: false, stop).ConfigureAwait(false);
+            var response = await WatchAsync(plan.Keyspace, "&initial", isSecond: false, stop).ConfigureAwait(false);
             plan.Name.IsReplaced = false;
             return response;
         }
         catch (RefusedException e) when (e.Status is HttpStatusCode.NotFound or HttpStatusCode.Forbidden && plan.Name.Staged is { } staged)
         {
-            var response = await WatchAsync(staged, null, isSecond: false, stop).ConfigureAwait(false);
+            var response = await WatchAsync(staged, "&initial", isSecond: false, stop).ConfigureAwait(false);
             if (!plan.Name.IsReplaced)
             {
                 plan.Logger.RingIsGone(plan.Keyspace, staged);
@@ -35,15 +35,27 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
     }
 
     public Task<HttpResponseMessage> WatchAsync(string cursor, bool isSecond, CancellationToken stop) =>
-        WatchAsync(plan.Name.Current, cursor, isSecond, stop);
+        WatchAsync(plan.Name.Current, $"&cursor={Uri.EscapeDataString(cursor)}", isSecond, stop);
 
-    private Task<HttpResponseMessage> WatchAsync(string keyspace, string? cursor, bool isSecond, CancellationToken stop) => SendAsync(
-        $"?watch&{(cursor is null ? "initial" : $"cursor={Uri.EscapeDataString(cursor)}")}"
+    /// <summary>Asks whether an operator has paused the node. A node of version 0.5 or older does not tell.</summary>
+    public async Task<bool> IsPausedAsync(CancellationToken stop)
+    {
+        using var watch = await WatchAsync(plan.Name.Current, "", isSecond: false, stop).ConfigureAwait(false);
+        return watch.Headers.Contains(WatchHeaders.Paused);
+    }
+
+    /// <param name="start">The parameter that says where the watch starts; empty for the present.</param>
+    private Task<HttpResponseMessage> WatchAsync(string keyspace, string start, bool isSecond, CancellationToken stop) => SendAsync(
+        $"?watch{start}"
             + (plan.Prefixes.Contains("") ? "" : string.Concat(plan.Prefixes.Distinct().Select(prefix => $"&prefix={Uri.EscapeDataString(prefix)}"))),
         "application/x-ndjson", stop, stream: isSecond ? WatchHeaders.Second : WatchHeaders.First, keyspace: keyspace);
 
     /// <summary>The name of the node that answers a watch; null if it runs version 0.4 or older.</summary>
     public static string? NodeOf(HttpResponseMessage watch) => watch.Headers.TryGetValues(WatchHeaders.Node, out var names) ? names.First() : null;
+
+    /// <summary>The region of the node that answers a watch; null if it runs version 0.5 or older.</summary>
+    public static string? RegionOf(HttpResponseMessage watch) =>
+        watch.Headers.TryGetValues(WatchHeaders.Region, out var names) ? names.First() : null;
 
     /// <summary>Returns the rows with their values, which were too large for a watch.</summary>
     /// <param name="silence">Is restarted for each value.</param>

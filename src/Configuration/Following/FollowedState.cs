@@ -162,12 +162,18 @@ internal sealed class FollowedState(SourcePlan plan, Func<KeyspaceState, Applied
     }
 
     /// <summary>Changes the consumer between two states, and then hands it the newest one again.</summary>
-    public void ApplyAgain(Action change)
+    public void ApplyAgain(Action change) => ApplyAgainIf(() =>
+    {
+        change();
+        return true;
+    });
+
+    /// <summary>Asks the consumer between two states, and hands it the newest one again if it says so.</summary>
+    public void ApplyAgainIf(Func<bool> isWanted)
     {
         lock (_gate)
         {
-            change();
-            if (_handed is { } state)
+            if (isWanted() && _handed is { } state)
             {
                 HandAndCache(state);
             }

@@ -303,7 +303,7 @@ internal sealed class KeyspaceFollower : IDisposable
                     (loading, isFollowing) = (null, true);
                     OnFollowing();
                     _reports.OnFollowing(endpoint, NodeClient.NodeOf(response));
-                    _second.Open(offset, NodeClient.NodeOf(response), _stop.Token);
+                    _second.Open(offset, response, _stop.Token);
                 }
             }
 
@@ -400,6 +400,9 @@ internal sealed class KeyspaceFollower : IDisposable
 
     /// <inheritdoc cref="FollowedState.ApplyAgain"/>
     public void ApplyAgain(Action change) => _state.ApplyAgain(change);
+
+    /// <inheritdoc cref="FollowedState.ApplyAgainIf"/>
+    public void ApplyAgainIf(Func<bool> isWanted) => _state.ApplyAgainIf(() => !_stop.IsCancellationRequested && isWanted());
 
     /// <summary>Stops, and writes the cache. May be called twice, and from a callback of a change.</summary>
     public void Dispose()

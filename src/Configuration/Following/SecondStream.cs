@@ -19,6 +19,12 @@ internal sealed class SecondStream(SourcePlan plan, FollowedState state, Action<
 
     private static readonly TimeSpan s_connectLimit = TimeSpan.FromSeconds(5);
 
+    /// <summary>A change from another region waits this long for the first stream, so that the first node is rarely asked.</summary>
+    private static readonly TimeSpan s_headStart = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>A first node that does not say in this time whether it is paused counts as hanging.</summary>
+    private static readonly TimeSpan s_answerLimit = TimeSpan.FromSeconds(2);
+
     private readonly NodeAccess _access = new(plan);
     private CancellationTokenSource? _open;
     private volatile Run? _run;
@@ -29,7 +35,7 @@ internal sealed class SecondStream(SourcePlan plan, FollowedState state, Action<
         /// <summary>The node cannot be reached, has ended the stream, or says that it may lack changes. It may be back soon.</summary>
         Lost,
 
-        /// <summary>It is the node of the first stream, has another ring or history, or refuses a second stream.</summary>
+        /// <summary>It is the node of the first stream, has another ring or history, refuses a second stream, or would undo a pause.</summary>
         Unsuitable,
 
         Current,
@@ -42,10 +48,10 @@ internal sealed class SecondStream(SourcePlan plan, FollowedState state, Action<
     public bool IsLost => _run is { Standing: Standing.Lost };
 
     /// <summary>The first stream follows a node. This stream stays where it is if that is another node, and otherwise looks for one.</summary>
-    /// <param name="node">Null for a node of version 0.4 or older, which does not name itself.</param>
-    public void Open(int firstEndpoint, string? node, CancellationToken stop)
+    /// <param name="watch">The response of the first stream.</param>
+    public void Open(int firstEndpoint, HttpResponseMessage watch, CancellationToken stop)
     {
-        var first = new Place(firstEndpoint, node);
+        var first = Place.Of(firstEndpoint, watch);
         if (_run is { Standing: Standing.Current, Own: { } own } kept && kept.Epoch == state.Position.Epoch && !own.IsSameNode(first))
         {
             kept.First = first;
@@ -53,7 +59,7 @@ internal sealed class SecondStream(SourcePlan plan, FollowedState state, Action<
         }
 
         Close();
-        if (plan.HasSecondNode && (plan.Connection.Endpoints.Length > 1 || node is not null))
+        if (plan.HasSecondNode && (plan.Connection.Endpoints.Length > 1 || first.Node is not null))
         {
             _open = CancellationTokenSource.CreateLinkedTokenSource(stop);
             var run = _run = new(state.Position.Epoch, _open.Token) { First = first };
@@ -91,7 +97,7 @@ internal sealed class SecondStream(SourcePlan plan, FollowedState state, Action<
         {
             using var node = _access.Open(plan.Connection.Endpoints[endpoint]);
             using var response = await node.WatchAsync(state.Position.Cursor, isSecond: true, stop.Token).ConfigureAwait(false);
-            if ((run.Own = new(endpoint, NodeClient.NodeOf(response))).IsSameNode(run.First))
+            if ((run.Own = Place.Of(endpoint, response)).IsSameNode(run.First))
             {
                 return Standing.Unsuitable;
             }
@@ -121,6 +127,11 @@ internal sealed class SecondStream(SourcePlan plan, FollowedState state, Action<
                 if (json.RootElement.TryGetProperty("changes", out _) && new WatchLine(json.RootElement) is var line
                     && line.Revision > state.Position.Revision)
                 {
+                    if (run.Own.Region != run.First.Region && await IsKeptAwayAsync(line, run, stop.Token).ConfigureAwait(false))
+                    {
+                        return Standing.Unsuitable;
+                    }
+
                     await line.FetchLargeValuesAsync(node, silence, stop.Token).ConfigureAwait(false);
                     if (state.ApplyFromSecond(line, run.Epoch) && Interlocked.Exchange(ref _isTimingLag, 1) == 0)
                     {
@@ -140,6 +151,31 @@ internal sealed class SecondStream(SourcePlan plan, FollowedState state, Action<
         }
     }
 
+    /// <summary>True if the first node lacks a change because an operator has paused it.</summary>
+    private async Task<bool> IsKeptAwayAsync(WatchLine line, Run run, CancellationToken stop)
+    {
+        state.Publish();
+        await Task.Delay(s_headStart, plan.Time, stop).ConfigureAwait(false);
+        if (line.Revision <= state.Position.Revision)
+        {
+            return false;
+        }
+
+        var first = run.First;
+        using var limit = new CancellationTokenSource(s_answerLimit, plan.Time);
+        using var asking = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stop);
+        try
+        {
+            using var node = _access.Open(plan.Connection.Endpoints[first.Endpoint]);
+            return first.IsPaused = await node.IsPausedAsync(asking.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException && !stop.IsCancellationRequested)
+        {
+            // A node that was paused counts as paused until it says otherwise, or until the first stream leaves it.
+            return first.IsPaused;
+        }
+    }
+
     private async Task TimeLagAsync(long revision, int endpoint, CancellationToken closed)
     {
         await Task.Delay(LagLimit, plan.Time, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -152,8 +188,13 @@ internal sealed class SecondStream(SourcePlan plan, FollowedState state, Action<
     }
 
     /// <param name="Endpoint">An offset in the connection string.</param>
-    private sealed record Place(int Endpoint, string? Node)
+    private sealed record Place(int Endpoint, string? Node, string? Region)
     {
+        /// <summary>What the node has said last.</summary>
+        public bool IsPaused { get; set; }
+
+        public static Place Of(int endpoint, HttpResponseMessage watch) => new(endpoint, NodeClient.NodeOf(watch), NodeClient.RegionOf(watch));
+
         public bool IsSameNode(Place other) => Node is null && other.Node is null ? Endpoint == other.Endpoint : Node == other.Node;
     }
 

@@ -7,7 +7,7 @@ namespace Quicksilver.Configuration;
 /// <summary>The options of an application that are bound to its configuration and have a validator. Safe for concurrent use.</summary>
 internal sealed class OptionsValidators
 {
-    private const string Generics = "Options are classes, so these types share their code with those that the application uses.";
+    internal const string Generics = "Options are classes, so these types share their code with those that the application uses.";
 
     private volatile Validated[] _all = [];
 
@@ -36,22 +36,20 @@ internal sealed class OptionsValidators
     public IReadOnlyList<Validated> All => _all;
 
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = Generics)]
-    [UnconditionalSuppressMessage("Trimming", "IL2055", Justification = Generics)]
-    [UnconditionalSuppressMessage("Trimming", "IL2071", Justification = Generics)]
     public void Find(IServiceCollection registered, IServiceProvider services)
     {
         var types = registered.Select(service => service.ServiceType).Where(type => type.IsConstructedGenericType)
             .ToLookup(type => type.GetGenericTypeDefinition());
         var validated = types[typeof(IValidateOptions<>)].Select(type => type.GenericTypeArguments[0]).ToHashSet();
+        var byType = registered.Where(service => !service.IsKeyedService).ToLookup(service => service.ServiceType);
         List<Validated> all = [];
         foreach (var source in types[typeof(IOptionsChangeTokenSource<>)].Distinct().Where(type => validated.Contains(type.GenericTypeArguments[0])))
         {
             var options = source.GenericTypeArguments[0];
             void Create(string? name)
             {
-                // A snapshot is made anew in each scope, and leaves the options in use as they are.
                 using var scope = services.CreateScope();
-                ((IOptionsSnapshot<object>)scope.ServiceProvider.GetRequiredService(typeof(IOptionsSnapshot<>).MakeGenericType(options))).Get(name);
+                new TrialServices(byType, scope.ServiceProvider).MonitorOf(options).Get(name);
             }
 
             var names = services.GetServices(source).OfType<IOptionsChangeTokenSource<object>>().Select(one => one.Name).Distinct();

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Options;
 using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
@@ -13,7 +14,11 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     /// <summary>A larger change is not tried setting by setting to find the invalid one.</summary>
     private const int MaxTriedChanges = 50;
 
+    /// <summary>A validator that has refused is asked again this often: it may read other sources or files, which change without notice.</summary>
+    private static readonly TimeSpan s_recheckPeriod = TimeSpan.FromSeconds(1);
+
     private readonly SourcePlan _plan;
+    private readonly ITimer _recheck;
     private readonly SectionCheck[] _checks;
     private readonly object _setting = new();
     private readonly ConcurrentDictionary<string, (SettingsMap Values, ReaderFault Fault)> _rejected =
@@ -31,6 +36,9 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
     // The options that were invalid when the host started, until they are corrected. Null before that start.
     private ReaderFault[]? _invalid;
 
+    // Of the follower's calls: for each refusal of the newest state, whether its validator accepts that state now.
+    private readonly List<Func<bool>> _refusals = [];
+
     public SettingsProvider(SourcePlan plan, SectionCheck[] checks)
     {
         (_plan, _checks) = (plan, checks);
@@ -38,6 +46,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         // The overrides count even if no state arrives.
         _map = SettingsMap.Of(plan, [], 0, [], []);
         Follower = new(plan, Apply);
+        _recheck = plan.Time.CreateTimer(_ => Follower.ApplyAgainIf(HasRefusalEnded), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     public KeyspaceFollower Follower { get; }
@@ -57,6 +66,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
 
     private Applied Apply(KeyspaceState state)
     {
+        _refusals.Clear();
         var ignored = new HashSet<string>();
         var faults = new List<ReaderFault>();
         var next = SettingsMap.Of(_plan, state.Rows, _map.Count, ignored, faults);
@@ -106,6 +116,23 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         return new(state.Rows, problem) { IsCached = problem is null && _rejected.IsEmpty, Faults = FaultsInUse() };
     }
 
+    private void RecheckLater(Func<bool> isAccepted)
+    {
+        _refusals.Add(isAccepted);
+        _recheck.Change(s_recheckPeriod, Timeout.InfiniteTimeSpan);
+    }
+
+    private bool HasRefusalEnded()
+    {
+        var hasEnded = _refusals.Exists(isAccepted => isAccepted());
+        if (_refusals.Count > 0)
+        {
+            _recheck.Change(s_recheckPeriod, Timeout.InfiniteTimeSpan);
+        }
+
+        return hasEnded;
+    }
+
     /// <summary>The first state is loaded before the validators exist. Null unless they refuse one of its keys.</summary>
     private ReaderFault? ValidateInUse(OptionsValidators.Validated options)
     {
@@ -119,7 +146,13 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         var read = _map.ChangesSince(SettingsMap.Empty).FindAll(setting => trial.Read.Contains(setting.Path));
         var named = read.FindAll(setting => setting.IsQuotedBy(failure) || failure.Message.Contains($"'{setting.Path.Split(':')[^1]}'", StringComparison.OrdinalIgnoreCase));
         var suspects = named.Count > 0 || !IsValidWith(SettingsMap.Empty, options) ? named : read;
-        return suspects.Count == 0 ? null : new(
+        if (suspects.Count == 0)
+        {
+            return null;
+        }
+
+        RecheckLater(options.IsValid);
+        return new(
             $"options {options.TypeName}",
             $"The application started with {SettingChange.Blame(suspects, _ => true)}, which its validation of {options.TypeName} refuses. Correct it.");
     }
@@ -143,6 +176,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
             return null;
         }
 
+        RecheckLater(() => IsValidWith(next, options));
         var blamed = Blame(next.ChangesSince(_map), map => IsValidWith(map, options));
         return new($"options {options.TypeName}", $"The application's validation of {options.TypeName} refuses {blamed}.");
     }
@@ -187,7 +221,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         try
         {
             _reloadFailure = null;
-            OnReload();
+            Notify();
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -195,6 +229,20 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
             _reloadFailure = $"A change callback threw {e.GetBaseException().GetType().Name} after {blamed}. "
                 + "Correct it, and use Validate to reject such values.";
             _plan.Logger.ReloadFailed(_plan.Keyspace, revision, _reloadFailure);
+        }
+    }
+
+    private void Notify()
+    {
+        try
+        {
+            OnReload();
+        }
+        catch (AggregateException e) when (e.Flatten().InnerExceptions.All(cause => cause is OptionsValidationException)
+            && _plan.Validators.All is [_, ..] validated && validated.All(options => options.IsValid()))
+        {
+            // Monitors refresh one after the other, so a validator has read other options that were not refreshed yet. Now they are.
+            OnReload();
         }
     }
 
@@ -217,7 +265,11 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
 
     public override string ToString() => $"Quicksilver keyspace '{_plan.Keyspace}'";
 
-    public void Dispose() => Follower.Dispose();
+    public void Dispose()
+    {
+        Follower.Dispose();
+        _recheck.Dispose();
+    }
 
     /// <summary>Settings that only one thread sees, while it runs the application's validators.</summary>
     private sealed record Trial(int Thread, SettingsMap Map)

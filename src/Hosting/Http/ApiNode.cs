@@ -88,6 +88,12 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IWatchedNode
     public string Name => _settings.NodeId.Value;
 
     /// <inheritdoc/>
+    public string Region => _settings.Region.Value;
+
+    /// <inheritdoc/>
+    public bool IsPaused => _engines.Monitor.IsPaused;
+
+    /// <inheritdoc/>
     public int MaxWatches => _settings.MaxWaiters;
 
     /// <inheritdoc/>

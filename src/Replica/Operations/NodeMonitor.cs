@@ -111,6 +111,9 @@ internal sealed class NodeMonitor(
     /// <inheritdoc/>
     public string? NotPreferred => NotReady ?? _node.Store.Fence.Unconfirmed?.Report ?? role.NotPreferred;
 
+    /// <summary>True while an operator has paused the node's replication.</summary>
+    public bool IsPaused => role is ReplicaRole { IsPaused: true };
+
     /// <inheritdoc/>
     public string? NotReady =>
         _node.Store.Failure?.Message ?? role.Withheld ?? scrubber.Damage?.Message ?? role.NotReady

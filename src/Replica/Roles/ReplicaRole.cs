@@ -136,6 +136,8 @@ internal sealed class ReplicaRole : INodeRole
 
     public string? NotPreferred => _steering.PauseNotice;
 
+    public bool IsPaused => _steering.Paused is not null;
+
     /// <summary>
     /// What is wrong with a node that has an upstream and does not follow it, or null. A node whose upstreams are unreachable is not
     /// meant: it serves what it has.
