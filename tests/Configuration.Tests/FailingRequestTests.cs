@@ -71,6 +71,13 @@ public sealed class FailingRequestTests(Node node) : IClassFixture<Node>
         await app.StartAsync(Stop);
         await MoreReportsAsync(recorder);
 
+        // The failure of another host in this process is not the application's.
+        await using (var other = await StartOtherHostAsync())
+        {
+            using var toOther = GrpcChannel.ForAddress(other.Urls.Single());
+            await Assert.ThrowsAsync<RpcException>(() => new Health.HealthClient(toOther).CheckAsync(new() { Service = "throws" }).ResponseAsync);
+        }
+
         using var channel = GrpcChannel.ForAddress(app.Urls.Single());
         foreach (var service in (string[])["works", "throws", "absent"])
         {
@@ -83,6 +90,18 @@ public sealed class FailingRequestTests(Node node) : IClassFixture<Node>
         await Assert.ThrowsAsync<DivideByZeroException>(() => grain.Divide(6, 0));
         await CountedAsync(recorder, "5 2");
         await app.StopAsync(Stop);
+    }
+
+    private static async Task<WebApplication> StartOtherHostAsync()
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.ConfigureKestrel(server => server.Listen(IPAddress.Loopback, 0, port => port.Protocols = HttpProtocols.Http2));
+        builder.Services.AddGrpc();
+        var other = builder.Build();
+        other.MapGrpcService<Checks>();
+        await other.StartAsync(Stop);
+        return other;
     }
 
     private static Task CountedAsync(ReportRecorder recorder, string? expected)

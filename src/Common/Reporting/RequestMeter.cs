@@ -21,13 +21,16 @@ internal sealed class RequestMeter : IDisposable
         _requests.InstrumentPublished = (instrument, listener) =>
         {
             // A process may have several hosts.
-            if (instrument is { Name: "http.server.request.duration", Meter.Name: "Microsoft.AspNetCore.Hosting" }
+            if (instrument is { Name: "http.server.request.duration" or "http.server.active_requests", Meter.Name: "Microsoft.AspNetCore.Hosting" }
                 && instrument.Meter.Scope == host.Meters)
             {
                 listener.EnableMeasurementEvents(instrument);
             }
         };
         _requests.SetMeasurementEventCallback<double>((_, _, tags, _) => Count(tags));
+
+        // The host adds an active request in the execution context in which that request then runs.
+        _requests.SetMeasurementEventCallback<long>((_, added, _, _) => _grpc.IsOwnRequest.Value = added > 0);
         _requests.Start();
     }
 
@@ -65,6 +68,9 @@ internal sealed class RequestMeter : IDisposable
     {
         public RequestWindow? Window { get; set; }
 
+        /// <summary>True during a request of this host. The events come from all hosts of the process.</summary>
+        public AsyncLocal<bool> IsOwnRequest { get; } = new();
+
         protected override void OnEventSourceCreated(EventSource eventSource)
         {
             if (eventSource.Name == "Grpc.AspNetCore.Server")
@@ -76,7 +82,7 @@ internal sealed class RequestMeter : IDisposable
         protected override void OnEventWritten(EventWrittenEventArgs eventData)
         {
             // Unknown, DeadlineExceeded, Unimplemented, Internal, Unavailable and DataLoss: the errors of a server in OpenTelemetry.
-            if (eventData is { EventName: "CallFailed", Payload: [int and (2 or 4 or (>= 12 and <= 15))] })
+            if (eventData is { EventName: "CallFailed", Payload: [int and (2 or 4 or (>= 12 and <= 15))] } && IsOwnRequest.Value)
             {
                 Window?.CountFailure();
             }
