@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using OpenTelemetry.Metrics;
 using Quicksilver.Api;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
@@ -21,12 +20,6 @@ namespace Quicksilver.Hosting;
 public sealed partial class NodeHost : IAsyncDisposable
 {
     internal const string ServiceId = "quicksilver";
-
-    /// <summary>
-    /// A listener gets these from every Orleans client and silo of the process, and takes megabytes for each. The switch is for tests, which run dozens of nodes in one.
-    /// </summary>
-    private static readonly string[] s_libraryMeters =
-        AppContext.TryGetSwitch("Quicksilver.WithoutLibraryMetrics", out var isOff) && isOff ? [] : ["Microsoft.Orleans", "System.Runtime"];
 
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(20);
 
@@ -197,10 +190,7 @@ public sealed partial class NodeHost : IAsyncDisposable
         GrpcHealth.AddTo(builder.Services, () => engines.Monitor.NotReady is null, time);
         builder.Services.AddQuicksilverApi(services => new ApiNode(settings, engines, silo.Answers.Calls, time, services.GetRequiredService<ILoggerFactory>()));
         builder.Services.AddSingleton<Func<IAdminNode>>(() => silo.Services.GetRequiredService<AdminHandler>());
-        if (settings.ExportsMetrics)
-        {
-            AddMetrics(builder, settings, engines);
-        }
+        MetricsRoute.Add(builder, settings, engines);
 
         var app = builder.Build();
         settings.Consul?.Map(app, engines, time);
@@ -215,32 +205,9 @@ public sealed partial class NodeHost : IAsyncDisposable
         app.MapPost(JoinRequest.Path, ActivatorUtilities.CreateInstance<JoinRoute>(app.Services, settings, engines).AnswerAsync);
         app.MapMethods(Health.LivePath, Health.Methods, Health.LiveAsync);
         app.MapMethods(Health.ReadyPath, Health.Methods, context => Health.ReadyAsync(context, settings, engines.Monitor.NotReady));
-        if (settings.ExportsMetrics)
-        {
-            MapMetrics(app);
-        }
-
+        MetricsRoute.Map(app, settings);
         return app;
     }
-
-    private static void AddMetrics(WebApplicationBuilder builder, NodeSettings settings, NodeEngines engines) =>
-        builder.Services.AddOpenTelemetry().WithMetrics(metrics =>
-        {
-            metrics
-                .AddMeter(NodeInstruments.MeterName)
-                .AddMeter(s_libraryMeters)
-                .AddView(instrument => instrument.Meter.Name != NodeInstruments.MeterName ? null
-                    : instrument.Meter != engines.Meter ? MetricStreamConfiguration.Drop
-                    : new() { CardinalityLimit = NodeInstruments.MaxSeriesOf(instrument) })
-                .AddPrometheusExporter();
-            Telemetry.AddMetrics(metrics, builder.Configuration, settings.NodeId.Value);
-        });
-
-    private static void MapMetrics(WebApplication app) =>
-        app.MapPrometheusScrapingEndpoint("/metrics").AddEndpointFilter(async (call, next) =>
-            await ((ApiNode)app.Services.GetRequiredService<IApiNode>()).IsOperatorAsync(call.HttpContext)
-                ? await next(call)
-                : Results.Text("Metrics need a secret, token or certificate with the right operate.\n", statusCode: StatusCodes.Status403Forbidden));
 
     /// <summary>How long a stop takes at most, all of it: supervisors kill what takes longer.</summary>
     internal TimeSpan StopLimit { get; set; } = StopTime;

@@ -174,7 +174,7 @@ public sealed class QuicksilverTestServer : IAsyncDisposable
         var name = NodeId.Parse("hub-0");
         return new()
         {
-            ExportsMetrics = false,
+            IsTestServer = true,
             Role = Contracts.NodeRole.Hub,
             NodeId = name,
             Region = RegionName.Parse("hub"),

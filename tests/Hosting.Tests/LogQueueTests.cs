@@ -1,4 +1,7 @@
 using System.Text;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests;
@@ -35,6 +38,35 @@ public sealed class LogQueueTests
         queue.Offer(stream, "line");
         await queue.FlushAsync(Eventually.Deadline);
         Assert.Equal(("line", 0), (stream.ToString(), queue.Dropped));
+    }
+
+    [Theory]
+    [InlineData(null, null, 5)]
+    [InlineData("2", null, 2)]
+    [InlineData("7", "DropWrite", 7)]
+    [InlineData("2", "Wait", 9)]
+    public async Task Settings_of_the_console_decide_how_many_lines_survive_a_stall(string? length, string? mode, int written)
+    {
+        using var stream = new HeldWriter();
+        var queue = new LogQueue(maxChars: 10, TimeProvider.System);
+        var given = new Dictionary<string, string?> { ["Logging:Console:MaxQueueLength"] = length, ["Logging:Console:QueueFullMode"] = mode };
+        var settings = new ConfigurationBuilder().AddInMemoryCollection(given.Where(setting => setting.Value is not null)).Build();
+        using var loggers = LoggerFactory.Create(logging =>
+        {
+            logging.Services.AddSingleton(queue);
+            LogSettings.Configure(logging, settings, CancellationToken.None);
+        });
+
+        var caller = new Thread(() => Enumerable.Range(0, 9).ToList().ForEach(i => queue.Offer(stream, $"{i} ")));
+        caller.Start();
+        await Eventually.TrueAsync(
+            () => !caller.IsAlive || (mode == "Wait" && queue.Added == 2 && caller.ThreadState == ThreadState.WaitSleepJoin),
+            "a full queue", TestContext.Current.CancellationToken);
+        stream.Open.Set();
+        caller.Join();
+        await queue.FlushAsync(Eventually.Deadline);
+
+        Assert.Equal((written, 9 - written), (queue.Written, queue.Dropped));
     }
 
     private sealed class HeldWriter() : StringWriter(new StringBuilder(), System.Globalization.CultureInfo.InvariantCulture)

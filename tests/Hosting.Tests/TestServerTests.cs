@@ -9,6 +9,15 @@ public sealed class TestServerTests
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     [Fact]
+    public async Task Server_has_the_metrics_of_a_node()
+    {
+        await using var server = await QuicksilverTestServer.StartAsync(Stop);
+        using var http = new HttpClient { BaseAddress = server.Endpoint };
+
+        Assert.Contains("# TYPE quicksilver_", await http.GetStringAsync("/metrics", Stop), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Server_is_seeded_keeps_data_and_ports_across_a_restart_and_leaves_nothing()
     {
         // snippet: test-server

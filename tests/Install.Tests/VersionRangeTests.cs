@@ -22,6 +22,16 @@ public sealed class VersionRangeTests(Installation installation)
             (one.Framework == "net8.0" ? Pin.All[one.Id].OldestOnNet8 : null) ?? Pin.All[one.Id].Oldest, one.Version));
     }
 
+    /// <summary>A new dependency fails the restore of each application that references an older version of it.</summary>
+    [Theory]
+    [InlineData("Common")]
+    [InlineData("Configuration")]
+    [InlineData("FeatureManagement")]
+    [InlineData("Flags")]
+    public void Settings_and_flags_depend_only_on_the_libraries_that_they_extend(string package) => Assert.All(
+        DependenciesOf(Path.Combine(installation.Packages, $"Quicksilver.Orleans.{package}.{Release.Version}.nupkg")),
+        one => Assert.Matches(@"^(Quicksilver|Microsoft\.Extensions|Microsoft\.FeatureManagement)\b", one.Id));
+
     [Theory]
     [InlineData("Silo", "Quicksilver.Orleans.Silo")]
     [InlineData("Cli", "qs")]
@@ -58,7 +68,7 @@ public sealed class VersionRangeTests(Installation installation)
             $"--Gateway={installation.Gateway}", $"--ConnectionStrings:quicksilver={installation.Http}");
 
         Assert.True(output.Contains("grain=on replica=on flag=True dashboard=OK"), output);
-        Assert.True(!hasHub || output.Contains("grpc=Serving explorer=OK"), output);
+        Assert.True(!hasHub || output.Contains("grpc=Serving explorer=OK metrics=OK"), output);
         var used = DependencyFile.PackagesOf(project.Sub("out/Everything.deps.json"));
         Assert.All(
             ["Grpc.Net.Client", "Google.Protobuf", "Microsoft.FeatureManagement", "Microsoft.IdentityModel.JsonWebTokens"],

@@ -65,9 +65,9 @@ public sealed record NodeSettings
     internal bool WarmsUp { get; init; }
 
     /// <summary>
-    /// False in the tests of an application. Its newer OpenTelemetry may not fit our exporter for Prometheus, which uses its internals.
+    /// True in the tests of an application. Its newer OpenTelemetry may not fit our exporter for Prometheus, which uses its internals.
     /// </summary>
-    internal bool ExportsMetrics { get; init; } = true;
+    internal bool IsTestServer { get; init; }
 
     /// <summary>Hub only: all members, this one included.</summary>
     public IReadOnlyList<HubMember> HubMembers { get; init; } = [];

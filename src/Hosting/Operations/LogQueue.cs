@@ -4,7 +4,8 @@ namespace Quicksilver.Hosting;
 
 /// <summary>
 /// The lines that wait for the standard streams of the process, and the one thread that writes them. Safe for concurrent use.
-/// Invariant: no caller waits for a stream. If nothing reads the streams, the queue fills, and further lines are dropped and counted.
+/// Invariant: no caller waits for a stream, unless the operator has asked for that. If nothing reads the streams, the queue fills,
+/// and further lines are dropped and counted.
 /// </summary>
 /// <param name="maxChars">The limit for the text of all lines that wait.</param>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "It lives until the process ends.")]
@@ -15,7 +16,7 @@ internal sealed class LogQueue(int maxChars, TimeProvider time) : ILogBacklog
 
     private static readonly TimeSpan FlushPeriod = TimeSpan.FromMilliseconds(10);
 
-    private readonly Lock _gate = new();
+    private readonly object _gate = new();
     private readonly Queue<(TextWriter Stream, string Text)> _lines = new();
     private readonly SemaphoreSlim _waiting = new(0);
     private int _chars;
@@ -33,20 +34,36 @@ internal sealed class LogQueue(int maxChars, TimeProvider time) : ILogBacklog
     public long Written => Interlocked.Read(ref _written);
 
     /// <inheritdoc/>
-    public bool HasRoom => Volatile.Read(ref _chars) < maxChars / 2;
+    public bool HasRoom => Fill < 0.5;
 
     public long Dropped => Interlocked.Read(ref _dropped);
 
-    /// <summary>Queues a text with its line break, or drops it if the queue is full.</summary>
+    /// <summary>The limit for the number of lines that wait, which replaces the limit for their text. Null for none.</summary>
+    public int? MaxLines { get; set; }
+
+    /// <summary>True if a caller waits while the queue is full, so that no line is dropped.</summary>
+    public bool WaitsIfFull { get; set; }
+
+    private double Fill => MaxLines is { } lines ? (double)(Added - Written) / lines : (double)Volatile.Read(ref _chars) / maxChars;
+
+    /// <summary>Queues a text with its line break. If the queue is full, it drops the text or waits.</summary>
     public void Offer(TextWriter stream, string text)
     {
-        if (Volatile.Read(ref _chars) < maxChars)
+        lock (_gate)
         {
-            Add(stream, text);
-        }
-        else
-        {
-            Interlocked.Increment(ref _dropped);
+            while (WaitsIfFull && Fill >= 1)
+            {
+                Monitor.Wait(_gate);
+            }
+
+            if (Fill < 1)
+            {
+                Add(stream, text);
+            }
+            else
+            {
+                Interlocked.Increment(ref _dropped);
+            }
         }
     }
 
@@ -106,6 +123,7 @@ internal sealed class LogQueue(int maxChars, TimeProvider time) : ILogBacklog
             {
                 _chars -= line.Text.Length;
                 Interlocked.Increment(ref _written);
+                Monitor.PulseAll(_gate);
             }
         }
     }

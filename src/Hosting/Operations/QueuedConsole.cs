@@ -12,9 +12,12 @@ namespace Quicksilver.Hosting;
 /// its callers, or drops lines without a count that a metric or the audit trail could read.
 /// </summary>
 [ProviderAlias("Console")]
-internal sealed partial class QueuedConsole(IOptions<ConsoleLoggerOptions> options, IEnumerable<ConsoleFormatter> formatters)
+internal sealed partial class QueuedConsole(IOptions<ConsoleLoggerOptions> options, IEnumerable<ConsoleFormatter> formatters, LogQueue queue)
     : ILoggerProvider, ISupportExternalScope
 {
+    /// <summary>Stands for a <c>MaxQueueLength</c> that the operator has not set.</summary>
+    private const int NoLength = int.MaxValue;
+
     private readonly ConsoleFormatter _formatter =
         formatters.FirstOrDefault(formatter => formatter.Name.Equals(options.Value.FormatterName, StringComparison.OrdinalIgnoreCase))
         ?? formatters.First(formatter => formatter.Name == ConsoleFormatterNames.Simple);
@@ -24,9 +27,19 @@ internal sealed partial class QueuedConsole(IOptions<ConsoleLoggerOptions> optio
 
     public static void AddTo(ILoggingBuilder logging)
     {
+        // Before the console is added, whose section then overrides them.
+        logging.Services.Configure(static (ConsoleLoggerOptions console) =>
+            (console.MaxQueueLength, console.QueueFullMode) = (NoLength, ConsoleLoggerQueueFullMode.DropWrite));
         logging.AddConsole();
         logging.Services.Remove(logging.Services.Single(service => service.ImplementationType == typeof(ConsoleLoggerProvider)));
-        logging.Services.AddSingleton<ILoggerProvider, QueuedConsole>();
+        logging.Services.AddSingleton<ILoggerProvider>(services =>
+        {
+            var console = services.GetRequiredService<IOptions<ConsoleLoggerOptions>>();
+            var lines = services.GetService<LogQueue>() ?? LogQueue.OfProcess;
+            lines.MaxLines = console.Value.MaxQueueLength == NoLength ? null : console.Value.MaxQueueLength;
+            lines.WaitsIfFull = console.Value.QueueFullMode == ConsoleLoggerQueueFullMode.Wait;
+            return new QueuedConsole(console, services.GetServices<ConsoleFormatter>(), lines);
+        });
     }
 
     public ILogger CreateLogger(string categoryName) => new Logger(this, categoryName);
@@ -40,14 +53,14 @@ internal sealed partial class QueuedConsole(IOptions<ConsoleLoggerOptions> optio
 
     private void Write<TState>(in LogEntry<TState> entry)
     {
-        if (LogQueue.OfProcess.TakeDropped() is > 0 and var dropped)
+        if (queue.TakeDropped() is > 0 and var dropped)
         {
             LogDropped(CreateLogger(typeof(LogQueue).FullName!), dropped);
         }
 
         using var text = new StringWriter(CultureInfo.InvariantCulture);
         _formatter.Write(entry, _scopes, text);
-        LogQueue.OfProcess.Offer(entry.LogLevel >= _firstOfErrors ? Console.Error : Console.Out, text.ToString());
+        queue.Offer(entry.LogLevel >= _firstOfErrors ? Console.Error : Console.Out, text.ToString());
     }
 
     [LoggerMessage(1, LogLevel.Warning, "{Count} log lines were dropped, because standard error did not take them. Check the program or the disk that receives the log")]

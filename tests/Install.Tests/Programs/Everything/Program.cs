@@ -17,7 +17,8 @@ using var channel = Grpc.Net.Client.GrpcChannel.ForAddress(server.Endpoint);
 Console.WriteLine(string.Join(
     ' ',
     $"grpc={(await new Grpc.Health.V1.Health.HealthClient(channel).CheckAsync(new())).Status}",
-    $"explorer={(await http.GetAsync($"{server.Endpoint}docs/index.html")).StatusCode}"));
+    $"explorer={(await http.GetAsync($"{server.Endpoint}docs/index.html")).StatusCode}",
+    $"metrics={(await http.GetAsync($"{server.Endpoint}metrics")).StatusCode}"));
 #endif
 
 builder.UseOrleans(silo => silo.UseLocalhostClustering(settings.GetValue<int>("SiloPort"), settings.GetValue<int>("GatewayPort")));
