@@ -77,7 +77,7 @@ public sealed partial class ReleasedManualTests
             directory: cluster.Directory.Path);
         process.Input.Close();
         var code = await process.WaitAsync(Stop);
-        return (code, Varying().Replace(process.Output, "*"));
+        return (code, Varying().Replace(process.Output.Replace(cluster.Directory.Path, "", StringComparison.Ordinal), "*"));
     }
 
     /// <summary>The other commands need further machines, an issuer or running applications.</summary>
