@@ -2,16 +2,17 @@ using Quicksilver.Client;
 
 namespace Quicksilver.Samples.OrleansSilo;
 
-/// <summary>A product, such as <c>fruit/apple</c>. It reads its key at every call.</summary>
+/// <summary>A product, such as <c>fruit/apple</c>. It reads its price from the memory of its silo.</summary>
 public interface IProductGrain : IGrainWithStringKey
 {
     /// <summary>Null if the product has no price.</summary>
-    Task<string?> GetPriceAsync();
+    Task<decimal?> GetPriceAsync();
 }
 
 // snippet: orleans-read
-public sealed class ProductGrain(IKeyspace prices) : Grain, IProductGrain
+public sealed class ProductGrain(ITable<decimal> prices) : Grain, IProductGrain
 {
-    public async Task<string?> GetPriceAsync() => (await prices.GetAsync(this.GetPrimaryKeyString()))?.Text;
+    public Task<decimal?> GetPriceAsync() =>
+        Task.FromResult<decimal?>(prices.Current.TryGetValue(this.GetPrimaryKeyString(), out var price) ? price : null);
 }
 // end snippet

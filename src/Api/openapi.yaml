@@ -201,6 +201,10 @@ paths:
           in: query
           description: "With `watch`: start with the existing keys, up to the event with `loaded`. Not with `cursor`; the header `Last-Event-ID` resumes instead."
           schema: { type: boolean }
+        - name: stale
+          in: query
+          description: "With `watch`: a node that is paused, cut off or not ready sends an object with the field `stale` in place of each sign of life. As a server-sent event, it has the type `stale`."
+          schema: { type: boolean }
         - name: authors
           in: query
           description: "With `watch`: events have `committedAt` and `principal`. A principal gets them only if it may write all watched keys, or has the right to audit."

@@ -1,3 +1,4 @@
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -28,6 +29,19 @@ public static class ChangeExtensions
 
                     break;
             }
+        }
+    }
+
+    internal static IReadOnlyList<Change> ChangesOf(this WatchEvent happened) =>
+        (happened as WatchEvent.Changed)?.Changes ?? (happened as WatchEvent.Loading)?.Changes ?? [];
+
+    /// <summary>Throws <see cref="QuicksilverException"/> for an event that ends its watch.</summary>
+    internal static void ThrowIfLast(this WatchEvent happened, KeyspaceName keyspace)
+    {
+        if (happened is WatchEvent.TooOld or WatchEvent.KeyspaceDeleted)
+        {
+            var status = happened is WatchEvent.TooOld ? ReadStatus.TooOld : ReadStatus.KeyspaceDeleted;
+            throw ReadErrorMapper.ToException(status, default, null, keyspace.Value);
         }
     }
 }

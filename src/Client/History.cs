@@ -1,3 +1,6 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using Newtonsoft.Json;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -44,6 +47,11 @@ public interface IKeyspaceHistory
     /// </summary>
     ValueTask<UndoPlan> PlanUndoAsync(ReadOnlyMemory<byte> prefix, Revision to, CancellationToken cancellation = default);
 
+    /// <summary>Plans the undo of the keys that start with a text.</summary>
+    [OverloadResolutionPriority(-1)]
+    ValueTask<UndoPlan> PlanUndoAsync(string prefix, Revision to, CancellationToken cancellation = default) =>
+        PlanUndoAsync(Encoding.UTF8.GetBytes(prefix), to, cancellation);
+
     /// <summary>
     /// Does what a plan says, in one transaction if it has at most 1,000 keys and 4 MiB. A key that was changed after the plan was made is never overwritten:
     /// the result is ConditionFailed then. A value with a time to live gets the time it has left; if none is left, the key is deleted.
@@ -59,28 +67,42 @@ public interface IKeyspaceHistory
 /// <summary>What a key was, from one revision to the next change.</summary>
 /// <param name="Revision">The revision of the change that made it so.</param>
 /// <param name="Entry">The value; null if the key was deleted or had expired. It may not have existed before.</param>
-public sealed record KeyVersion(Revision Revision, Entry? Entry)
+[GenerateSerializer, Alias("qs.KeyVersion")]
+public sealed record KeyVersion([property: Id(0)] Revision Revision, [property: Id(1)] Entry? Entry)
 {
     /// <summary>When the hub committed the change, by its clock; null if only the value is still retained.</summary>
-    public DateTimeOffset? CommittedAt { get; init; }
+    [Id(2)] public DateTimeOffset? CommittedAt { get; init; }
 
     /// <summary>
     /// The application or person whose credentials made the change, or <c>cert:NAME</c> for a certificate; null for a writer with neither. Clients with credentials
     /// do not see it.
     /// </summary>
-    public string? Principal { get; init; }
+    [Id(3)] public string? Principal { get; init; }
 
     /// <summary>If the key was deleted with all keys of a prefix: the prefix.</summary>
-    public Key? DeletedPrefix { get; init; }
+    [Id(4)] public Key? DeletedPrefix { get; init; }
 }
 
 /// <summary>What <see cref="ICatalog.UndeleteAsync"/> has done.</summary>
 /// <param name="DeletedAt">The revision at which the keyspace was deleted.</param>
 /// <param name="Keys">How many keys were put back. Those whose time to live is over are not.</param>
 /// <param name="ExistingKeys">How many keys existed already, and were left as they are.</param>
-public sealed record UndeleteResult(Revision DeletedAt, long Keys, long ExistingKeys);
+[GenerateSerializer, Alias("qs.UndeleteResult")]
+public sealed record UndeleteResult(
+    [property: Id(0)] Revision DeletedAt,
+    [property: Id(1)] long Keys,
+    [property: Id(2)] long ExistingKeys);
 
 /// <summary>One page of the versions of a key, the newest first.</summary>
 /// <param name="Next">Pass it to get the next page; null after the last one.</param>
 /// <param name="RetainedFrom">On the last page: earlier changes than this revision are no longer retained. Null if there were none, or the credentials do not permit to see them.</param>
-public sealed record HistoryPage(IReadOnlyList<KeyVersion> Versions, Revision? Next, Revision? RetainedFrom);
+[GenerateSerializer, Alias("qs.HistoryPage")]
+public sealed record HistoryPage(
+    [property: Id(0), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<KeyVersion> Versions,
+    [property: Id(1)] Revision? Next,
+    [property: Id(2)] Revision? RetainedFrom)
+{
+    /// <inheritdoc/>
+    public override string ToString() =>
+        $"HistoryPage {{ Versions = {ListText.Of(Versions)}, Next = {Next}, RetainedFrom = {RetainedFrom} }}";
+}

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Quicksilver.Model;
@@ -8,7 +9,8 @@ namespace Quicksilver.Client;
 /// <summary>A value that was stored as JSON.</summary>
 /// <param name="Value">The default of <typeparamref name="T"/> if the JSON is <c>null</c>.</param>
 /// <param name="Revision">The revision that last changed the key: what <see cref="WriteOptions.IfRevision"/> compares with.</param>
-public sealed record JsonEntry<T>(T? Value, Revision Revision);
+[GenerateSerializer, Alias("qs.JsonEntry`1")]
+public sealed record JsonEntry<T>([property: Id(0)] T? Value, [property: Id(1)] Revision Revision);
 
 /// <summary>
 /// Reads and writes values as JSON. The overloads without a <see cref="JsonTypeInfo{T}"/> use <see cref="JsonSerializerOptions.Web"/>: names in camel case, read
@@ -19,10 +21,10 @@ public static class KeyspaceJsonExtensions
     /// <summary>How often an update reads and writes before it reports the conflict.</summary>
     internal const int MaxAttempts = 32;
 
-    private const string Reflection = "Serializes by reflection. Use the overload with a JsonTypeInfo.";
+    internal const string Reflection = "Serializes by reflection. Use the overload with a JsonTypeInfo.";
 
     /// <summary>Reads a key. Returns null if it does not exist.</summary>
-    [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection)]
+    [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection), OverloadResolutionPriority(1)]
     public static ValueTask<JsonEntry<T>?> GetJsonAsync<T>(this IKeyspace keyspace, Key key, ReadOptions? options = null, CancellationToken cancellation = default) =>
         keyspace.GetJsonAsync(key, Web<T>(), options, cancellation);
 
@@ -37,7 +39,7 @@ public static class KeyspaceJsonExtensions
     }
 
     /// <summary>Sets a key to the JSON of a value.</summary>
-    [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection)]
+    [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection), OverloadResolutionPriority(1)]
     public static ValueTask<CommitResult> PutJsonAsync<T>(this IKeyspace keyspace, Key key, T value, WriteOptions? options = null, CancellationToken cancellation = default) =>
         keyspace.PutJsonAsync(key, value, Web<T>(), options, cancellation);
 
@@ -51,7 +53,7 @@ public static class KeyspaceJsonExtensions
     }
 
     /// <inheritdoc cref="UpdateJsonAsync{T}(IKeyspace, Key, Func{T, T}, JsonTypeInfo{T}, WriteOptions, CancellationToken)"/>
-    [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection)]
+    [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection), OverloadResolutionPriority(1)]
     public static ValueTask<JsonEntry<T>> UpdateJsonAsync<T>(
         this IKeyspace keyspace, Key key, Func<T?, T> update, WriteOptions? options = null, CancellationToken cancellation = default) =>
         keyspace.UpdateJsonAsync(key, update, Web<T>(), options, cancellation);
@@ -69,46 +71,74 @@ public static class KeyspaceJsonExtensions
         ArgumentNullException.ThrowIfNull(keyspace);
         ArgumentNullException.ThrowIfNull(update);
         ArgumentNullException.ThrowIfNull(type);
-        options ??= new();
-        if (options is { IfAbsent: true } or { IfRevision: not null } or { OperationId: not null })
-        {
-            throw new ArgumentException("An update sets its own condition and operation ID. Leave out IfAbsent, IfRevision and OperationId, or use PutJsonAsync.", nameof(options));
-        }
+        T? value = default;
+        var (revision, _) = await KeyUpdate.RunAsync(keyspace, key, Compute, keepsExpiry: false, options, cancellation).ConfigureAwait(false);
+        return new(value, revision);
 
-        for (var attempt = 0; attempt < MaxAttempts; attempt++)
-        {
-            // After a conflict the region may still have the old value, so the hub is asked.
-            var read = (attempt == 0 ? ReadOptions.Session : ReadOptions.Linearizable) with { Deadline = options.Deadline };
-            var entry = await keyspace.GetAsync(key, read, cancellation).ConfigureAwait(false);
-            var value = update(entry is null ? default : Parse(key, entry, type));
-            var write = options with
-            {
-                IfRevision = entry?.Revision ?? Revision.None, IfHistory = entry?.History ?? default,
-                Metadata = options.Metadata.IsEmpty && entry is not null ? entry.Metadata : options.Metadata,
-            };
-            var result = await keyspace.PutJsonAsync(key, value, type, write, cancellation).ConfigureAwait(false);
-            if (result.Status != CommitStatus.ConditionFailed)
-            {
-                // Unchanged has the revision that it was compared with, which need not be the key's.
-                return new(value, result.Status == CommitStatus.Unchanged && entry is not null ? entry.Revision : result.Revision);
-            }
-        }
-
-        throw new QuicksilverException(
-            QuicksilverErrorCode.Overloaded, $"Other writers changed key '{key}' during each of {MaxAttempts} attempts to update it. Nothing was changed. Retry after a moment.",
-            WriteOutcome.NotCommitted);
+        byte[] Compute(Entry? entry) => JsonSerializer.SerializeToUtf8Bytes(value = update(entry is null ? default : Parse(key, entry, type)), type);
     }
 
-    [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection)]
-    private static JsonTypeInfo<T> Web<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+    /// <inheritdoc cref="EditJsonAsync{T}(IKeyspace, Key, Func{T, T}, JsonTypeInfo{T}, WriteOptions, CancellationToken)"/>
+    [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection), OverloadResolutionPriority(1)]
+    public static ValueTask<JsonEdit<T>> EditJsonAsync<T>(
+        this IKeyspace keyspace, Key key, Func<T?, T?> edit, WriteOptions? options = null, CancellationToken cancellation = default) =>
+        keyspace.EditJsonAsync(key, edit, Web<T>(), options, cancellation);
 
-    private static T? Parse<T>(Key key, Entry entry, JsonTypeInfo<T> type)
+    /// <summary>
+    /// Changes only what a function changes. The key keeps its expiry and its metadata, unless the options set them, and the JSON
+    /// properties that <typeparamref name="T"/> does not have. A changed item of a list keeps those only if its first property
+    /// identifies it. Conflicts and unknown outcomes are handled as by <c>UpdateJsonAsync</c>.
+    /// </summary>
+    /// <param name="edit">
+    /// Gets the value, or the default of <typeparamref name="T"/> if the key does not exist. It declines by returning null, or a value
+    /// that equals the stored one. It is called again after each conflict with another writer.
+    /// </param>
+    public static async ValueTask<JsonEdit<T>> EditJsonAsync<T>(
+        this IKeyspace keyspace, Key key, Func<T?, T?> edit, JsonTypeInfo<T> type, WriteOptions? options = null,
+        CancellationToken cancellation = default)
     {
-        // Editors on Windows start a file with a byte order mark.
-        var json = entry.Value.Span;
+        ArgumentNullException.ThrowIfNull(keyspace);
+        ArgumentNullException.ThrowIfNull(edit);
+        ArgumentNullException.ThrowIfNull(type);
+        T? value = default;
+        var (revision, isChanged) =
+            await KeyUpdate.RunAsync(keyspace, key, Compute, keepsExpiry: true, options, cancellation).ConfigureAwait(false);
+        return new(isChanged, value, revision);
+
+        byte[]? Compute(Entry? entry)
+        {
+            value = entry is null ? default : Parse(key, entry, type);
+
+            // Before the call, because the function may change its argument.
+            var before = entry is null ? null : JsonSerializer.SerializeToUtf8Bytes(value!, type);
+            if (edit(value) is not { } edited)
+            {
+                return null;
+            }
+
+            value = edited;
+            if (entry is null)
+            {
+                return JsonSerializer.SerializeToUtf8Bytes(edited, type);
+            }
+
+            var merged = JsonMerge.Apply(JsonOf(entry), before, JsonSerializer.SerializeToUtf8Bytes(edited, type), type.Options);
+            var setsMore = options is { TimeToLive: not null } or { Metadata.IsEmpty: false };
+            return merged is null && setsMore ? entry.Value.ToArray() : merged;
+        }
+    }
+
+    /// <summary>Editors on Windows start a file with a byte order mark.</summary>
+    private static ReadOnlySpan<byte> JsonOf(Entry entry) => entry.Value.Span.StartsWith("\uFEFF"u8) ? entry.Value.Span[3..] : entry.Value.Span;
+
+    [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection)]
+    internal static JsonTypeInfo<T> Web<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+
+    internal static T? Parse<T>(Key key, Entry entry, JsonTypeInfo<T> type)
+    {
         try
         {
-            return JsonSerializer.Deserialize(json.StartsWith("\uFEFF"u8) ? json[3..] : json, type);
+            return JsonSerializer.Deserialize(JsonOf(entry), type);
         }
         catch (JsonException e)
         {

@@ -1,17 +1,19 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
 /// <summary>A client that is connected to a gateway, or to a replica in this process.</summary>
-public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
+public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, IDisposable
 {
     private readonly ILink _link;
     private readonly WriteLink? _writes;
     private readonly PeerTransport? _transport;
+    private readonly Lazy<QuicksilverClient>? _forTables;
 
     // Starts small, because a node makes a client for each HTTP request.
     private readonly ConcurrentDictionary<KeyspaceName, KeyspaceClient> _keyspaces = new(concurrencyLevel: 1, capacity: 1);
@@ -21,7 +23,18 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     /// <see cref="NotSupportedException"/> if native AOT is used without <see cref="QuicksilverClientOptions.UseHttp"/>.
     /// </summary>
     public QuicksilverClient(QuicksilverClientOptions options, TimeProvider time, ILoggerFactory loggers)
-        : this(NewSession(options, time, loggers), options, time, loggers)
+        : this(time, ClientAddresses.Resolve(options), loggers)
+    {
+    }
+
+    /// <summary>Creates a client from a connection string, such as <c>http://127.0.0.1:8081</c>, with default options.</summary>
+    public QuicksilverClient(string connectionString, ILoggerFactory? loggers = null)
+        : this(new() { ConnectionString = connectionString ?? "" }, TimeProvider.System, loggers ?? NullLoggerFactory.Instance)
+    {
+    }
+
+    private QuicksilverClient(TimeProvider time, QuicksilverClientOptions resolved, ILoggerFactory loggers)
+        : this(NewSession(resolved, time, loggers), resolved, time, loggers)
     {
     }
 
@@ -42,6 +55,18 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
         Reports = options.ReportState ? new(this, options, loggers.CreateLogger<QuicksilverClient>()) : null;
         session.Writer = () => _transport is null ? null : Author.Of(_transport.Current.Name);
         session.Tokens = _transport is null ? null : new(_transport);
+        if (options.StaysWhenPaused)
+        {
+            return;
+        }
+
+        ServeApplication(options, loggers);
+        if (links.Gateways.Count > 1)
+        {
+            var staying = options.With(links.Gateways);
+            (staying.StaysWhenPaused, staying.FollowLeader) = (true, false);
+            _forTables = new(() => new(time, staying, loggers));
+        }
     }
 
     /// <summary>Makes a client over links, which it owns from now on.</summary>
@@ -106,6 +131,43 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     /// <summary>Null unless this is the client of an application. To be set before the first read.</summary>
     internal ClientReports? Reports { get; set; }
 
+    internal ILoggerFactory Loggers { get; private set; } = NullLoggerFactory.Instance;
+
+    internal bool HasNoCluster => _link is NoLink;
+
+    /// <summary>True if answers come from another process, so that nothing else has their buffers.</summary>
+    internal bool IsRemote => _link is LinkPair or GatewayLink;
+
+    /// <summary>
+    /// The client whose watches feed tables. This client leaves a paused node for its other gateways, which may be in another region.
+    /// A table must stay, so with several gateways the tables have a client of their own.
+    /// </summary>
+    internal QuicksilverClient ForTables
+    {
+        get
+        {
+            ObjectDisposedException.ThrowIf(Requests.IsClosed, this);
+            return _forTables?.Value ?? this;
+        }
+    }
+
+    /// <summary>Adds what the clients inside a node do not have.</summary>
+    internal void ServeApplication(QuicksilverClientOptions options, ILoggerFactory loggers)
+    {
+        Loggers = loggers;
+        (SessionState.IsOfApplication, SessionState.AllowsStale) = (true, options.AllowStaleWhenCutOff);
+        Requests.Instruments = new(options.Meters, options.Name, () => Connection is not null, Requests.Time);
+        ThreadPoolWatch.Start();
+    }
+
+    /// <summary>Asks the node that the client uses. Throws if there is none, or if it does not answer in time.</summary>
+    internal async Task<NodeHealth> AskHealthAsync(TimeSpan limit, CancellationToken cancellation)
+    {
+        var session = await _link.ConnectAsync(limit, cancellation).ConfigureAwait(false);
+        return await HealthQuestion.OfNodes(Requests.Time).AskAsync(session)
+            .WaitOrAbandonAsync(session, limit, Requests.Time, cancellation).ConfigureAwait(false);
+    }
+
     /// <inheritdoc/>
     public IKeyspace Keyspace(string name) =>
         _keyspaces.GetOrAdd(KeyspaceName.Parse(name), static (name, client) => new(name, client), this);
@@ -146,6 +208,12 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
             return;
         }
 
+        Requests.Instruments?.Dispose();
+        if (_forTables is { IsValueCreated: true })
+        {
+            await _forTables.Value.DisposeAsync().ConfigureAwait(false);
+        }
+
         if (Reports is not null)
         {
             await Reports.StopAsync().ConfigureAwait(false);
@@ -160,17 +228,14 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
         _transport?.Dispose();
     }
 
+    /// <summary>As <see cref="DisposeAsync"/>, and blocks until the connections are closed.</summary>
+    public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
+
     private static Session NewSession(QuicksilverClientOptions options, TimeProvider time, ILoggerFactory loggers)
     {
-        ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(time);
         ArgumentNullException.ThrowIfNull(loggers);
-        if (options.Problem() is { } problem)
-        {
-            throw new ArgumentException($"Invalid client options: {problem}.", nameof(options));
-        }
-
-        if (!options.IsOverHttp && !OrleansTransport.IsSupported)
+        if (!options.IsOverHttp && !options.HasNoCluster && !OrleansTransport.IsSupported)
         {
             var change = options.Certificate is null ? "Set UseHttp = true" : "Replace Certificate by Credentials (qs access add)";
             throw OrleansTransport.Unsupported(
@@ -183,10 +248,15 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
     private static WriteLink? NewWriteLink(
         ILink link, Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time,
         ILoggerFactory loggers) =>
-        options is { FollowLeader: true, IsOverHttp: false } ? new(link, links, time, loggers) { Newest = () => session.History } : null;
+        options is { FollowLeader: true, IsOverHttp: false, HasNoCluster: false } ? new(link, links, time, loggers) { Newest = () => session.History } : null;
 
     private static ILink StartLink(Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
     {
+        if (options.HasNoCluster)
+        {
+            return new NoLink();
+        }
+
         links = GatewayLink.Checked(links, time, loggers);
         IGatewayDialer dialer = options.IsOverHttp
             ? new ApiDialer(links, ClientTokens.Open(options, time, loggers) ?? FixedToken.None, time, loggers)
@@ -195,7 +265,8 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable
         // Of a single gateway nothing is asked: there is nothing to choose.
         var link = links.Gateways.Count > 1
             ? GatewayLink.ToReadyNode(
-                links, options.ReturnAfter, () => session.Cluster, new(RandomNumberGenerator.GetInt32(int.MaxValue)), dialer, time, loggers, session.HasLeft)
+                links, options.ReturnAfter, () => session.Cluster, new(RandomNumberGenerator.GetInt32(int.MaxValue)), dialer, time, loggers, session.HasLeft,
+                options.StaysWhenPaused)
             : new GatewayLink(links, new(() => links.Gateways, time), dialer, time, loggers);
         link.Start();
         if (!options.SecondNode)

@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
@@ -5,11 +6,26 @@ namespace Quicksilver.Client;
 /// <summary>Options of a client.</summary>
 public sealed class QuicksilverClientOptions
 {
+    private List<string> _gateways = [];
+
     /// <summary>
-    /// Gateways as <c>host:port</c>, in order of preference: those of the nearest region first. Default <c>127.0.0.1:30000</c>, the hub of the
-    /// development cluster. An IPv6 address stands in brackets. They may be in different regions, but must belong to one cluster.
+    /// The nodes and the identity, in the form of the connection string of settings and flags. In place of <see cref="Gateways"/>.
+    /// Default: in a host, the setting <c>ConnectionStrings:quicksilver</c>.
     /// </summary>
-    public IList<string> Gateways { get; } = [];
+    public string? ConnectionString { get; set; }
+
+    /// <summary>
+    /// Gateways as <c>host:port</c>, or the URLs of HTTP ports, in order of preference: those of the nearest region first. Default
+    /// <c>127.0.0.1:30000</c>, the hub of the development cluster. An IPv6 address stands in brackets. They may be in different
+    /// regions, but must belong to one cluster.
+    /// </summary>
+    public IList<string> Gateways => _gateways;
+
+    /// <summary>
+    /// Keeps reading while the region is cut off from the hub, even if the region lacks something that this client has written or
+    /// read. Default false: such reads fail with NotYet. While the hub is reachable, reads see the client's writes in either case.
+    /// </summary>
+    public bool AllowStaleWhenCutOff { get; set; }
 
     /// <summary>
     /// How long one operation may take, including connecting and all retries, unless it has a deadline of its own
@@ -88,11 +104,29 @@ public sealed class QuicksilverClientOptions
     /// <summary>Narrows the token to one of its principals. Default: it has the rights of all that it matches.</summary>
     public string? Principal { get; set; }
 
+    /// <summary>The static secret of a connection string.</summary>
+    internal string? Secret { get; set; }
+
+    /// <summary>The scheme of the URLs that named the nodes; null if they were named as <c>host:port</c>.</summary>
+    internal string? Scheme { get; set; }
+
+    /// <summary>True for the connection string <c>none</c>.</summary>
+    internal bool HasNoCluster { get; set; }
+
+    /// <summary>True for the client behind tables, which does not leave a node because it is paused.</summary>
+    internal bool StaysWhenPaused { get; set; }
+
+    /// <summary>The key of a keyed client.</summary>
+    internal string? Name { get; set; }
+
+    /// <summary>Null outside of a container.</summary>
+    internal IMeterFactory? Meters { get; set; }
+
     internal ServerCheck? CheckServer { get; set; }
 
     internal bool HasToken => TokenFile is not null || TokenCallback is not null;
 
-    internal bool IsOfPrincipal => Credentials is not null || HasToken;
+    internal bool IsOfPrincipal => Credentials is not null || Secret is not null || HasToken;
 
     /// <summary>
     /// Connects to the HTTP ports of nodes instead of using Orleans, which does not work with native AOT. <see cref="Gateways"/>
@@ -126,6 +160,9 @@ public sealed class QuicksilverClientOptions
     /// default: <c>APPLICATION@MACHINE</c>.
     /// </summary>
     public string? InstanceName { get; set; }
+
+    /// <summary>Leaves out the client's health check in a host. Tables keep theirs. Default false.</summary>
+    public bool DisableHealthChecks { get; set; }
 
     internal TimeSpan ReportPeriod { get; set; } = StateReporter.DefaultPeriod;
 
@@ -179,7 +216,7 @@ public sealed class QuicksilverClientOptions
             return "CertificateKey belongs to a Certificate, which is not set";
         }
 
-        if (HasToken && new object?[] { TokenFile, TokenCallback, Certificate, Credentials }.Count(way => way is not null) > 1)
+        if (HasToken && new object?[] { TokenFile, TokenCallback, Certificate, Credentials, Secret }.Count(way => way is not null) > 1)
         {
             return "Set only one of TokenFile, TokenCallback, Certificate and Credentials";
         }
@@ -199,7 +236,7 @@ public sealed class QuicksilverClientOptions
             return "Principal must be the name of a principal, and belongs to TokenFile or TokenCallback";
         }
 
-        if (Certificate is null && !IsOfPrincipal && Authorities is not null)
+        if (Certificate is null && !IsOfPrincipal && Authorities is not null && Scheme != Uri.UriSchemeHttps)
         {
             return "Authorities belong to a Certificate or to Credentials, and neither is set";
         }
@@ -212,6 +249,14 @@ public sealed class QuicksilverClientOptions
         return ReturnAfter < MinReturnAfter || ReturnAfter > MaxReturnAfter
             ? $"ReturnAfter is {ReturnAfter}; it must be {MinReturnAfter.TotalSeconds:0} s to {MaxReturnAfter.TotalDays:0} day"
             : null;
+    }
+
+    /// <summary>A copy with other gateways, and without a connection string.</summary>
+    internal QuicksilverClientOptions With(IEnumerable<string> gateways)
+    {
+        var copy = (QuicksilverClientOptions)MemberwiseClone();
+        (copy._gateways, copy.ConnectionString) = ([.. gateways], null);
+        return copy;
     }
 
     internal GatewayLinkOptions ToLinkOptions(PeerTransport? transport = null) => new()

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
+using System.Text.Json.Serialization;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -8,6 +9,7 @@ namespace Quicksilver.Client;
 
 /// <summary>The value of a key, with its metadata.</summary>
 /// <param name="Revision">The revision that last changed the key: what <see cref="WriteOptions.IfRevision"/> compares with.</param>
+[JsonConverter(typeof(ClientJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(ClientNewtonsoftConverter))]
 public sealed record Entry(ReadOnlyMemory<byte> Value, ReadOnlyMemory<byte> Metadata, Revision Revision)
 {
     /// <summary>
@@ -18,6 +20,9 @@ public sealed record Entry(ReadOnlyMemory<byte> Value, ReadOnlyMemory<byte> Meta
 
     /// <summary>The value as UTF-8 text.</summary>
     public string Text => Encoding.UTF8.GetString(Value.Span);
+
+    /// <summary>The metadata as UTF-8 text.</summary>
+    public string MetadataText => Encoding.UTF8.GetString(Metadata.Span);
 
     /// <summary>Length of the value in bytes, also if <see cref="Value"/> is empty because a large value was left out.</summary>
     public int Length => Large?.Length ?? Value.Length;
@@ -61,30 +66,65 @@ public sealed record Entry(ReadOnlyMemory<byte> Value, ReadOnlyMemory<byte> Meta
         var range = Value[(int)start..(int)end];
         return MemoryMarshal.TryGetArray(range, out var bytes) ? new(bytes.Array!, bytes.Offset, bytes.Count, writable: false) : new MemoryStream(range.ToArray(), writable: false);
     }
+
+    /// <summary>Throws <see cref="NotSupportedException"/> if the value can be read only through the client that made the entry.</summary>
+    internal void ThrowIfLeftOut()
+    {
+        if (IsLeftOut)
+        {
+            throw new NotSupportedException(
+                "An entry whose large value was left out cannot be serialized. Read it with WithLargeValues, or pass on its key.");
+        }
+    }
+
+    /// <inheritdoc/>
+    public override string ToString() =>
+        $"Entry {{ Revision = {Revision}, ExpiresAt = {ExpiresAt:O}, Text = {Text}, Length = {Length}, IsLeftOut = {IsLeftOut} }}";
 }
 
 /// <summary>A key with its value.</summary>
-public sealed record Row(Key Key, Entry Entry);
+[GenerateSerializer, Alias("qs.Row")]
+public sealed record Row([property: Id(0)] Key Key, [property: Id(1)] Entry Entry);
 
 /// <summary>A key without its value.</summary>
 /// <param name="Revision">The revision that last changed the key.</param>
-public sealed record RowHead(Key Key, Revision Revision)
+[GenerateSerializer, Alias("qs.RowHead")]
+public sealed record RowHead([property: Id(0)] Key Key, [property: Id(1)] Revision Revision)
 {
     /// <summary>See <see cref="Entry.ExpiresAt"/>.</summary>
-    public DateTimeOffset? ExpiresAt { get; init; }
+    [Id(2)] public DateTimeOffset? ExpiresAt { get; init; }
 
     /// <summary>The metadata; null without <see cref="ScanOptions.WithMetadata"/>, empty if the key has none.</summary>
-    public ReadOnlyMemory<byte>? Metadata { get; init; }
+    [Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+    [Id(3)] public ReadOnlyMemory<byte>? Metadata { get; init; }
+
+    /// <inheritdoc/>
+    public override string ToString() => $"RowHead {{ Key = {Key}, Revision = {Revision}, ExpiresAt = {ExpiresAt:O} }}";
 }
 
 /// <summary>One page of a scan.</summary>
 /// <param name="Cursor">Pass it to get the next page; empty after the last one. A page can have few rows, or none, and still not be the last.</param>
 /// <param name="Position">The position that all rows are from.</param>
-public sealed record ScanPage<TRow>(IReadOnlyList<TRow> Rows, ReadOnlyMemory<byte> Cursor, LogPosition Position);
+[GenerateSerializer, Alias("qs.ScanPage`1")]
+public sealed record ScanPage<TRow>(
+    [property: Id(0), Newtonsoft.Json.JsonProperty(TypeNameHandling = Newtonsoft.Json.TypeNameHandling.None)] IReadOnlyList<TRow> Rows,
+    [property: Id(1), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))] ReadOnlyMemory<byte> Cursor,
+    [property: Id(2)] LogPosition Position)
+{
+    /// <inheritdoc/>
+    public override string ToString() => $"ScanPage {{ Rows = {ListText.Of(Rows)}, Position = {Position} }}";
+}
 
 /// <summary>One page of keyspaces, in name order.</summary>
 /// <param name="Next">Pass it to get the next page; null after the last one.</param>
-public sealed record KeyspacePage(IReadOnlyList<KeyspaceInfo> Keyspaces, string? Next);
+[GenerateSerializer, Alias("qs.KeyspacePage")]
+public sealed record KeyspacePage(
+    [property: Id(0), Newtonsoft.Json.JsonProperty(TypeNameHandling = Newtonsoft.Json.TypeNameHandling.None)] IReadOnlyList<KeyspaceInfo> Keyspaces,
+    [property: Id(1)] string? Next)
+{
+    /// <inheritdoc/>
+    public override string ToString() => $"KeyspacePage {{ Keyspaces = {ListText.Of(Keyspaces)}, Next = {Next} }}";
+}
 
 /// <summary>The result of a write. A failed write, or one of unknown outcome, is an exception instead.</summary>
 public enum CommitStatus
@@ -107,7 +147,12 @@ public enum CommitStatus
 /// <param name="Revision">Committed: the new revision. Unchanged: the revision it was compared with. ConditionFailed: the key's actual revision, 0 if it does not exist.</param>
 /// <param name="OperationId">Identifies the write.</param>
 /// <param name="FailedCondition">Index of the first condition that did not hold; -1 otherwise.</param>
-public readonly record struct CommitResult(CommitStatus Status, Revision Revision, OperationId OperationId, int FailedCondition = -1)
+[GenerateSerializer, Alias("qs.CommitResult")]
+public readonly record struct CommitResult(
+    [property: Id(0)] CommitStatus Status,
+    [property: Id(1)] Revision Revision,
+    [property: Id(2)] OperationId OperationId,
+    [property: Id(3)] int FailedCondition = -1)
 {
     /// <summary>What the span of the write has to say of its end.</summary>
     internal void Tell(Activity? span) => span?
@@ -115,6 +160,7 @@ public readonly record struct CommitResult(CommitStatus Status, Revision Revisio
 }
 
 /// <summary>Options of a read.</summary>
+[GenerateSerializer, Alias("qs.ReadOptions")]
 public sealed record ReadOptions
 {
     /// <summary>Not older than what this client has written or read. The default.</summary>
@@ -127,26 +173,26 @@ public sealed record ReadOptions
     public static readonly ReadOptions Linearizable = new() { Consistency = ReadConsistency.Linearizable };
 
     /// <summary>How new the data must be: <c>Session</c>, <c>Eventual</c> or <c>Linearizable</c>.</summary>
-    public ReadConsistency Consistency { get; init; } = ReadConsistency.Session;
+    [Id(0)] public ReadConsistency Consistency { get; init; } = ReadConsistency.Session;
 
     /// <summary>A session read is not older than this position either; null for none.</summary>
-    public LogPosition? Position { get; init; }
+    [Id(1)] public LogPosition? Position { get; init; }
 
     /// <summary>Returns older data instead of NotYet if the region lags behind the session and the hub is unreachable.</summary>
-    public bool AllowStaleWhenCutOff { get; init; }
+    [Id(2)] public bool AllowStaleWhenCutOff { get; init; }
 
     /// <summary>
     /// How long this read may take, 1 ms to 24 hours; for a scan or a list, each page. Null, the default:
     /// <see cref="QuicksilverClientOptions.Deadline"/>, which each part of a large value has in any case. A get with a deadline of its own is not batched with
     /// others.
     /// </summary>
-    public TimeSpan? Deadline { get; init; }
+    [Id(3)] public TimeSpan? Deadline { get; init; }
 
     /// <summary>
     /// Returns values over 1 MiB (<see cref="Limits.MaxValueBytes"/>), too. False: leaves them out, so that their bytes are not in memory at once;
     /// <see cref="Entry.Length"/> says how long they are, and <see cref="Entry.OpenRead"/> reads them. Default true.
     /// </summary>
-    public bool WithLargeValues { get; init; } = true;
+    [Id(4)] public bool WithLargeValues { get; init; } = true;
 
     /// <summary>As <see cref="ReadRequirement.IsContinuation"/>.</summary>
     internal bool IsContinuation { get; init; }
@@ -188,44 +234,52 @@ internal enum WriteKind
 }
 
 /// <summary>Options of a write. One that does not apply to the call is an <see cref="ArgumentException"/>, because it may be a condition.</summary>
+[GenerateSerializer, Alias("qs.WriteOptions")]
 public sealed record WriteOptions
 {
     /// <summary>Put and delete: only if the key was last changed at exactly this revision; 0: only if it does not exist.</summary>
-    public Revision? IfRevision { get; init; }
+    [Id(0)] public Revision? IfRevision { get; init; }
 
     /// <summary>The history that <see cref="IfRevision"/> is of: in a later one the condition fails. None for any.</summary>
     internal HistoryId IfHistory { get; init; }
 
+    /// <summary>As <see cref="CommandOptions.KeepExpiry"/>.</summary>
+    internal bool KeepsExpiry { get; init; }
+
     /// <summary>Put: only if the key does not exist.</summary>
-    public bool IfAbsent { get; init; }
+    [Id(1)] public bool IfAbsent { get; init; }
 
     /// <summary>Take no revision if nothing would change.</summary>
-    public bool SkipUnchanged { get; init; }
+    [Id(2)] public bool SkipUnchanged { get; init; }
 
     /// <summary>
     /// Do what a guard of the keyspace refuses. The change log then contains the guard and who has overridden it. Credentials need the right to manage the
     /// keyspace. Default false.
     /// </summary>
-    public bool OverrideGuard { get; init; }
+    [Id(3)] public bool OverrideGuard { get; init; }
 
     /// <summary>Put: bytes stored beside the value, at most 1 KiB.</summary>
-    public ReadOnlyMemory<byte> Metadata { get; init; }
+    [Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+    [Id(4)] public ReadOnlyMemory<byte> Metadata { get; init; }
+
+    /// <summary>Sets <see cref="Metadata"/> to UTF-8 text.</summary>
+    public string MetadataText { init => Metadata = Encoding.UTF8.GetBytes(value ?? ""); }
 
     /// <summary>
     /// Put: the hub deletes the key after this time, 1 ms to 3,650 days, unless it is put again before. Null: it does not expire.
     /// </summary>
-    public TimeSpan? TimeToLive { get; init; }
+    [Id(5)] public TimeSpan? TimeToLive { get; init; }
 
     /// <summary>
     /// The ID of an earlier write of unknown outcome, to retry it: with the same content it takes effect only once. Null: a new write.
     /// </summary>
-    public OperationId? OperationId { get; init; }
+    [Id(6)] public OperationId? OperationId { get; init; }
 
     /// <summary>
     /// How long this write may take, 1 ms to 24 hours; for a large value, each part of it and then the write itself. Null, the default:
     /// <see cref="QuicksilverClientOptions.Deadline"/>. A write without a certain outcome by then throws an exception that says whether it may have happened.
     /// </summary>
-    public TimeSpan? Deadline { get; init; }
+    [Id(7)] public TimeSpan? Deadline { get; init; }
 
     /// <summary>Throws <see cref="ArgumentException"/> where these options contradict each other or the write.</summary>
     /// <param name="kind">What is written.</param>
@@ -251,26 +305,40 @@ public sealed record WriteOptions
 }
 
 /// <summary>Options of a scan.</summary>
+[GenerateSerializer, Alias("qs.ScanOptions")]
 public sealed record ScanOptions
 {
     /// <summary>Only keys that start with these bytes, at most 1,024; empty for all.</summary>
-    public ReadOnlyMemory<byte> Prefix { get; init; }
+    [Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+    [Id(0)] public ReadOnlyMemory<byte> Prefix { get; init; }
+
+    /// <summary>Sets <see cref="Prefix"/> to UTF-8 text.</summary>
+    public string PrefixText { init => Prefix = Encoding.UTF8.GetBytes(value ?? ""); }
 
     /// <summary>Only keys at or after this one, of at most 1,024 bytes; empty for no lower bound.</summary>
-    public ReadOnlyMemory<byte> Start { get; init; }
+    [Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+    [Id(1)] public ReadOnlyMemory<byte> Start { get; init; }
+
+    /// <summary>Sets <see cref="Start"/> to UTF-8 text.</summary>
+    public string StartText { init => Start = Encoding.UTF8.GetBytes(value ?? ""); }
 
     /// <summary>Only keys before this one, of at most 1,024 bytes; empty for no upper bound.</summary>
-    public ReadOnlyMemory<byte> End { get; init; }
+    [Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+    [Id(2)] public ReadOnlyMemory<byte> End { get; init; }
+
+    /// <summary>Sets <see cref="End"/> to UTF-8 text.</summary>
+    public string EndText { init => End = Encoding.UTF8.GetBytes(value ?? ""); }
 
     /// <summary>Descending key order. <see cref="Start"/> and <see cref="End"/> keep their meaning. Default false.</summary>
-    public bool Reverse { get; init; }
+    [Id(3)] public bool Reverse { get; init; }
 
     /// <summary>Scans of keys return metadata. Scans of rows always do. Default false.</summary>
-    public bool WithMetadata { get; init; }
+    [Id(4)] public bool WithMetadata { get; init; }
 
     /// <summary>Maximum number of rows of a page, 1 to 10,000. A page with values also ends at 1 MiB. Default 1,000.</summary>
-    public int PageSize { get; init; } = 1_000;
+    [Id(5)] public int PageSize { get; init; } = 1_000;
 
     /// <summary>How each page is read. Default <see cref="ReadOptions.Session"/>.</summary>
-    public ReadOptions Read { get; init; } = ReadOptions.Session;
+    [Newtonsoft.Json.JsonProperty(ObjectCreationHandling = Newtonsoft.Json.ObjectCreationHandling.Replace)] // The default is shared.
+    [Id(6)] public ReadOptions Read { get; init; } = ReadOptions.Session;
 }

@@ -1,30 +1,47 @@
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
-/// <summary>Adds the client to an application.</summary>
+/// <summary>Adds the client and its tables to the services of an application.</summary>
 public static class ServiceCollectionExtensions
 {
     /// <summary>
     /// Adds <see cref="IQuicksilverClient"/> as a singleton. It connects in the background when it is first resolved, and never delays the start
-    /// of the application.
+    /// of the application. If the options name no gateway and no identity, it uses <c>ConnectionStrings:quicksilver</c>.
     /// </summary>
     public static IServiceCollection AddQuicksilverClient(this IServiceCollection services, Action<QuicksilverClientOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        services.TryAddSingleton(TimeProvider.System);
-        services.AddLogging();
-        services.AddReportingHost();
-        services.TryAddSingleton<IQuicksilverClient>(provider =>
-        {
-            var options = new QuicksilverClientOptions { Host = provider.GetRequiredService<ReportingHost>() };
-            configure?.Invoke(options);
-            return new QuicksilverClient(options, provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILoggerFactory>());
-        });
+        ClientRegistration.Add(services, key: null, configuration: null, configure);
+        return services;
+    }
+
+    /// <summary>As <see cref="QuicksilverClientHostExtensions.AddQuicksilverClient"/>, for a <c>Startup</c> class or an <c>IHostBuilder</c>.</summary>
+    /// <param name="configuration">The whole configuration of the application.</param>
+    [OverloadResolutionPriority(-1)]
+    public static QuicksilverClientBuilder AddQuicksilverClient(
+        this IServiceCollection services, IConfiguration configuration, Action<QuicksilverClientOptions>? configure = null) =>
+        Add(services, key: null, configuration, configure);
+
+    /// <summary>As <see cref="QuicksilverClientHostExtensions.AddKeyedQuicksilverClient"/>, for a <c>Startup</c> class or an <c>IHostBuilder</c>.</summary>
+    /// <param name="configuration">The whole configuration of the application.</param>
+    public static QuicksilverClientBuilder AddKeyedQuicksilverClient(
+        this IServiceCollection services, string name, IConfiguration configuration, Action<QuicksilverClientOptions>? configure = null)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        return Add(services, name, configuration, configure);
+    }
+
+    /// <summary>As <see cref="QuicksilverClientBuilder.AddTable"/>, over the client or the embedded replica that was added before.</summary>
+    public static IServiceCollection AddQuicksilverTable<T>(
+        this IServiceCollection services, string keyspace, Action<TableOptions<T>>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        HostedTable<T>.Add(services, clientKey: null, keyspace, configure);
         return services;
     }
 
@@ -35,5 +52,20 @@ public static class ServiceCollectionExtensions
             services.AddSingleton(all => new ReportingHost { IsExpected = all.GetService<IHostApplicationLifetime>() is not null });
             HostBinding.Add(services, all => all.GetRequiredService<ReportingHost>());
         }
+    }
+
+    private static QuicksilverClientBuilder Add(
+        IServiceCollection services, string? key, IConfiguration configuration, Action<QuicksilverClientOptions>? configure)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(configuration);
+        if (configuration is IConfigurationSection)
+        {
+            throw new ArgumentException(
+                "Pass the whole configuration. The client reads ConnectionStrings and the section Quicksilver:Client.", nameof(configuration));
+        }
+
+        ClientRegistration.Add(services, key, configuration, configure);
+        return new(services, key);
     }
 }

@@ -25,6 +25,12 @@ internal sealed class Session(TimeProvider time)
     /// <summary>Null for a client without a certificate.</summary>
     public WriteTokens? Tokens { get; set; }
 
+    /// <summary>True if the caller can set the options of the client, so that an error may name one.</summary>
+    public bool IsOfApplication { get; set; }
+
+    /// <inheritdoc cref="QuicksilverClientOptions.AllowStaleWhenCutOff"/>
+    public bool AllowsStale { get; set; }
+
     private readonly Lock _gate = new();
     private ClusterUuid _cluster;
     private LogPosition _position;
@@ -86,7 +92,9 @@ internal sealed class Session(TimeProvider time)
                 least = position;
             }
 
-            return new(options.Consistency, _cluster, least, options.AllowStaleWhenCutOff)
+            // A read that names a position has asked for more than the client's default.
+            var allowsStale = options.AllowStaleWhenCutOff || (AllowsStale && options is { Position: null, IsContinuation: false });
+            return new(options.Consistency, _cluster, least, allowsStale)
             {
                 OnBehalf = OnBehalf, Credential = Credential, IsContinuation = options.IsContinuation, KnowsRings = true,
             };
@@ -96,7 +104,7 @@ internal sealed class Session(TimeProvider time)
     /// <summary>What a question about a revision must ask for: a region that is not there yet waits, or asks the hub.</summary>
     public ReadRequirement RequirePast(ReadOptions options, Revision revision)
     {
-        var requirement = Require(options);
+        var requirement = Require(options) with { AllowStaleWhenCutOff = options.AllowStaleWhenCutOff };
 
         // A session may know its cluster and no position yet, so no history either that the revision could be of.
         return requirement.AtLeast.Revision is var seen && seen != Revision.None && revision > seen

@@ -20,10 +20,35 @@ public static class QuicksilverConfigurationExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         var source = Create(builder.Configuration, keyspace, configure);
-        HostedSource.Prepare(builder, source.Plan);
+        HostedSource.Prepare(builder.Services, source.Plan);
         builder.Configuration.Add(source);
-        HostedSource.Add(builder, source.Plan, () => source.Follower!);
+        HostedSource.Add(builder.Services, source.Plan, () => source.Follower!);
         return builder;
+    }
+
+    /// <summary>Adds the settings to a host of <c>Host.CreateDefaultBuilder</c>, with logging and a health check.</summary>
+    /// <param name="prefixes">As <see cref="QuicksilverSourceOptions.Prefixes"/>.</param>
+    public static IHostBuilder AddQuicksilverConfiguration(this IHostBuilder builder, string keyspace, params string[] prefixes) =>
+        builder.AddQuicksilverConfiguration(keyspace, options => Array.ForEach(prefixes, options.Prefixes.Add));
+
+    /// <summary>Adds the settings to a host of <c>Host.CreateDefaultBuilder</c>, with logging and a health check.</summary>
+    public static IHostBuilder AddQuicksilverConfiguration(
+        this IHostBuilder builder, string keyspace, Action<QuicksilverConfigurationOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        SettingsSource? source = null;
+        return builder
+            .ConfigureAppConfiguration((_, settings) =>
+            {
+                source = Create(settings, keyspace, configure);
+                source.Plan.Host.IsExpected = true;
+                settings.Add(source);
+            })
+            .ConfigureServices((_, services) =>
+            {
+                HostedSource.Prepare(services, source!.Plan);
+                HostedSource.Add(services, source.Plan, () => source.Follower!);
+            });
     }
 
     /// <summary>Adds the settings only. The connection string is taken from the sources that were added before.</summary>
@@ -36,6 +61,7 @@ public static class QuicksilverConfigurationExtensions
         this IConfigurationBuilder builder, string keyspace, Action<QuicksilverConfigurationOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(builder);
+        UnboundSources.WarnInHosts();
         return builder.Add(Create(builder, keyspace, configure));
     }
 

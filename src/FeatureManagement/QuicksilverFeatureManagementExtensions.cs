@@ -1,4 +1,6 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.FeatureManagement;
 using Quicksilver.Configuration;
 using Quicksilver.FeatureManagement;
@@ -22,17 +24,29 @@ public static class QuicksilverFeatureManagementExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(configure);
-        var options = new QuicksilverSourceOptions();
-        configure(options);
-        var plan = SourcePlan.Of(keyspace, options, builder.Configuration);
-        HostedSource.Prepare(builder, plan);
+        return builder.Services.AddQuicksilverFeatureManagement(builder.Configuration, keyspace, configure);
+    }
 
-        var features = FlagServices.AddFeatureManagement(builder.Services);
+    /// <summary>Adds the flags in a <c>Startup</c> class or an <c>IHostBuilder</c>, with logging and a health check.</summary>
+    /// <param name="configuration">The whole configuration of the application, which has the connection string.</param>
+    public static IFeatureManagementBuilder AddQuicksilverFeatureManagement(
+        this IServiceCollection services, IConfiguration configuration, string keyspace, Action<QuicksilverSourceOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(configuration);
+        var options = new QuicksilverSourceOptions();
+        configure?.Invoke(options);
+        var plan = SourcePlan.In(configuration, keyspace, options);
+        HostedSource.Prepare(services, plan);
+
+        // Without a host, the library would lack these two.
+        services.AddLogging().TryAddSingleton(configuration);
+        var features = FlagServices.AddFeatureManagement(services);
         var flags = new FlagSet(plan);
         var follower = new KeyspaceFollower(plan, flags.Apply);
         follower.Start();
-        HostedSource.Add(builder, plan, () => follower);
-        FlagServices.Add(builder.Services, new(plan, flags, follower));
+        HostedSource.Add(services, plan, () => follower);
+        FlagServices.Add(services, new(plan, flags, follower));
         return features;
     }
 

@@ -93,6 +93,9 @@ internal static class FeatureLevels
     /// <summary>The hub stores which rights certificates have.</summary>
     public const int CertificateModes = 7;
 
+    /// <summary>A put can keep the expiry of its key.</summary>
+    public const int KeptExpiry = 8;
+
     /// <summary>The highest level that this build can apply.</summary>
     public const int Supported = 8;
 }

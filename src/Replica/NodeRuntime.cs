@@ -40,6 +40,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
         {
             Transport = settings.Link.Transport,
         };
+        Node.FindStaleness = () => Monitor.Staleness;
         _instruments = new(Node, Monitor, _scrubber, time);
         role.AddTo(Meter);
         downstreams?.AddTo(Meter);

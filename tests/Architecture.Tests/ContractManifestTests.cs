@@ -15,7 +15,8 @@ namespace Quicksilver.Architecture.Tests;
 /// </summary>
 public sealed class ContractManifestTests
 {
-    private static readonly Assembly[] Assemblies = [typeof(IExternalContract).Assembly, typeof(Revision).Assembly, typeof(INodeService).Assembly];
+    private static readonly Assembly[] Assemblies =
+        [typeof(IExternalContract).Assembly, typeof(Revision).Assembly, typeof(INodeService).Assembly, typeof(Client.Entry).Assembly];
 
     [Fact]
     public void The_contract_is_the_one_in_the_manifest()
@@ -33,7 +34,7 @@ public sealed class ContractManifestTests
     [Fact]
     public void Everything_on_the_wire_has_an_alias_of_its_own()
     {
-        var aliases = WireTypes().Select(type => type.GetCustomAttribute<AliasAttribute>()?.Alias).ToList();
+        var aliases = WireTypes().Select(type => type.GetCustomAttribute<AliasAttribute>(inherit: false)?.Alias).ToList();
         Assert.DoesNotContain(null, aliases);
         Assert.Equal(aliases.Count, aliases.Distinct().Count());
         Assert.All(aliases, alias => Assert.StartsWith("qs.", alias, StringComparison.Ordinal));
@@ -44,7 +45,7 @@ public sealed class ContractManifestTests
     {
         foreach (var method in GrainInterfaces().SelectMany(type => type.GetMethods().Where(method => !method.IsStatic)))
         {
-            Assert.NotNull(method.GetCustomAttribute<AliasAttribute>());
+            Assert.NotNull(method.GetCustomAttribute<AliasAttribute>(inherit: false));
             var tokens = method.GetParameters().Where(parameter => parameter.ParameterType == typeof(CancellationToken)).ToList();
             Assert.All(tokens, token => Assert.Equal(method.GetParameters().Length - 1, token.Position));
         }
@@ -106,7 +107,7 @@ public sealed class ContractManifestTests
             .OrderBy(member => member.Id);
     }
 
-    private static string AliasOf(MemberInfo member) => member.GetCustomAttribute<AliasAttribute>()?.Alias ?? member.Name;
+    private static string AliasOf(MemberInfo member) => member.GetCustomAttribute<AliasAttribute>(inherit: false)?.Alias ?? member.Name;
 
     private static string NameOf(Type type) => type.IsGenericType
         ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GetGenericArguments().Select(NameOf))}>"

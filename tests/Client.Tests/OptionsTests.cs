@@ -24,7 +24,7 @@ public sealed class OptionsTests
 
     private GatewayLink Link(GatewayLinkOptions options) => new(options, _time, NullLoggerFactory.Instance);
 
-    public static TheoryData<string> WrongGateways => ["", "host", "host:0", "host:65536", ":1", "::1:1", "a b:1", "host:-1", "http://host:1"];
+    public static TheoryData<string> WrongGateways => ["", "host", "host:0", "host:65536", ":1", "::1:1", "a b:1", "host:-1", "ftp://host:1"];
 
     [Theory]
     [MemberData(nameof(WrongGateways))]

@@ -1,3 +1,5 @@
+using Quicksilver.Model;
+
 namespace Quicksilver.Configuration.Tests;
 
 /// <summary>Goal: a connection string has the syntax of ADO.NET, and those of version 0.2 keep their meaning. Method: a table.</summary>

@@ -21,6 +21,7 @@ public sealed class OwnServicesTests
         ["settings"] = builder => builder.AddQuicksilverConfiguration("shop"),
         ["flags"] = builder => builder.AddQuicksilverFeatureManagement("flags").WithAttributes(_ => null),
         ["client"] = builder => builder.Services.AddQuicksilverClient(options => options.Gateways.Add("127.0.0.1:1")),
+        ["table"] = builder => builder.AddQuicksilverClient().AddTable<string>("shop"),
         ["replica"] = builder => builder.Services.AddQuicksilverReplica(_ => { }),
     };
 

@@ -24,24 +24,23 @@ public sealed class OrleansSampleTests(Installation installation)
         await project.PublishAsync($"-p:OrleansVersion={orleans}");
         Assert.Equal(orleans, DependencyFile.PackagesOf(project.Sub("out/OrleansSilo.deps.json"))["Microsoft.Orleans.Core"]);
         var keyspace = $"prices-{orleans.Replace('.', '-')}";
+        await installation.PutAsync(keyspace);
         using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{Ports.Free()}") };
         await using var silo = installation.Start(
             project.Sub("out/OrleansSilo"), installation.Sub(), $"--urls={http.BaseAddress}", $"--Keyspace={keyspace}",
-            $"--Quicksilver:Gateways:0={installation.Gateway}", $"--Silo:SiloPort={Ports.Free()}", $"--Silo:GatewayPort={Ports.Free()}");
+            $"--ConnectionStrings:quicksilver=Gateway={installation.Gateway}", $"--Silo:SiloPort={Ports.Free()}", $"--Silo:GatewayPort={Ports.Free()}");
         await silo.WaitForOutputAsync("Application started", stop);
         Task ShelfHasAsync(string json) => Eventually.TrueAsync(
             async () => await (await http.GetAsync("/shelf/fruit", stop)).Content.ReadAsStringAsync(stop) == json, json, stop);
 
-        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.GetAsync("/shelf/fruit", stop)).StatusCode);
-        await installation.PutAsync(keyspace);
         await installation.PutAsync($"{keyspace}/tea/green", "9");
         await installation.PutAsync($"{keyspace}/fruit/apple", "3");
-        await ShelfHasAsync("""{"fruit/apple":"3"}""");
+        await ShelfHasAsync("""{"fruit/apple":3}""");
         Assert.Equal("3", await http.GetStringAsync("/price/fruit/apple", stop));
         Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync("/price/fruit/pear", stop)).StatusCode);
 
         await installation.PutAsync($"{keyspace}/fruit/apple", "4");
-        await ShelfHasAsync("""{"fruit/apple":"4"}""");
+        await ShelfHasAsync("""{"fruit/apple":4}""");
         Assert.Equal(0, await silo.SignalAsync(15, stop));
         Assert.DoesNotContain("fail:", silo.Output);
     }

@@ -73,7 +73,15 @@ internal sealed class ConsulApi(
             node.OnWatch(context);
             using var limit = new CancellationTokenSource(query.Wait, time);
             using var over = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, context.RequestAborted, host.ApplicationStopping);
-            mayDiffer = await indexer.WaitAsync(waited, FindScope, over.Token, context.RequestAborted).ConfigureAwait(false);
+            await using (time.CreateTimer(_ => EndIfUnready(limit), null, UnreadyWatch.Period, UnreadyWatch.Period).ConfigureAwait(false))
+            {
+                mayDiffer = await indexer.WaitAsync(waited, FindScope, over.Token, context.RequestAborted).ConfigureAwait(false);
+            }
+
+            if (!state.IsReady)
+            {
+                UnreadyWatch.CloseConnection(context);
+            }
 
             // The secret may have been removed during the wait.
             await node.CheckAsync(context).ConfigureAwait(false);
@@ -239,5 +247,14 @@ internal sealed class ConsulApi(
 
         response.ContentType = "text/plain; charset=utf-8";
         return response.WriteAsync($"{message}\n", context.RequestAborted);
+    }
+
+    /// <summary>Ends a blocking query as its own time limit would, so that the client asks a node that is ready.</summary>
+    private void EndIfUnready(CancellationTokenSource limit)
+    {
+        if (!state.IsReady)
+        {
+            limit.CancelAfter(TimeSpan.Zero);
+        }
     }
 }

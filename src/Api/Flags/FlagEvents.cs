@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -28,6 +29,7 @@ internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider tim
         Key[] prefixes = route.Prefixes.Contains("") ? [] : [.. route.Prefixes.Select(Key.From)];
         var options = new WatchOptions { Prefixes = prefixes, WithLargeValues = false };
         var watch = caller.Client.Keyspace(route.Keyspace).WatchAsync(options, stop.Token);
+        var unready = new UnreadyWatch(context.RequestServices.GetService<IApiNode>() as IWatchedNode, context, time);
         long? told = null;
         try
         {
@@ -50,6 +52,11 @@ internal sealed class FlagEvents(IHostApplicationLifetime host, TimeProvider tim
 
                 // The provider sends the tag with its evaluation, which may reach a node that lags.
                 await response.WriteAsync(isDue ? $"data: {{\"type\":\"refetchEvaluation\",\"etag\":\"{caller.Client.Session}\"}}\n\n" : ":\n\n", stop.Token).ConfigureAwait(false);
+                if (unready.MustEndAfter(next))
+                {
+                    return;
+                }
+
                 if (!isKept)
                 {
                     await response.WriteAsync($"retry: {PollMilliseconds}\n\n", stop.Token).ConfigureAwait(false);

@@ -141,18 +141,29 @@ internal sealed partial class GrpcService(IApiNode node, AnswerMemory memory, IH
         {
             var watch = client.Keyspace(request.Keyspace).WatchAsync(options, stop.Token);
             var period = Pulse.PeriodFor(context.GetHttpContext().Request);
+            var unready = new UnreadyWatch(node as IWatchedNode, context.GetHttpContext(), time);
             await foreach (var told in Pulse.OfAsync(watch, period, time, stop.Token).ConfigureAwait(false))
             {
                 await node.CheckAsync(context.GetHttpContext()).ConfigureAwait(false);
                 var response = told is null ? Messages.ToSignOfLife(cursor) : Messages.ToResponse(told, request.WithoutLargeValues);
                 response.Selected = request.WithInitialState || request.Prefixes.Count > 0;
                 cursor = response.Cursor;
+                if (response.Progress is { } progress)
+                {
+                    progress.Stale = (node as IWatchedNode)?.FindStaleness(context.GetHttpContext()) ?? "";
+                }
 
                 // Before its first event, a new watch has no position to tell.
                 if (told is not null || cursor.Length > 0)
                 {
                     using var share = memory.Take(told);
                     await responseStream.WriteAsync(response, stop.Token).ConfigureAwait(false);
+                }
+
+                if (unready.MustEndAfter(told))
+                {
+                    throw new QuicksilverException(
+                        QuicksilverErrorCode.Unavailable, "The node is not ready. Continue the watch at another one, after the last cursor.");
                 }
             }
         }

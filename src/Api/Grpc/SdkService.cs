@@ -55,7 +55,11 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
     {
         // Not counted: a client that sends too much must not take the node for a dead one.
         var caller = await FindAsync(context, writes: null).ConfigureAwait(false);
-        return new() { Node = caller.Self.Node.Value, Region = caller.Self.Region.Value, Role = (uint)caller.Self.Role, NotReady = caller.NotReady ?? "" };
+        return new()
+        {
+            Node = caller.Self.Node.Value, Region = caller.Self.Region.Value, Role = (uint)caller.Self.Role, NotReady = caller.NotReady ?? "",
+            Staleness = (uint)((node as IWatchedNode)?.Staleness ?? Staleness.None),
+        };
     }
 
     public override async Task<Context> Ping(PingRequest request, ServerCallContext context) =>
@@ -157,11 +161,17 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             context.CancellationToken).ConfigureAwait(false);
         NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
         NoteRead(context, caller, request.Requirement, request.Keyspace, answer.Status);
+        if (answer.Staleness == Staleness.NotReady)
+        {
+            UnreadyWatch.CloseConnection(context.GetHttpContext());
+        }
+
         return new()
         {
             Status = StatusOf(answer.Status),
             Context = answer.Context.ToWire(),
             Block = answer.Changes.ToBytes(),
+            Staleness = (uint)answer.Staleness,
             To = answer.To.ToWire(),
             Oldest = answer.Oldest.Value,
             Problem = answer.Problem ?? "",

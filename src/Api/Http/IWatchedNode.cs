@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Quicksilver.Contracts;
 
 namespace Quicksilver.Api;
 
@@ -11,6 +12,8 @@ internal interface IWatchedNode
 
     /// <summary>True while an operator has paused the node's replication.</summary>
     bool IsPaused { get; }
+
+    Staleness Staleness { get; }
 
     /// <summary>The most watches that can wait for a change.</summary>
     int MaxWatches { get; }

@@ -52,10 +52,13 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
             WithAuthors = parameters.Flag("authors"), WithLargeValues = false,
             Trouble = isInitial && from is null ? RefuseUntilStarted(context) : null,
         };
+        var wantsStaleness = parameters.Flag("stale");
         parameters.ThrowIfUnknown();
         node.OnWatch(context);
         var isForBrowsers = HttpRules.WantsEvents(context.Request);
-        var described = !isForBrowsers && context.Request.Headers.ContainsKey(WatchHeaders.Stream) ? node as IWatchedNode : null;
+        wantsStaleness |= !isForBrowsers && context.Request.Headers.ContainsKey(WatchHeaders.Stream);
+        var described = wantsStaleness ? node as IWatchedNode : null;
+        var unready = new UnreadyWatch(node as IWatchedNode, context, time);
         if (described is not null)
         {
             context.Response.Headers[WatchHeaders.Node] = described.Name;
@@ -95,9 +98,15 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
 
                 var (output, told) = (context.Response.BodyWriter, events.Current);
                 unsent += told is not null ? Write(output, told, isForBrowsers)
-                    : described?.FindStaleness(context) is { } why ? WriteStaleness(output, why)
+                    : described?.FindStaleness(context) is { } why ? WriteStaleness(output, why, isForBrowsers)
                     : WritePulse(output, isForBrowsers, hasEvent);
                 hasEvent |= told is not null;
+                if (unready.MustEndAfter(told))
+                {
+                    await output.FlushAsync(stop.Token).ConfigureAwait(false);
+                    return;
+                }
+
                 if (share is not null)
                 {
                     // Before the next page is read: a client that reads slowly holds one page, which is counted.
@@ -154,8 +163,9 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
         return pulse.Length;
     }
 
-    private static long WriteStaleness(IBufferWriter<byte> output, string why)
+    private static long WriteStaleness(IBufferWriter<byte> output, string why, bool isForBrowsers)
     {
+        output.Write(isForBrowsers ? "event: stale\ndata: "u8 : []);
         using (var json = new Utf8JsonWriter(output, JsonBytes.Options))
         {
             json.WriteStartObject();
@@ -163,7 +173,7 @@ internal sealed class WatchStreams(IApiClients node, AnswerMemory memory, IHostA
             json.WriteEndObject();
         }
 
-        output.Write("\n"u8);
+        output.Write(isForBrowsers ? "\n\n"u8 : "\n"u8);
         return why.Length + 1;
     }
 

@@ -39,6 +39,7 @@ internal static class WatchCommand
                     From = cursor,
                     WithLargeValues = run.Json,
                     Trouble = e => run.Errors.WriteLine($"qs: {e.Message} Retrying."),
+                    Stale = why => run.Errors.WriteLine(why is null ? "qs: The watch is current again." : $"qs: The watch may lack changes: {why}."),
                 };
                 try
                 {

@@ -1,30 +1,37 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
+using Newtonsoft.Json;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
 /// <summary>A gateway or node that did not answer.</summary>
-public sealed record Unreachable(string Address, string Why);
+[GenerateSerializer, Alias("qs.Unreachable")]
+public sealed record Unreachable([property: Id(0)] string Address, [property: Id(1)] string Why);
 
 /// <summary>What an inspection found.</summary>
-public sealed record Inspection(IReadOnlyList<NodeStatus> Nodes, IReadOnlyList<Unreachable> Unreachable)
+[GenerateSerializer, Alias("qs.Inspection")]
+public sealed record Inspection(
+    [property: Id(0), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<NodeStatus> Nodes,
+    [property: Id(1), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<Unreachable> Unreachable)
 {
     /// <summary>What a person should look at, most urgent first; empty where all is in order.</summary>
+    [JsonProperty(TypeNameHandling = TypeNameHandling.None)]
     public IReadOnlyList<string> Problems => [.. Findings.Select(problem => problem.Text)];
 
     /// <summary>As <see cref="Problems"/>, with the command that helps and the page of the manual.</summary>
+    [JsonProperty(TypeNameHandling = TypeNameHandling.None)]
     public IReadOnlyList<Problem> Findings => [.. Diagnosis.Of(Nodes, Starting), .. Silent, .. ClockDiagnosis.OfCaller(ClockSkew, Nodes)];
 
     /// <summary>How far the hub's time is ahead of this machine's clock; null if no hub node has answered.</summary>
-    internal TimeSpan? ClockSkew { get; init; }
+    [Id(2)] internal TimeSpan? ClockSkew { get; init; }
 
     /// <summary>Regions that have reported to the hub, and cannot be reached.</summary>
-    internal IReadOnlyList<Problem> Silent { get; init; } = [];
+    [Id(3)] internal IReadOnlyList<Problem> Silent { get; init; } = [];
 
     /// <summary>Nodes that run and have not finished their start.</summary>
-    internal IReadOnlyList<StartingNode> Starting { get; init; } = [];
+    [Id(4)] internal IReadOnlyList<StartingNode> Starting { get; init; } = [];
 
     /// <summary>
     /// True if a node or region is missing, a hub member has no leader, a hub from before a restore runs, a shard has no running copy, two nodes
@@ -39,13 +46,25 @@ public sealed record Inspection(IReadOnlyList<NodeStatus> Nodes, IReadOnlyList<U
 
 /// <summary>How one node compares.</summary>
 /// <param name="Problem">Why it could not be compared; null where it was.</param>
-public sealed record NodeComparison(NodeId Node, RegionName Region, LogPosition Position, ChainHash Chain, ChainHash State, long Rows, string? Problem);
+[GenerateSerializer, Alias("qs.NodeComparison")]
+public sealed record NodeComparison(
+    [property: Id(0)] NodeId Node,
+    [property: Id(1)] RegionName Region,
+    [property: Id(2)] LogPosition Position,
+    [property: Id(3)] ChainHash Chain,
+    [property: Id(4)] ChainHash State,
+    [property: Id(5)] long Rows,
+    [property: Id(6)] string? Problem);
 
 /// <summary>Outcome of a comparison.</summary>
 /// <param name="At">The revision at which all were compared.</param>
 /// <param name="Different">Nodes that differ from the hub's leader, or, where it did not answer, from the first node.</param>
+[GenerateSerializer, Alias("qs.Verification")]
 public sealed record Verification(
-    Revision At, IReadOnlyList<NodeComparison> Nodes, IReadOnlyList<NodeId> Different, IReadOnlyList<Unreachable> Unreachable)
+    [property: Id(0)] Revision At,
+    [property: Id(1), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<NodeComparison> Nodes,
+    [property: Id(2), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<NodeId> Different,
+    [property: Id(3), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<Unreachable> Unreachable)
 {
     /// <summary>True where at least one node was compared and all that could be reached agree.</summary>
     public bool IsEqual => Nodes.Count > 0 && Different.Count == 0 && Nodes.All(node => node.Problem is null);

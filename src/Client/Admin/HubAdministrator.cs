@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Newtonsoft.Json;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -6,12 +7,17 @@ namespace Quicksilver.Client;
 
 /// <summary>Who votes in the hub.</summary>
 /// <param name="Invited">Nodes that may become members whenever they ask; a member may be among them that is about to be rebuilt.</param>
-public sealed record HubMembership(NodeId Leader, IReadOnlyList<HubMemberInfo> Members, IReadOnlyList<HubMemberInfo> Invited);
+[GenerateSerializer, Alias("qs.HubMembership")]
+public sealed record HubMembership(
+    [property: Id(0)] NodeId Leader,
+    [property: Id(1), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<HubMemberInfo> Members,
+    [property: Id(2), JsonProperty(TypeNameHandling = TypeNameHandling.None)] IReadOnlyList<HubMemberInfo> Invited);
 
 /// <summary>What became of a transfer of the leadership.</summary>
 /// <param name="Leader">Who leads now.</param>
 /// <param name="Problem">Null where that is whom it was to be; else why not.</param>
-public sealed record HubTransfer(NodeId Leader, string? Problem);
+[GenerateSerializer, Alias("qs.HubTransfer")]
+public sealed record HubTransfer([property: Id(0)] NodeId Leader, [property: Id(1)] string? Problem);
 
 /// <summary>Looks at the members of the hub, and changes them. Over gateways of hub nodes. For tools, not for a data path.</summary>
 public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvider time, ILoggerFactory loggers) : IAsyncDisposable

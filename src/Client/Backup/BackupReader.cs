@@ -9,7 +9,13 @@ namespace Quicksilver.Client;
 /// <param name="Revision">Last revision in it.</param>
 /// <param name="Time">Of that revision.</param>
 /// <param name="Problem">Why it cannot be used; null where it is whole.</param>
-public sealed record CheckedBackupFile(string Name, Revision Revision, DateTimeOffset Time, long Bytes, string? Problem);
+[GenerateSerializer, Immutable, Alias("qs.CheckedBackupFile")]
+public sealed record CheckedBackupFile(
+    [property: Id(0)] string Name,
+    [property: Id(1)] Revision Revision,
+    [property: Id(2)] DateTimeOffset Time,
+    [property: Id(3)] long Bytes,
+    [property: Id(4)] string? Problem);
 
 /// <summary>Reads backups that <see cref="BackupWriter"/> made.</summary>
 public static class BackupReader

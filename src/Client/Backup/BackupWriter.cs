@@ -9,7 +9,12 @@ namespace Quicksilver.Client;
 /// <param name="Revision">Everything up to here can be restored.</param>
 /// <param name="Time">Of the last change.</param>
 /// <param name="Bytes">Size of the file.</param>
-public sealed record BackupRun(string? File, Revision Revision, DateTimeOffset Time, long Bytes)
+[GenerateSerializer, Immutable, Alias("qs.BackupRun")]
+public sealed record BackupRun(
+    [property: Id(0)] string? File,
+    [property: Id(1)] Revision Revision,
+    [property: Id(2)] DateTimeOffset Time,
+    [property: Id(3)] long Bytes)
 {
     internal TimeCorrections Corrections { get; init; } = TimeCorrections.None;
 

@@ -170,7 +170,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         var frames = _options.UseFrames
             ? new FrameCarrier(AddressOf(gateway), NewPool(gateway, followsRedirects: false), () => _credentials.Token, _time, logger)
             : null;
-        var calls = new GrpcCalls(new(frames is null ? unary : unary.Intercept(frames)), _options.ResponseTimeout, _time);
+        var calls = new GrpcCalls(new(frames is null ? unary : unary.Intercept(frames)), _options.ResponseTimeout, _time) { Frames = frames };
         return new Connection(found, pool, frames, calls, _options, _time) { Channel = unary, IsChecked = Interlocked.Increment(ref _connections) > 1 };
     }
 

@@ -13,6 +13,27 @@ internal static class ClientTokens
     /// <summary>Null if the options name neither. Throws <see cref="ArgumentException"/> if the files cannot be used.</summary>
     public static TokenSource? Open(QuicksilverClientOptions options, TimeProvider time, ILoggerFactory loggers)
     {
+        var identity = OpenIdentity(options, time, loggers);
+        if (options.Scheme == Uri.UriSchemeHttps)
+        {
+            var trust = identity is null ? TrustOf(options.Authorities, time) : () => identity.Trust;
+            return new HttpsTokens(identity ?? new FixedToken(options.Secret ?? "", options.Scheme, trust()), trust, options.Authorities is null)
+            {
+                CheckServer = options.CheckServer,
+            };
+        }
+
+        if (options.Scheme == Uri.UriSchemeHttp && identity?.Scheme == Uri.UriSchemeHttps)
+        {
+            identity.Dispose();
+            throw new ArgumentException("The credentials or the token are for a cluster with TLS. Write the URLs with https://.");
+        }
+
+        return identity;
+    }
+
+    private static TokenSource? OpenIdentity(QuicksilverClientOptions options, TimeProvider time, ILoggerFactory loggers)
+    {
         if (options.Credentials is { } file)
         {
             return new CredentialFiles(file, options.Authorities, time, loggers);

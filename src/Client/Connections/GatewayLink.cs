@@ -56,14 +56,14 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
     /// <summary>A link of a client with several gateways, as <see cref="ReadinessPolicy"/> says.</summary>
     internal static GatewayLink ToReadyNode(
         GatewayLinkOptions options, TimeSpan returnAfter, Func<ClusterUuid> own, Random random, IGatewayDialer dialer, TimeProvider time, ILoggerFactory loggers,
-        Func<AnswerContext, bool>? isReplaced = null)
+        Func<AnswerContext, bool>? isReplaced = null, bool staysWhenPaused = false)
     {
         var health = HealthQuestion.OfNodes(time);
         return new(
             Checked(options, time, loggers),
             new ReadinessPolicy(options.Gateways, returnAfter, health.AskAsync, own, random, time, loggers.CreateLogger<ReadinessPolicy>())
             {
-                IsReplaced = isReplaced,
+                IsReplaced = isReplaced, StaysWhenPaused = staysWhenPaused,
             },
             dialer, time, loggers);
     }

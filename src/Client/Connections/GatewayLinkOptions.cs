@@ -86,7 +86,8 @@ public sealed record GatewayLinkOptions
 }
 
 /// <summary>A host and a port.</summary>
-public readonly record struct GatewayAddress(string Host, int Port)
+[GenerateSerializer, Alias("qs.GatewayAddress")]
+public readonly record struct GatewayAddress([property: Id(0)] string Host, [property: Id(1)] int Port)
 {
     /// <summary>As <see cref="TryParse"/>; throws <see cref="FormatException"/>.</summary>
     public static GatewayAddress Parse(string text) =>

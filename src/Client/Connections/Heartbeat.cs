@@ -23,7 +23,8 @@ internal static class Heartbeat
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                misses++;
+                // The answer may be waiting for a thread of this process.
+                misses += ThreadPoolWatch.WasStarvedWithin(options.HeartbeatTimeout) ? 0 : 1;
             }
         }
     }

@@ -30,6 +30,9 @@ internal sealed partial class ReadinessPolicy(
     /// <summary>True for an answer of a history that the client knows to be replaced; null if it knows of none.</summary>
     public Func<AnswerContext, bool>? IsReplaced { get; init; }
 
+    /// <inheritdoc cref="QuicksilverClientOptions.StaysWhenPaused"/>
+    public bool StaysWhenPaused { get; init; }
+
     /// <inheritdoc/>
     public override TimeSpan? Period { get; } = returnAfter < InspectPeriod ? returnAfter : InspectPeriod;
 
@@ -98,7 +101,9 @@ internal sealed partial class ReadinessPolicy(
     private string? ProblemOf(NodeHealth health) => own() is { IsNone: false } cluster && !health.Context.Cluster.IsNone && health.Context.Cluster != cluster
         ? $"it belongs to cluster {health.Context.Cluster}, this client uses {cluster}"
         : IsReplaced?.Invoke(health.Context) == true ? "it has the data from before the hub was restored"
-        : health.NotReady;
+        : NotReadyOf(health);
+
+    private string? NotReadyOf(NodeHealth health) => StaysWhenPaused && health.Staleness == Staleness.Paused ? null : health.NotReady;
 
     [LoggerMessage(2, LogLevel.Warning, "Gateway {Gateway} is not ready, failing over: {Why}. Check /healthz/ready of that node")]
     private partial void LogNotReady(string gateway, string why);

@@ -28,7 +28,7 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
     /// <summary>After a large response the next ones are probably large too, and the node would produce each of them twice.</summary>
     private static readonly TimeSpan UnaryAfterLarge = TimeSpan.FromSeconds(1);
 
-    private readonly ConcurrentDictionary<IMethod, long> _hadLargeResponse = new();
+    private readonly ConcurrentDictionary<string, long> _hadLargeResponse = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource<string?> _firstTry = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _gate = new();
@@ -40,7 +40,7 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
         TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
         AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
     {
-        if (_hadLargeResponse.TryGetValue(context.Method, out var at) && time.GetElapsedTime(at) < UnaryAfterLarge)
+        if (ExpectsLargeResponse(context.Method))
         {
             return CallOf(CallUnaryAsync(request, context, continuation));
         }
@@ -58,6 +58,18 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
         return continuation(request, context);
     }
 
+    /// <summary>
+    /// Sends a call as a frame, without the objects of a gRPC call. Null if it must take the ordinary path. After a
+    /// <see cref="ResponseTooLargeException"/>, the caller calls <see cref="OnLargeResponse"/>.
+    /// </summary>
+    public Task<TResponse>? TryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, TRequest request, in CallOptions options)
+        where TResponse : class => ExpectsLargeResponse(method) ? null : _connection?.TryCall(method, request, options);
+
+    public void OnLargeResponse(IMethod method) => _hadLargeResponse[method.Name] = time.GetTimestamp();
+
+    private bool ExpectsLargeResponse(IMethod method) =>
+        _hadLargeResponse.TryGetValue(method.Name, out var at) && time.GetElapsedTime(at) < UnaryAfterLarge;
+
     private AsyncUnaryCall<T> CallOf<T>(Task<T> response) => new(
         response, static _ => Task.FromResult(Metadata.Empty), static _ => Status.DefaultSuccess, static _ => Metadata.Empty,
         static _ => { }, this);
@@ -74,7 +86,7 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
         }
         catch (ResponseTooLargeException e)
         {
-            _hadLargeResponse[context.Method] = time.GetTimestamp();
+            OnLargeResponse(context.Method);
             if (!e.MayRepeat)
             {
                 throw;
@@ -93,7 +105,7 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
         var response = await call.ResponseAsync.ConfigureAwait(false);
         if (((IMessage)response).CalculateSize() > FrameFormat.MaxBodyBytes)
         {
-            _hadLargeResponse[context.Method] = time.GetTimestamp();
+            OnLargeResponse(context.Method);
         }
 
         return response;

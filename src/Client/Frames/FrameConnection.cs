@@ -36,6 +36,9 @@ internal sealed class FrameConnection : IDisposable
     private ulong _lastId;
     private string? _sentToken;
 
+    // The head of the last call. It can be used again once the node has answered that call, because it has then been written.
+    private FrameHead? _lastHead;
+
     // Why no new calls start; null while they do.
     private string? _closing;
 
@@ -95,12 +98,15 @@ internal sealed class FrameConnection : IDisposable
 
         var limit = options.Deadline - _time.GetUtcNow().UtcDateTime;
         var call = new PendingCall<TResponse>(method.ResponseMarshaller, _time.GetTimestamp(), limit);
-        var head = new FrameHead { Kind = FrameKind.Call, Method = method.Name };
-        head.AddFields(options.Headers);
         var token = _token();
+        ulong id;
         lock (_gate)
         {
-            head.Id = ++_lastId;
+            var head = _lastHead = _lastHead is { } last && !_calls.ContainsKey(last.Id) && _closing is null ? last : new() { Kind = FrameKind.Call };
+            head.Method = method.Name;
+            head.Fields.Clear();
+            head.AddFields(options.Headers);
+            head.Id = id = ++_lastId;
             head.Token = ReferenceEquals(token, _sentToken) ? "" : token;
             if (_closing is not null || _calls.Count >= FrameFormat.MaxCalls || head.CalculateSize() > FrameFormat.MaxHeadBytes)
             {
@@ -114,7 +120,7 @@ internal sealed class FrameConnection : IDisposable
         }
 
         _writer.Flush();
-        return options.CancellationToken.CanBeCanceled ? WaitAsync(call.Task, head.Id, options.CancellationToken) : call.Task;
+        return options.CancellationToken.CanBeCanceled ? WaitAsync(call.Task, id, options.CancellationToken) : call.Task;
     }
 
     private async Task<T> WaitAsync<T>(Task<T> call, ulong id, CancellationToken cancellation)

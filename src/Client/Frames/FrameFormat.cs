@@ -35,6 +35,9 @@ internal static class FrameFormat
     /// <summary>Calls of one connection that the client has not got the answer to.</summary>
     public const int MaxCalls = 1_024;
 
+    [ThreadStatic]
+    private static Body? t_body;
+
     /// <summary>
     /// Takes the first frame from a buffer; false if it is not complete. Throws <see cref="MalformedDataException"/>, for a wrong
     /// size as soon as the prefix is there.
@@ -88,8 +91,14 @@ internal static class FrameFormat
     }
 
     /// <summary>Parses a request or response. Throws <see cref="InvalidProtocolBufferException"/>.</summary>
-    public static T ReadBody<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> body) =>
-        marshaller.ContextualDeserializer(new Body(body));
+    public static T ReadBody<T>(Marshaller<T> marshaller, in ReadOnlySequence<byte> body)
+    {
+        var context = t_body ??= new();
+        context.Bytes = body;
+        var message = marshaller.ContextualDeserializer(context);
+        context.Bytes = default;
+        return message;
+    }
 
     public static void AddFields(this FrameHead head, Metadata? metadata)
     {
@@ -117,10 +126,12 @@ internal static class FrameFormat
         }
     }
 
-    private sealed class Body(ReadOnlySequence<byte> bytes) : DeserializationContext
+    private sealed class Body : DeserializationContext
     {
-        public override int PayloadLength => (int)bytes.Length;
+        public ReadOnlySequence<byte> Bytes { get; set; }
 
-        public override ReadOnlySequence<byte> PayloadAsReadOnlySequence() => bytes;
+        public override int PayloadLength => (int)Bytes.Length;
+
+        public override ReadOnlySequence<byte> PayloadAsReadOnlySequence() => Bytes;
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -8,6 +9,7 @@ internal sealed partial class KeyspaceClient
 {
     // By consistency, and whether an old state will do.
     private readonly GetBatcher?[] _batchers = new GetBatcher?[8];
+    private SingleGet? _idleGet;
 
     /// <inheritdoc/>
     public ValueTask<Entry?> GetAsync(Key key, ReadOptions? options, CancellationToken cancellation)
@@ -17,7 +19,8 @@ internal sealed partial class KeyspaceClient
         options.ThrowIfUnusable(nameof(options));
         cancellation.ThrowIfCancellationRequested();
         var deadline = client.Requests.Begin(options.Deadline);
-        return Traces.Source.HasListeners() ? GetTracedAsync(key, options, deadline, cancellation) : GetAsync(key, options, deadline, cancellation);
+        return client.Requests.Measure("get").Of(
+            Traces.Source.HasListeners() ? GetTracedAsync(key, options, deadline, cancellation) : GetAsync(key, options, deadline, cancellation));
     }
 
     private ValueTask<Entry?> GetAsync(Key key, ReadOptions options, Deadline deadline, CancellationToken cancellation) =>
@@ -70,8 +73,15 @@ internal sealed partial class KeyspaceClient
     }
 
     /// <summary>Reads a key, without a large value.</summary>
-    private async ValueTask<Entry?> ReadOneAsync(Key key, ReadOptions options, bool mayDefer, Deadline deadline, CancellationToken cancellation) =>
-        UnpackOne(key, await ReadRowsAsync([key], options, mayDefer, deadline, cancellation).ConfigureAwait(false), mayDefer);
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<Entry?> ReadOneAsync(Key key, ReadOptions options, bool mayDefer, Deadline deadline, CancellationToken cancellation)
+    {
+        var get = Interlocked.Exchange(ref _idleGet, null) ?? new(client.SessionState);
+        get.Read = (key, options, mayDefer);
+        var answer = await client.Requests.ReadAsync(get.Call, this, client.SessionState, options, deadline, cancellation).ConfigureAwait(false);
+        Volatile.Write(ref _idleGet, get);
+        return UnpackOne(key, answer, mayDefer);
+    }
 
     private Entry? UnpackOne(Key key, GetManyAnswer answer, bool mayDefer = false)
     {
@@ -83,14 +93,14 @@ internal sealed partial class KeyspaceClient
 
         return ReadBlocks.ReadRow(ref reader, out var row) switch
         {
-            RowState.Found => ToEntry(key, row, answer.Context.Position),
+            RowState.Found => ToEntry(key, row, answer.Context.Position, client.IsRemote ? answer.Rows.Memory : default),
             RowState.Absent => null,
             RowState.Deferred when mayDefer => GetBatcher.Deferred,
             _ => throw reader.Malformed("the only row of an answer is to be asked for again"),
         };
     }
 
-    private ValueTask<GetManyAnswer> ReadRowsAsync(IReadOnlyList<Key> keys, ReadOptions options, bool mayDefer, Deadline deadline, CancellationToken cancellation) => ReadAsync(
+    private ValueTask<GetManyAnswer> ReadRowsAsync(IReadOnlyList<Key> keys, ReadOptions options, bool mayDefer, Deadline deadline, CancellationToken cancellation) => client.Requests.ReadAsync(
         (keyspace, node) => node.GetManyAsync(ShardOf(keyspace, keys[0]), new(Require(options, null), ReadBlocks.PackKeys(keys)) { MayDefer = mayDefer }),
-        options, deadline, cancellation);
+        this, client.SessionState, options, deadline, cancellation);
 }

@@ -6,7 +6,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>The operations of one keyspace. Its <see cref="KeyspaceBinding"/> says which copy they go to.</summary>
-internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClient client) : IKeyspace
+internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClient client) : IKeyspace, IClientKeyspace
 {
     /// <summary>How often a read that needs several answers starts over before it gives up on one revision.</summary>
     private const int MaxRestarts = 10;
@@ -17,6 +17,8 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
     private KeyspaceReports? _reports;
 
     public KeyspaceName Name => name;
+
+    public QuicksilverClient Client => client;
 
     internal KeyspaceBinding Binding { get; private init; } = new(name, client);
 
@@ -170,12 +172,16 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
     }
 
     /// <param name="seenAt">The position of the state that has the row.</param>
-    internal Entry ToEntry(Key key, in RowContent row, LogPosition seenAt) => row.IsReference
+    /// <param name="owned">A buffer with only this row, which the entry may keep in place of a copy of its value.</param>
+    internal Entry ToEntry(Key key, in RowContent row, LogPosition seenAt, ReadOnlyMemory<byte> owned = default) => row.IsReference
         ? new(default, row.Metadata.ToArray(), row.Revision)
         {
             ExpiresAt = ToTime(row.ExpiresAt), History = seenAt.History, Large = new(Pin(), key, row.Reference, row.Revision, seenAt),
         }
-        : new(row.Value.ToArray(), row.Metadata.ToArray(), row.Revision) { ExpiresAt = ToTime(row.ExpiresAt), History = seenAt.History };
+        : new(PartOf(owned, row.Value), row.Metadata.ToArray(), row.Revision) { ExpiresAt = ToTime(row.ExpiresAt), History = seenAt.History };
+
+    private static ReadOnlyMemory<byte> PartOf(ReadOnlyMemory<byte> buffer, ReadOnlySpan<byte> part) =>
+        buffer.Span.Overlaps(part, out var offset) ? buffer.Slice(offset, part.Length) : part.ToArray();
 
     private static DateTimeOffset? ToTime(LogTime expiresAt) =>
         expiresAt == LogTime.None ? null : DateTimeOffset.FromUnixTimeMilliseconds(expiresAt.Value);
@@ -252,14 +258,16 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
         var bytes = new ByteWriter();
         CommandWriter.WriteTransaction(
             bytes, default, default, conditions, mutations,
-            (options?.SkipUnchanged == true ? CommandOptions.SkipUnchanged : CommandOptions.None) | (options?.OverrideGuard == true ? CommandOptions.OverrideGuard : CommandOptions.None));
+            (options?.SkipUnchanged == true ? CommandOptions.SkipUnchanged : CommandOptions.None) | (options?.OverrideGuard == true ? CommandOptions.OverrideGuard : CommandOptions.None)
+            | (options?.KeepsExpiry == true ? CommandOptions.KeepExpiry : CommandOptions.None));
         return new(name.Value, bytes, this, mutations.First().Key) { Random = id, IfUnknown = ifUnknown, OnlyIn = options?.IfHistory ?? default };
     }
 
     /// <summary>A read of this keyspace, once more with a fresh id where the one we knew is gone.</summary>
     internal ValueTask<TAnswer> ReadAsync<TAnswer>(
         Func<KeyspaceInfo, INodeCalls, ValueTask<TAnswer>> call, ReadOptions options, Deadline deadline, CancellationToken cancellation)
-        where TAnswer : class, IReadAnswer => client.Requests.ReadAsync(call, this, client.SessionState, options, deadline, cancellation);
+        where TAnswer : class, IReadAnswer => client.Requests.Measure(ClientInstruments.NameOf<TAnswer>())
+            .Of(client.Requests.ReadAsync(call, this, client.SessionState, options, deadline, cancellation));
 
     /// <inheritdoc/>
     public IAsyncEnumerable<WatchEvent> WatchAsync(WatchOptions? options, CancellationToken cancellation)

@@ -25,6 +25,12 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
     private readonly WatchPrefixes _prefixes = WatchPrefixes.Of(options.Prefixes.Count == 0 ? [options.Prefix] : [.. options.Prefixes.Select(static prefix => prefix.Memory)]);
 
+    private readonly TwoNodePoll? _twoNodes = options.IsOfTable && client.Requests.Pair is { } pair ? new(pair) : null;
+    private Staleness _staleness;
+
+    /// <summary>A table shows what its region has, even if the application has written something newer.</summary>
+    private ReadOptions FirstRead => options.IsOfTable ? ReadOptions.Eventual : ReadOptions.Session;
+
     /// <summary>True if its requests get the changes of a copy even if the name stands for another.</summary>
     public bool IsPinned { get; init; }
 
@@ -46,10 +52,11 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         for (var i = 0; i < _prefixes.Count; i++)
         {
             Payload next = default;
+            Task<(WatchEvent, WatchCursor, Payload)>? ahead = null;
             do
             {
                 WatchEvent page;
-                (page, last, next) = await ReadPageAsync(_prefixes[i], next, last, cancellation).ConfigureAwait(false);
+                (page, last, next) = await (ahead ?? ReadPageAsync(_prefixes[i], next, last, cancellation)).ConfigureAwait(false);
                 (first, isFirst) = (isFirst ? last : first, false);
                 if (page is not WatchEvent.Loading loading)
                 {
@@ -57,6 +64,9 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                     yield break;
                 }
 
+                // The node reads the next page while a table parses this one.
+                ahead = options.IsOfTable && next.Length > 0 ? ReadPageAsync(_prefixes[i], next, last, cancellation) : null;
+                ahead?.ObserveException();
                 if (loading.Changes.Count > 0)
                 {
                     yield return loading;
@@ -122,14 +132,19 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         var at = least with { Position = answer.Context.Position };
         client.SessionState.Learn(answer.Context, at.Position);
         var rows = keyspace.ToPuts(answer);
-        var end = options.WithLargeValues ? await LoadValuesAsync(rows, at, cancellation).ConfigureAwait(false) : null;
+
+        // A table fetches large values itself, so that it can check its size and note its progress after each.
+        var end = options is { WithLargeValues: true, IsOfTable: false } ? await LoadValuesAsync(rows, at, cancellation).ConfigureAwait(false) : null;
         return (end ?? new WatchEvent.Loading(rows), at, answer.Cursor);
     }
 
     /// <summary>Not a scan of the keyspace client: that continues in a restored hub, and in a new keyspace of the same name.</summary>
     public Task<ScanAnswer> ScanAsync(ReadOnlyMemory<byte> prefix, Payload after, WatchCursor least, CancellationToken cancellation)
     {
-        var requirement = client.SessionState.Require(ReadOptions.Session) with { Cluster = least.Cluster, AtLeast = least.Position };
+        var requirement = client.SessionState.Require(ReadOptions.Session) with
+        {
+            Cluster = least.Cluster, AtLeast = least.Position, AllowStaleWhenCutOff = false,
+        };
         var request = new ScanRequest(requirement, new(prefix), default, default, PageRows, after);
         return ReadAsync((node, _) => node.ScanAsync(least.Keyspace, request), cancellation);
     }
@@ -194,10 +209,12 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             await OnRead(cursor.Keyspace, answer).ConfigureAwait(false);
             isNamed = true;
             var told = cursor.Position.Revision;
-            foreach (var changed in Unpack(answer, cursor))
+            OnAnswered(answer);
+            var events = Unpack(answer, cursor);
+            foreach (var changed in events)
             {
                 var whole = options.WithLargeValues ? await LoadAsync(changed, cancellation).ConfigureAwait(false) : changed;
-                yield return whole;
+                yield return options.IsOfTable && changed.Revision < events[^1].Revision ? whole with { HasMore = true } : whole;
                 if (whole is WatchEvent.TooOld or WatchEvent.KeyspaceDeleted or WatchMoved)
                 {
                     yield break;
@@ -218,6 +235,16 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             }
 
             isResumed = false;
+        }
+    }
+
+    /// <summary>A table hears of every answer, because that also ends a <see cref="WatchOptions.Trouble"/>.</summary>
+    private void OnAnswered(WatchAnswer answer)
+    {
+        if (answer.Staleness != _staleness || options.IsOfTable)
+        {
+            _staleness = answer.Staleness;
+            options.Stale?.Invoke(_staleness.Describe());
         }
     }
 
@@ -303,6 +330,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                     continue;
                 case ReadStatus.Ok:
                     await OnRead(found.Id, answer).ConfigureAwait(false);
+                    OnAnswered(answer);
                     return new(answer.Context.Cluster, found.Id, answer.To);
                 case ReadStatus.ForeignPosition when mayFollow && client.SessionState.Follow(answer.Context):
                     mayFollow = false;
@@ -316,7 +344,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     }
 
     private Task<KeyspaceInfo> ResolveAsync(CancellationToken cancellation) =>
-        TryAgainAsync(() => keyspace.Binding.ResolveAsync(ReadOptions.Session, client.Requests.Begin(), cancellation), cancellation);
+        TryAgainAsync(() => keyspace.Binding.ResolveAsync(FirstRead, client.Requests.Begin(), cancellation), cancellation);
 
     /// <summary>Null unless the node is in this process.</summary>
     private ILocalWatch? OpenLocal(WatchCursor cursor, CancellationToken cancellation)
@@ -339,12 +367,16 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     public async Task<WatchAnswer> AskAsync(
         KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, CancellationToken cancellation)
     {
-        var requirement = client.SessionState.Require(ReadOptions.Session) with { Cluster = cluster };
+        var requirement = client.SessionState.Require(FirstRead) with { Cluster = cluster };
 
         // With credentials the node is told of a cancellation: the request counts against the limit of its principal while it waits.
+        ValueTask<WatchAnswer> Send(INodeCalls node, Deadline deadline) =>
+            node.WatchAsync(id, NewRequest(requirement, after, maxWait, deadline), node is Protocol.GrpcCalls ? cancellation : default);
+
         var answer = await ReadAsync(
-            (node, deadline) => node.WatchAsync(
-                id, NewRequest(requirement, after, maxWait, deadline), node is Protocol.GrpcCalls ? cancellation : default),
+            (node, deadline) => _twoNodes is not null && after is not null && maxWait == MaxWait
+                ? _twoNodes.AskAsync(node, one => Send(one, deadline))
+                : Send(node, deadline),
             cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {

@@ -88,7 +88,7 @@ internal sealed class RingWatch(KeyspaceClient keyspace, QuicksilverClient clien
 
     private static void Note(WatchEvent told, BitArray firstBytes)
     {
-        var changes = (told as WatchEvent.Changed)?.Changes ?? (told as WatchEvent.Loading)?.Changes ?? [];
+        var changes = told.ChangesOf();
         for (var i = 0; i < changes.Count; i++)
         {
             if (changes[i] is Change.Put put)

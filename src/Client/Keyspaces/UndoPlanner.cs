@@ -45,7 +45,7 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
         public bool IsKnown { get; set; }
     }
 
-    /// <summary>Throws as <see cref="IKeyspaceHistory.PlanUndoAsync"/>.</summary>
+    /// <summary>Throws as <see cref="IKeyspaceHistory.PlanUndoAsync(ReadOnlyMemory{byte}, Revision, CancellationToken)"/>.</summary>
     public async ValueTask<UndoPlan> RunAsync(CancellationToken cancellation)
     {
         var after = await ReadAsync(null, to, TakeNewer, static () => false, cancellation).ConfigureAwait(false);

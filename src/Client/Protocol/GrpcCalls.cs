@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
 using Grpc.Core;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -8,6 +10,20 @@ namespace Quicksilver.Client.Protocol;
 /// <summary>The calls of a node at its HTTP port.</summary>
 internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, TimeProvider time) : INodeCalls
 {
+    /// <summary>The generated client keeps its methods private. A frame writes its request without a marshaller.</summary>
+    private static readonly Method<GetManyRequest, ReadResponse> s_getMany = new(
+        MethodType.Unary, "quicksilver.sdk.v1.Node", nameof(Node.NodeClient.GetMany),
+        Marshallers.Create(request => request.ToByteArray(), GetManyRequest.Parser.ParseFrom),
+        Marshallers.Create(
+            (response, context) => context.Complete(response.ToByteArray()),
+            context => ReadResponse.Parser.ParseFrom(context.PayloadAsReadOnlySequence())));
+
+    /// <summary>Gets require the same until the session sees a new revision, so their requests share this part.</summary>
+    private volatile Tuple<ReadRequirement, Requirement>? _lastRequirement;
+
+    /// <summary>Null if all calls are gRPC requests.</summary>
+    public FrameCarrier? Frames { get; init; }
+
     /// <summary>An answer may take this much longer than what was asked to wait.</summary>
     private CallOptions Options(CancellationToken cancellation) =>
         new(TraceHeaders(), (time.GetUtcNow() + responseTimeout).UtcDateTime, cancellation);
@@ -19,6 +35,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
     /// Says what the node said where trying again does not help: nothing was done. All else says nothing of the fate of a write, as with Orleans, and is
     /// tried again.
     /// </summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public static async ValueTask<T> CallAsync<T>(AsyncUnaryCall<T> call)
     {
         using (call)
@@ -27,27 +44,27 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
             {
                 return await call.ResponseAsync.ConfigureAwait(false);
             }
-            catch (RpcException e) when (e.StatusCode is StatusCode.Unauthenticated or StatusCode.PermissionDenied or StatusCode.InvalidArgument)
+            catch (RpcException e) when (RefusalOf(e) is { } refusal)
             {
-                var code = e.StatusCode switch
-                {
-                    StatusCode.Unauthenticated => QuicksilverErrorCode.CredentialsNeeded,
-                    StatusCode.PermissionDenied => QuicksilverErrorCode.AccessDenied,
-                    _ => QuicksilverErrorCode.InvalidRequest,
-                };
-                throw new QuicksilverException(code, e.Status.Detail, WriteOutcome.NotCommitted, e);
-            }
-            catch (RpcException e) when (e.Status.DebugException?.GetBaseException() is NoTokenException none)
-            {
-                throw new QuicksilverException(QuicksilverErrorCode.CredentialsNeeded, none.Message, WriteOutcome.NotCommitted, e);
+                throw refusal;
             }
         }
     }
 
+    private static QuicksilverException? RefusalOf(RpcException e) => e.StatusCode switch
+    {
+        StatusCode.Unauthenticated => new(QuicksilverErrorCode.CredentialsNeeded, e.Status.Detail, WriteOutcome.NotCommitted, e),
+        StatusCode.PermissionDenied => new(QuicksilverErrorCode.AccessDenied, e.Status.Detail, WriteOutcome.NotCommitted, e),
+        StatusCode.InvalidArgument => new(QuicksilverErrorCode.InvalidRequest, e.Status.Detail, WriteOutcome.NotCommitted, e),
+        _ when e.Status.DebugException?.GetBaseException() is NoTokenException none =>
+            new(QuicksilverErrorCode.CredentialsNeeded, none.Message, WriteOutcome.NotCommitted, e),
+        _ => null,
+    };
+
     public async Task<NodeHealth> HealthAsync()
     {
         var hello = await CallAsync(node.HelloAsync(new(), Options(default))).ConfigureAwait(false);
-        return new(await PingAsync().ConfigureAwait(false), hello.NotReady.ToProblem()) { Node = hello.Node };
+        return new(await PingAsync().ConfigureAwait(false), hello.NotReady.ToProblem()) { Node = hello.Node, Staleness = (Staleness)hello.Staleness };
     }
 
     public async ValueTask<AnswerContext> PingAsync() => (await CallAsync(node.PingAsync(new(), Options(default))).ConfigureAwait(false)).ToContext();
@@ -68,11 +85,34 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
         return new((ReadStatus)(byte)answer.Status, answer.Context.ToContext(), [.. answer.Keyspaces.Select(Wire.ToKeyspace)], answer.HasMore, answer.Problem.ToProblem());
     }
 
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<GetManyAnswer> GetManyAsync(ShardId shard, Contracts.GetManyRequest request, CancellationToken cancellation)
     {
-        var answer = await CallAsync(node.GetManyAsync(
-            new() { Requirement = request.Requirement.ToWire(), Keyspace = shard.Keyspace.Value, Shard = shard.Number, Keys = request.Keys.ToBytes(), MayDefer = request.MayDefer },
-            Options(cancellation))).ConfigureAwait(false);
+        if (_lastRequirement is not { } required || required.Item1 != request.Requirement)
+        {
+            _lastRequirement = required = new(request.Requirement, request.Requirement.ToWire());
+        }
+
+        var message = new GetManyRequest
+        {
+            Requirement = required.Item2, Keyspace = shard.Keyspace.Value, Shard = shard.Number, Keys = request.Keys.ToBytes(), MayDefer = request.MayDefer,
+        };
+        ReadResponse? answer = null;
+        try
+        {
+            answer = Frames?.TryCall(s_getMany, message, Options(cancellation)) is { } framed ? await framed.ConfigureAwait(false) : null;
+        }
+        catch (ResponseTooLargeException)
+        {
+            // A get changes nothing, so it is repeated as a gRPC request.
+            Frames!.OnLargeResponse(s_getMany);
+        }
+        catch (RpcException e) when (RefusalOf(e) is { } refusal)
+        {
+            throw refusal;
+        }
+
+        answer ??= await CallAsync(node.GetManyAsync(message, Options(cancellation))).ConfigureAwait(false);
         return new((ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.Problem.ToProblem());
     }
 
@@ -102,6 +142,7 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
             (ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.To.ToPosition(), new(answer.Oldest), answer.Problem.ToProblem())
         {
             HasMorePrefixes = answer.HasMorePrefixes, Authors = answer.Authors.ToPayload(), Guards = answer.Guards.ToPayload(),
+            Staleness = (Staleness)answer.Staleness,
         };
     }
 

@@ -12,8 +12,8 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
     private readonly Lock _gate = new();
     private readonly Rejections _rejections = new();
 
-    /// <summary>The last event that the consumer of each open watch has finished with; the default before the first.</summary>
-    private readonly Dictionary<RingWatch, WatchCursor> _watches = [];
+    /// <summary>The last event that the consumer of each open watch or table has finished with; the default before the first.</summary>
+    private readonly Dictionary<object, WatchCursor> _watches = [];
 
     private volatile Task? _firstReport;
     private volatile StateReporter? _reporter;
@@ -77,7 +77,7 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
         _reporter ??= _isStaged ? reports.StartReporter(this) : null;
     }
 
-    public void OnWatched(RingWatch watch, WatchCursor cursor, bool isChange)
+    public void OnWatched(object watch, WatchCursor cursor, bool isChange)
     {
         lock (_gate)
         {
@@ -90,7 +90,7 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
         }
     }
 
-    public void OnClosed(RingWatch watch)
+    public void OnClosed(object watch)
     {
         lock (_gate)
         {

@@ -21,7 +21,10 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
 
     /// <summary>Commits one command for an application.</summary>
     /// <param name="operation">What its span is called.</param>
-    public async ValueTask<CommitResult> CommitAsync(string operation, WriteCommand command, WriteOptions? options, CancellationToken cancellation)
+    public ValueTask<CommitResult> CommitAsync(string operation, WriteCommand command, WriteOptions? options, CancellationToken cancellation) =>
+        requests.Measure("write").Of(RunAsync(operation, command, options, cancellation));
+
+    private async ValueTask<CommitResult> RunAsync(string operation, WriteCommand command, WriteOptions? options, CancellationToken cancellation)
     {
         var givenId = options?.OperationId;
         var deadline = command.Deadline ?? requests.Begin(options?.Deadline);
@@ -51,6 +54,10 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
         catch (Exception e) when (span.Fails(e))
         {
             throw;
+        }
+        catch (QuicksilverException e) when (ThreadPoolWatch.Explain(e, deadline) is { } explained)
+        {
+            throw explained;
         }
     }
 

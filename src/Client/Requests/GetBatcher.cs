@@ -257,6 +257,12 @@ internal sealed class GetBatcher(
     {
         lock (_gate)
         {
+            if (_waiting.Count == 0)
+            {
+                _calls--;
+                return null;
+            }
+
             var batch = new List<Waiting>(Math.Min(_waiting.Count, MaxKeys));
             for (var bytes = 0; batch.Count < MaxKeys && _waiting.TryPeek(out var next); _waiting.Dequeue())
             {

@@ -29,6 +29,15 @@ internal static class ReadErrorMapper
         _ => new(QuicksilverErrorCode.Unavailable, Say(problem, "The node cannot answer this read now", "Retry later, or use another node.")),
     };
 
+    public static QuicksilverException BehindSession(AnswerContext context, string? problem) => new(
+        QuicksilverErrorCode.NotYet,
+        ToException(ReadStatus.NotYet, context, problem, "").Message
+        + " The region lacks something that this client has written or read. To keep reading while the region is cut off, "
+        + "set AllowStaleWhenCutOff in the options of the client.")
+    {
+        Position = context.Position,
+    };
+
     /// <summary>What is wrong, and what to do next.</summary>
     private static string Say(string? problem, string? otherwise, string next) =>
         (problem ?? otherwise)?.TrimEnd('.', ' ') is { Length: > 0 } what ? $"{what}. {next}" : next;

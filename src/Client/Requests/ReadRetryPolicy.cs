@@ -75,6 +75,9 @@ internal struct ReadRetryPolicy(Session? session, ReadOptions options, KeyspaceN
                 _hasResolvedAgain = true;
                 return new(ReadStep.ResolveAgain);
 
+            case ReadStatus.NotYet when session is { IsOfApplication: true } && options.Position is null:
+                return new(ReadStep.Fail, Failure: ReadErrorMapper.BehindSession(context, answer.Problem));
+
             // The node has already waited as long as is useful.
             case ReadStatus.NotYet or ReadStatus.NoValueSource:
                 return Fail(status, context, answer.Problem);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -25,6 +26,11 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
         return new(time, limit ?? options.Deadline);
     }
 
+    /// <summary>Null for the clients inside a node.</summary>
+    public ClientInstruments? Instruments { get; set; }
+
+    public ClientInstruments.Timing Measure(string operation) => Instruments?.Start(operation) ?? default;
+
     /// <summary>True where an operation has the client's deadline.</summary>
     public bool IsUsual(TimeSpan? limit) => limit is null || limit == options.Deadline;
 
@@ -51,6 +57,8 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
     /// <param name="keyspace">
     /// Is looked up for <paramref name="call"/>. If it is not null, only Ok is returned, and the session has seen it.
     /// </param>
+    /// <remarks>The result is pooled, so it must not reach an application, which may block on it.</remarks>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<TAnswer> ReadAsync<TAnswer>(
         Func<KeyspaceInfo, INodeCalls, ValueTask<TAnswer>> call, KeyspaceClient? keyspace, Session? session, ReadOptions read,
         Deadline deadline, CancellationToken cancellation)
@@ -77,12 +85,12 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
                 }
                 else if (policy.MayHedge<TAnswer>() && Pair?.SpareFor(connection) is not null)
                 {
-                    answer = await _hedged!.WaitAsync(called.AsTask(), connection, call, found!, deadline, cancellation).ConfigureAwait(false);
+                    answer = await _hedged!.WaitAsync(called, connection, call, found!, deadline, cancellation).ConfigureAwait(false);
                 }
                 else
                 {
                     using var watch = typeof(TAnswer) == typeof(WatchAnswer) ? Pair?.BeginWait(isWatch: true) : null;
-                    answer = await called.AsTask().WaitOrAbandonAsync(connection, deadline.Left, time, cancellation).ConfigureAwait(false);
+                    answer = await CallWaiter<TAnswer>.For(called, time).TakeAsync(connection, deadline.Left, cancellation).ConfigureAwait(false);
                 }
 
                 next = policy.OnAnswer(answer, deadline);
@@ -90,7 +98,7 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
             catch (QuicksilverException e) when (e.Outcome != WriteOutcome.NotAWrite)
             {
                 // A link does not know what it was wanted for.
-                throw new QuicksilverException(e.Code, e.Message, WriteOutcome.NotAWrite, e);
+                throw new QuicksilverException(e.Code, (ThreadPoolWatch.Explain(e, deadline) ?? e).Message, WriteOutcome.NotAWrite, e);
             }
             catch (Grpc.Core.RpcException e) when (cancellation.IsCancellationRequested)
             {
@@ -124,7 +132,7 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
 
                     return answer!;
                 case ReadStep.Fail:
-                    throw next.Failure!;
+                    throw (answer is null ? ThreadPoolWatch.Explain(next.Failure!, deadline) : null) ?? next.Failure!;
                 case ReadStep.Pause:
                     await Task.Delay(next.Pause, time, cancellation).ConfigureAwait(false);
                     break;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 
@@ -19,12 +20,13 @@ internal sealed class HedgedReads(LinkPair links, TimeProvider time)
 
     /// <summary>
     /// Returns the answer of the first node, or an Ok of the second node that comes sooner. Throws as
-    /// <see cref="AbandonedTask.WaitOrAbandonAsync{T}(Task{T}, LinkSession, TimeSpan, TimeProvider, CancellationToken)"/> does for the first.
+    /// <see cref="CallWaiter{T}.TakeAsync"/> does for the first.
     /// </summary>
     /// <param name="sent">The call at <paramref name="session"/>.</param>
     /// <param name="send">Makes the same call at another node.</param>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<TAnswer> WaitAsync<TAnswer>(
-        Task<TAnswer> sent, LinkSession session, Func<KeyspaceInfo, INodeCalls, ValueTask<TAnswer>> send, KeyspaceInfo keyspace, Deadline deadline,
+        ValueTask<TAnswer> sent, LinkSession session, Func<KeyspaceInfo, INodeCalls, ValueTask<TAnswer>> send, KeyspaceInfo keyspace, Deadline deadline,
         CancellationToken cancellation)
         where TAnswer : class, IReadAnswer
     {
@@ -36,13 +38,13 @@ internal sealed class HedgedReads(LinkPair links, TimeProvider time)
         var roundTrip = links.RoundTrip;
         var late = roundTrip > LateAfter / 4 ? 4 * roundTrip : LateAfter;
         var left = deadline.Left;
-        await ((Task)sent).WaitAsync(late < left ? late : left, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (sent.IsCompletedSuccessfully)
+        var waiter = CallWaiter<TAnswer>.For(sent, time);
+        if (await waiter.WaitAsync(late < left ? late : left, session.Lost, cancellation).ConfigureAwait(false))
         {
-            return await sent.ConfigureAwait(false);
+            return await waiter.TakeAsync(session, TimeSpan.Zero, cancellation).ConfigureAwait(false);
         }
 
-        var first = sent.WaitOrAbandonAsync(session, deadline.Left, time, cancellation).AsTask();
+        var first = waiter.TakeAsync(session, deadline.Left, cancellation).AsTask();
         if (first.IsCompleted || late >= left)
         {
             return await first.ConfigureAwait(false);
@@ -54,7 +56,7 @@ internal sealed class HedgedReads(LinkPair links, TimeProvider time)
             return await first.ConfigureAwait(false);
         }
 
-        var second = AskAsync(spare, node => send(keyspace, node), deadline, cancellation);
+        var second = AskAsync(spare, send, keyspace, deadline, cancellation);
         if (await Task.WhenAny((Task)first, second).ConfigureAwait(false) == second && await second.ConfigureAwait(false) is { } answer)
         {
             first.ObserveException();
@@ -66,12 +68,14 @@ internal sealed class HedgedReads(LinkPair links, TimeProvider time)
 
     /// <summary>Null unless the answer is Ok: what else the second node says must not fail a read that the first node will answer.</summary>
     private async Task<TAnswer?> AskAsync<TAnswer>(
-        LinkSession spare, Func<INodeCalls, ValueTask<TAnswer>> send, Deadline deadline, CancellationToken cancellation)
+        LinkSession spare, Func<KeyspaceInfo, INodeCalls, ValueTask<TAnswer>> send, KeyspaceInfo keyspace, Deadline deadline,
+        CancellationToken cancellation)
         where TAnswer : class, IReadAnswer
     {
         try
         {
-            var answer = await send(spare.Node).AsTask().WaitOrAbandonAsync(spare, deadline.Left, time, cancellation).ConfigureAwait(false);
+            var answer = await CallWaiter<TAnswer>.For(send(keyspace, spare.Node), time).TakeAsync(spare, deadline.Left, cancellation)
+                .ConfigureAwait(false);
             return answer.Status == ReadStatus.Ok ? answer : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)

@@ -11,33 +11,29 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
     : IHostedService, IDisposable
 {
     /// <summary>To be called before the follower starts.</summary>
-    public static void Prepare(IHostApplicationBuilder builder, SourcePlan plan)
+    public static void Prepare(IServiceCollection registered, SourcePlan plan)
     {
-        plan.Host.IsExpected = true;
+        plan.Host.IsExpected = registered.Any(service => service.ServiceType == typeof(IHostApplicationLifetime));
 
         // Two sources of one application would overwrite each other's file.
-        if (plan.CacheFile is { } file && !builder.Properties.TryAdd((typeof(StateCache), file), file))
+        if (plan.CacheFile is { } file && PlansOf(registered).Any(other => other.CacheFile == file))
         {
             throw new InvalidOperationException($"CacheFile '{file}' is already used by other settings or flags of this application. Give each a file of its own.");
         }
     }
 
     /// <param name="follower">The current one: configuration builds its providers again when its sources change.</param>
-    public static void Add(IHostApplicationBuilder builder, SourcePlan plan, Func<KeyspaceFollower> follower)
+    public static void Add(IServiceCollection registered, SourcePlan plan, Func<KeyspaceFollower> follower)
     {
-        var name = $"quicksilver:{plan.Keyspace}";
-        for (var i = 2; !builder.Properties.TryAdd((typeof(HostedSource), name), name); i++)
-        {
-            name = $"quicksilver:{plan.Keyspace}:{i}";
-        }
-
-        builder.Services.AddHealthChecks().AddCheck(name, () => follower().Health(), ["quicksilver"]);
-        HostBinding.Add(builder.Services, _ => plan.Host);
-        builder.Services.AddSingleton(new Registration(follower));
-        builder.Services.AddSingleton<IHostedService>(services =>
+        var number = PlansOf(registered).Count(other => other.Keyspace == plan.Keyspace) + 1;
+        var name = number == 1 ? $"quicksilver:{plan.Keyspace}" : $"quicksilver:{plan.Keyspace}:{number}";
+        registered.AddHealthChecks().AddCheck(name, () => follower().Health(), ["quicksilver"]);
+        HostBinding.Add(registered, _ => plan.Host);
+        registered.AddSingleton(new Registration(plan, follower));
+        registered.AddSingleton<IHostedService>(services =>
         {
             (plan.Logger as DeferredLogger)?.Attach(services.GetRequiredService<ILoggerFactory>().CreateLogger(SourcePlan.LogCategory));
-            plan.Validators.Find(builder.Services, services);
+            plan.Validators.Find(registered, services);
             return new HostedSource(follower, plan, services.GetRequiredService<IConfiguration>());
         });
     }
@@ -79,5 +75,9 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
 
     public void Dispose() => follower().Dispose();
 
-    private sealed record Registration(Func<KeyspaceFollower> Follower);
+    private static IEnumerable<SourcePlan> PlansOf(IServiceCollection registered) => registered
+        .Where(service => service.ServiceType == typeof(Registration))
+        .Select(service => ((Registration)service.ImplementationInstance!).Plan);
+
+    private sealed record Registration(SourcePlan Plan, Func<KeyspaceFollower> Follower);
 }

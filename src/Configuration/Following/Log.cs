@@ -61,4 +61,7 @@ internal static partial class Log
 
     [LoggerMessage(20, LogLevel.Warning, "Keyspace '{Keyspace}' is read from {Endpoints}; a later connection string is ignored. Add the source that has ConnectionStrings:quicksilver first")]
     public static partial void ConnectionStringIgnored(this ILogger logger, string keyspace, string endpoints);
+
+    [LoggerMessage(30, LogLevel.Warning, "Keyspace '{Keyspace}' was added only to the configuration, so the application's validators, health checks and failing requests cannot stop a bad change. Call AddQuicksilverConfiguration on the host's builder instead")]
+    public static partial void NotBoundToHost(this ILogger logger, string keyspace);
 }

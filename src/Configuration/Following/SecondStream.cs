@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text.Json;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
@@ -193,7 +194,8 @@ internal sealed class SecondStream(SourcePlan plan, FollowedState state, Action<
         /// <summary>What the node has said last.</summary>
         public bool IsPaused { get; set; }
 
-        public static Place Of(int endpoint, HttpResponseMessage watch) => new(endpoint, NodeClient.NodeOf(watch), NodeClient.RegionOf(watch));
+        public static Place Of(int endpoint, HttpResponseMessage watch) =>
+            new(endpoint, NodeClient.NodeOf(watch), NodeClient.RegionOf(watch)) { IsPaused = watch.Headers.Contains(WatchHeaders.Paused) };
 
         public bool IsSameNode(Place other) => Node is null && other.Node is null ? Endpoint == other.Endpoint : Node == other.Node;
     }

@@ -12,7 +12,7 @@ internal sealed record SourcePlan(
     public const string LogCategory = "Quicksilver.Configuration";
 
     /// <summary>Null if the options have the connection string.</summary>
-    public ConfiguredConnection? Configured { get; private init; }
+    public ConfiguredConnection? Configured { get; init; }
 
     /// <summary>Null unless the application has the token of an outside issuer.</summary>
     public RenewedToken? Token { get; private init; }
@@ -36,7 +36,16 @@ internal sealed record SourcePlan(
 
     public OptionsValidators Validators { get; } = new();
 
-    public static SourcePlan Of(string keyspace, QuicksilverSourceOptions options, IConfigurationBuilder earlier)
+    public static SourcePlan Of(string keyspace, QuicksilverSourceOptions options, IConfigurationBuilder earlier) =>
+        Of(keyspace, options, () => ConfiguredConnection.Of(earlier), earlier as IConfigurationRoot);
+
+    /// <summary>For a configuration that may be complete already, as that of a <c>Startup</c> class is.</summary>
+    public static SourcePlan In(IConfiguration configuration, string keyspace, QuicksilverSourceOptions options) =>
+        configuration is IConfigurationBuilder builder
+            ? Of(keyspace, options, builder)
+            : Of(keyspace, options, () => new(ConfiguredConnection.Read(configuration), isOfTestHost: false), configuration as IConfigurationRoot);
+
+    private static SourcePlan Of(string keyspace, QuicksilverSourceOptions options, Func<ConfiguredConnection> find, IConfigurationRoot? root)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(keyspace);
         if (options.StartTimeout < TimeSpan.Zero || options.StartTimeout > TimeSpan.FromDays(1))
@@ -49,9 +58,9 @@ internal sealed record SourcePlan(
             throw new ArgumentException("One of the prefixes is null.", nameof(options));
         }
 
-        var configured = options.ConnectionString is null ? ConfiguredConnection.Of(earlier) : null;
+        var configured = options.ConnectionString is null ? find() : null;
         var connection = ConnectionSettings.Parse(options.ConnectionString ?? configured!.Text);
-        var local = configured?.Overrides ?? LocalOverrides.Of((earlier as IConfigurationRoot)?.Providers ?? []);
+        var local = configured?.Overrides ?? LocalOverrides.Of(root?.Providers ?? []);
         var overrides = options is QuicksilverConfigurationOptions ? local.Settings : local.Flags;
         var plan = new SourcePlan(
             keyspace, options.Prefixes.Count == 0 ? [""] : [.. options.Prefixes], connection,

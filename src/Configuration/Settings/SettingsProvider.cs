@@ -6,7 +6,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Configuration;
 
 /// <summary>Serves one immutable map of settings, and swaps it for that of the next valid revision.</summary>
-internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
+internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSettings, IDisposable
 {
     /// <summary>Beyond this number, a new rejection replaces another one.</summary>
     private const int MaxRejections = 100;
@@ -48,6 +48,8 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         Follower = new(plan, Apply);
         _recheck = plan.Time.CreateTimer(_ => Follower.ApplyAgainIf(HasRefusalEnded), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
+
+    public SourcePlan Plan => _plan;
 
     public KeyspaceFollower Follower { get; }
 

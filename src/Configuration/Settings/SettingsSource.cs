@@ -1,17 +1,18 @@
 using Microsoft.Extensions.Configuration;
+using Quicksilver.Model;
 
 namespace Quicksilver.Configuration;
 
 internal sealed class SettingsSource(SourcePlan plan, SectionCheck[] checks) : IConfigurationSource
 {
-    public SourcePlan Plan => plan;
+    public SourcePlan Plan { get; private set; } = plan;
 
     /// <summary>Of the provider that was built last.</summary>
     public KeyspaceFollower? Follower { get; private set; }
 
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {
-        var provider = new SettingsProvider(PlanIn(builder), checks);
+        var provider = new SettingsProvider(Plan = PlanIn(builder), checks);
         Follower = provider.Follower;
         return provider;
     }
@@ -21,12 +22,12 @@ internal sealed class SettingsSource(SourcePlan plan, SectionCheck[] checks) : I
     /// </summary>
     private SourcePlan PlanIn(IConfigurationBuilder builder)
     {
-        if (plan.Configured is null || builder is IConfiguration || !TestHostPreview.IsFactoryLoaded)
+        if (Plan.Configured is null || builder is IConfiguration || !TestHostPreview.IsFactoryLoaded)
         {
-            return plan;
+            return Plan;
         }
 
         var later = ConfiguredConnection.Read(builder.Sources.SkipWhile(source => source != this), builder);
-        return later is null ? plan : plan with { Connection = ConnectionSettings.Parse(later) };
+        return later is null ? Plan : Plan with { Connection = ConnectionSettings.Parse(later), Configured = new(later, isOfTestHost: false) };
     }
 }

@@ -279,6 +279,9 @@ public sealed record NodeHealth([property: Id(0)] AnswerContext Context, [proper
 {
     /// <summary>The name of the node; null from version 0.4 and earlier.</summary>
     [Id(20)] internal string? Node { get; init; }
+
+    /// <summary>None from version 0.5 and earlier.</summary>
+    [Id(21)] internal Staleness Staleness { get; init; }
 }
 
 /// <summary>What a client or a link asks of a cluster as a whole (key: 0). Runs on every silo and holds no state.</summary>

@@ -58,6 +58,9 @@ public sealed record WatchAnswer(
     /// <summary>True if the request has <see cref="WatchRequest.MorePrefixes"/>, and the answer is for them, too.</summary>
     [Id(8)] public bool HasMorePrefixes { get; init; }
 
+    /// <summary>Why the node may lack changes. Nodes of version 0.5 and earlier do not tell.</summary>
+    [Id(30)] internal Staleness Staleness { get; init; }
+
     /// <summary>The copy to which the watch of a name must move, or null. A node that is behind the watch does not decide that.</summary>
     internal KeyspaceInfo? FindMove(string? name, KeyspaceId watched) =>
         Context.Ring is { } ring && ring.Id != watched && ring.Name.Value == name && Context.Position.Revision >= To.Revision ? ring : null;

@@ -11,7 +11,8 @@ public sealed class ClusterGrain(NodeContext node, INodeMonitor monitor, NodeSur
     public ValueTask<AnswerContext> Ping() => new(node.Answer(node.Store.Progress));
 
     /// <inheritdoc/>
-    public ValueTask<NodeHealth> Health() => new(new NodeHealth(node.Answer(node.Store.Progress), monitor.NotPreferred) { Node = node.Node.Value });
+    public ValueTask<NodeHealth> Health() =>
+        new(new NodeHealth(node.Answer(node.Store.Progress), monitor.NotPreferred) { Node = node.Node.Value, Staleness = node.FindStaleness() });
 
     /// <inheritdoc/>
     public async Task<ClusterStatus> Status()

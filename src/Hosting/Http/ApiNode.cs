@@ -94,11 +94,14 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IWatchedNode
     public bool IsPaused => _engines.Monitor.IsPaused;
 
     /// <inheritdoc/>
+    public Staleness Staleness => _engines.Monitor.Staleness;
+
+    /// <inheritdoc/>
     public int MaxWatches => _settings.MaxWaiters;
 
     /// <inheritdoc/>
     public string? FindStaleness(HttpContext request) =>
-        (_settings.Role == NodeRole.Hub ? _engines.Monitor.NotReady : _engines.Monitor.NotPreferred) is not { } reason ? null
+        (_settings.Role == NodeRole.Hub ? _engines.Monitor.NotReady : _engines.Monitor.NotPreferred) is not { } reason ? Staleness.Describe()
         : NodeSecurity.IsTrusted(request, _settings) ? reason
         : "it is paused or not ready; see 'qs status'";
 

@@ -1,4 +1,6 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
 
 namespace Quicksilver.Model;
 
@@ -7,6 +9,8 @@ namespace Quicksilver.Model;
 /// a letter or digit. It is also the silo name, and it survives restarts.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("qs.NodeId")]
+[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+[TypeConverter(typeof(TextConverter))]
 public readonly record struct NodeId
 {
     [Id(0)] private readonly string? _value;

@@ -1,4 +1,6 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
 
 namespace Quicksilver.Model;
 
@@ -7,6 +9,8 @@ namespace Quicksilver.Model;
 /// or digit. The region of the hub's nodes is <c>hub</c>.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("qs.RegionName")]
+[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+[TypeConverter(typeof(TextConverter))]
 public readonly record struct RegionName
 {
     [Id(0)] private readonly string? _value;

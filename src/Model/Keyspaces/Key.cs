@@ -1,13 +1,18 @@
+using System.ComponentModel;
 using System.Text;
+using System.Text.Json.Serialization;
 
 namespace Quicksilver.Model;
 
 /// <summary>
 /// A key: 1 to <see cref="Limits.MaxKeyBytes"/> bytes, any bytes, ordered byte by byte. Immutable; equality is by content.
 /// </summary>
+[GenerateSerializer, Immutable, Alias("qs.Key")]
+[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+[TypeConverter(typeof(TextConverter))]
 public readonly struct Key : IEquatable<Key>, IComparable<Key>
 {
-    private readonly byte[]? _bytes;
+    [Id(0)] private readonly byte[]? _bytes;
 
     private Key(byte[] bytes) => _bytes = bytes;
 

@@ -1,4 +1,6 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization;
 
 namespace Quicksilver.Model;
 
@@ -7,6 +9,8 @@ namespace Quicksilver.Model;
 /// used again after its keyspace was deleted; the <see cref="KeyspaceId"/> behind it is then another one.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("qs.KeyspaceName")]
+[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+[TypeConverter(typeof(TextConverter))]
 public readonly record struct KeyspaceName
 {
     [Id(0)] private readonly string? _value;

@@ -5,7 +5,8 @@ using System.Security.Cryptography;
 namespace Quicksilver.Model;
 
 /// <summary>Names the parts of one large value: 128 random bits, drawn anew for each upload, also of the same bytes.</summary>
-public readonly record struct ValueId(ulong High, ulong Low)
+[GenerateSerializer, Immutable, Alias("qs.ValueId")]
+public readonly record struct ValueId([property: Id(0)] ulong High, [property: Id(1)] ulong Low)
 {
     /// <summary>Bytes of the binary form: two big-endian 64-bit halves, high first.</summary>
     public const int SizeBytes = 16;

@@ -6,7 +6,12 @@ namespace Quicksilver.Model;
 /// </summary>
 /// <param name="LengthBytes">Length of the value.</param>
 /// <param name="Hash">XxHash128 of the value. It finds damage; it is not a signature.</param>
-public readonly record struct ValueReference(ValueId Id, long LengthBytes, int PartBytes, ChainHash Hash)
+[GenerateSerializer, Immutable, Alias("qs.ValueReference")]
+public readonly record struct ValueReference(
+    [property: Id(0)] ValueId Id,
+    [property: Id(1)] long LengthBytes,
+    [property: Id(2)] int PartBytes,
+    [property: Id(3)] ChainHash Hash)
 {
     /// <summary>True if both are the same bytes, also if they were uploaded twice.</summary>
     internal bool HasContentOf(ValueReference other) => LengthBytes == other.LengthBytes && Hash == other.Hash;

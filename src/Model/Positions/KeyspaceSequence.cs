@@ -1,3 +1,6 @@
+using System.ComponentModel;
+using System.Text.Json.Serialization;
+
 namespace Quicksilver.Model;
 
 /// <summary>
@@ -5,6 +8,8 @@ namespace Quicksilver.Model;
 /// prove that it missed nothing of them. 0 means "before the first".
 /// </summary>
 [GenerateSerializer, Immutable, Alias("qs.KeyspaceSequence")]
+[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+[TypeConverter(typeof(TextConverter))]
 public readonly record struct KeyspaceSequence([property: Id(0)] long Value) : IComparable<KeyspaceSequence>
 {
     /// <summary>Before the first record of the keyspace.</summary>

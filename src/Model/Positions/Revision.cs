@@ -1,3 +1,6 @@
+using System.ComponentModel;
+using System.Text.Json.Serialization;
+
 namespace Quicksilver.Model;
 
 /// <summary>
@@ -6,6 +9,8 @@ namespace Quicksilver.Model;
 /// (<see cref="LogIndex"/>) and not a RocksDB sequence number.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("qs.Revision")]
+[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+[TypeConverter(typeof(TextConverter))]
 public readonly record struct Revision([property: Id(0)] long Value) : IComparable<Revision>
 {
     /// <summary>The state before any transaction.</summary>

@@ -11,6 +11,7 @@ namespace Quicksilver.Model;
 /// <param name="Keyspaces">Patterns of the keyspaces that the child holds, see <see cref="Subscription"/>; null for all. The catalog comes along always.</param>
 /// <param name="Proof">That the child may pull under its name; null over a connection without TLS.</param>
 [GenerateSerializer, Immutable, Alias("qs.OpenPullRequest")]
+[method: System.Text.Json.Serialization.JsonConstructor, Newtonsoft.Json.JsonConstructor]
 public sealed record OpenPullRequest(
     [property: Id(0)] NodeId Child,
     [property: Id(1)] RegionName Region,

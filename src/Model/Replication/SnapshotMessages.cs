@@ -38,6 +38,7 @@ public enum SnapshotSection : byte
 /// <param name="Applied">Where the child stands: one that adds pulls on from there, up to the snapshot, before it takes it in.</param>
 /// <param name="Proof">As in <see cref="OpenPullRequest"/>.</param>
 [GenerateSerializer, Immutable, Alias("qs.OpenSnapshotRequest")]
+[method: System.Text.Json.Serialization.JsonConstructor, Newtonsoft.Json.JsonConstructor]
 public sealed record OpenSnapshotRequest(
     [property: Id(0)] NodeId Child,
     [property: Id(1)] RegionName Region,

@@ -1,3 +1,6 @@
+using System.ComponentModel;
+using System.Text.Json.Serialization;
+
 namespace Quicksilver.Model;
 
 /// <summary>
@@ -5,6 +8,8 @@ namespace Quicksilver.Model;
 /// credential and not encrypted.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("qs.SessionToken")]
+[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+[TypeConverter(typeof(TextConverter))]
 public readonly record struct SessionToken([property: Id(0)] ClusterUuid Cluster, [property: Id(1)] LogPosition Position)
 {
     private const byte Version = 1;

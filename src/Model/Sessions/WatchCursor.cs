@@ -1,3 +1,6 @@
+using System.ComponentModel;
+using System.Text.Json.Serialization;
+
 namespace Quicksilver.Model;
 
 /// <summary>
@@ -5,6 +8,8 @@ namespace Quicksilver.Model;
 /// or region.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("qs.WatchCursor")]
+[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
+[TypeConverter(typeof(TextConverter))]
 public readonly record struct WatchCursor(
     [property: Id(0)] ClusterUuid Cluster, [property: Id(1)] KeyspaceId Keyspace, [property: Id(2)] LogPosition Position)
 {

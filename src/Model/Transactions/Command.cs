@@ -50,6 +50,9 @@ public enum CommandOptions : byte
     /// From feature level 5 on.
     /// </summary>
     RolloutStep = 8,
+
+    /// <summary>A put without a time to live leaves the expiry of its key as it is. From feature level 8 on.</summary>
+    KeepExpiry = 16,
 }
 
 /// <summary>

@@ -160,7 +160,8 @@ public readonly ref struct CommandView
 
         var keyspace = new KeyspaceId(reader.ReadUInt32());
         var options = (CommandOptions)reader.ReadByte();
-        if ((options & ~(CommandOptions.SkipUnchanged | CommandOptions.OverrideGuard | CommandOptions.LargeValues | CommandOptions.RolloutStep)) != 0)
+        if ((options & ~(CommandOptions.SkipUnchanged | CommandOptions.OverrideGuard | CommandOptions.LargeValues | CommandOptions.RolloutStep
+            | CommandOptions.KeepExpiry)) != 0)
         {
             throw reader.Malformed($"transaction options {(byte)options} are unknown to this version");
         }
@@ -305,6 +306,11 @@ public readonly ref struct CommandView
         for (var i = 0; i < count; i++)
         {
             var mutation = MutationFormat.Read(ref reader);
+            if ((Options & CommandOptions.KeepExpiry) != 0 && (count > 1 || !mutation.IsPut || ValueKeys.Include(mutation.Key)))
+            {
+                return "Only a transaction of one put can keep an expiry.";
+            }
+
             if (mutation.IsOfLargeValue)
             {
                 isLarge = true;

@@ -67,6 +67,7 @@ public readonly record struct CommitOutcome
     /// <summary>Marks the refusal of a credential. Clients that do not know it report a missing right.</summary>
     private const int CredentialIndex = 2;
 
+    [System.Text.Json.Serialization.JsonConstructor, Newtonsoft.Json.JsonConstructor]
     private CommitOutcome(CommitKind kind, Revision revision = default, int index = 0, string? problem = null)
         => (Kind, Revision, Index, Problem) = (kind, revision, index, problem);
 

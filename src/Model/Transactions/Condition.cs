@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Quicksilver.Model;
 
 /// <summary>What a condition asks. Stored in Raft entries: explicit numbers, append-only.</summary>
@@ -22,16 +24,18 @@ public enum ConditionKind : byte
 /// Something that must hold for a transaction to take effect. It is evaluated when the transaction is applied, in log order, so of any number of
 /// concurrent writers with the same condition at most one succeeds.
 /// </summary>
+[GenerateSerializer, Immutable, Alias("qs.Condition")]
+[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
 public readonly record struct Condition
 {
     private Condition(ConditionKind kind, Key key, Revision revision) => (Kind, Key, Revision) = (kind, key, revision);
 
-    public ConditionKind Kind { get; }
+    [Id(0)] public ConditionKind Kind { get; }
 
     /// <summary>The key, or the prefix of <see cref="ConditionKind.PrefixUnchangedSince"/>.</summary>
-    public Key Key { get; }
+    [Id(1)] public Key Key { get; }
 
-    public Revision Revision { get; }
+    [Id(2)] public Revision Revision { get; }
 
     /// <summary>The key does not exist.</summary>
     public static Condition Absent(Key key) => new(ConditionKind.Absent, key, Revision.None);

@@ -1,3 +1,7 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json.Serialization;
+
 namespace Quicksilver.Model;
 
 /// <summary>What a mutation does. Stored in Raft entries and change-log records: explicit numbers, append-only.</summary>
@@ -27,24 +31,26 @@ public enum MutationKind : byte
 /// A change of one key, or the deletion of all keys with a prefix. A transaction has at most one per key. Prefix deletes come first, so a transaction
 /// can replace everything with a prefix.
 /// </summary>
+[GenerateSerializer, Alias("qs.Mutation")]
+[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
 public readonly struct Mutation
 {
     private Mutation(MutationKind kind, Key key, ReadOnlyMemory<byte> value, ReadOnlyMemory<byte> metadata, TimeSpan? timeToLive)
         => (Kind, Key, Value, Metadata, TimeToLive) = (kind, key, value, metadata, timeToLive);
 
-    public MutationKind Kind { get; }
+    [Id(0)] public MutationKind Kind { get; }
 
     /// <summary>The key, or the prefix of a prefix delete.</summary>
-    public Key Key { get; }
+    [Id(1)] public Key Key { get; }
 
     /// <summary>The value of a put, 0 to <see cref="Limits.MaxLargeValueBytes"/> bytes; empty otherwise.</summary>
-    public ReadOnlyMemory<byte> Value { get; }
+    [Id(2)] public ReadOnlyMemory<byte> Value { get; }
 
     /// <summary>Metadata of a put, 0 to <see cref="Limits.MaxMetadataBytes"/> bytes; empty otherwise.</summary>
-    public ReadOnlyMemory<byte> Metadata { get; }
+    [Id(3)] public ReadOnlyMemory<byte> Metadata { get; }
 
     /// <summary>How long after the put the hub deletes the key, in whole milliseconds; null if it does not expire.</summary>
-    public TimeSpan? TimeToLive { get; }
+    [Id(4)] public TimeSpan? TimeToLive { get; }
 
     /// <summary>
     /// Sets a key. The bytes must not change until the call that commits them returns. Throws <see cref="ArgumentException"/> if value or metadata are
@@ -64,9 +70,17 @@ public readonly struct Mutation
         return new(timeToLive is null ? MutationKind.Put : MutationKind.PutExpiring, NotReserved(key), value, metadata, timeToLive);
     }
 
+    /// <summary>Sets a key to UTF-8 text, with the limits of a put of bytes.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static Mutation Put(Key key, string value, string? metadata = null, TimeSpan? timeToLive = null)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        return Put(key, Encoding.UTF8.GetBytes(value), Encoding.UTF8.GetBytes(metadata ?? ""), timeToLive);
+    }
+
     /// <summary>
     /// Sets a key to a large value, whose parts are all there: <see cref="PutHead"/> and <see cref="PutPart"/> for this key were committed. Throws as
-    /// <see cref="Put"/> does.
+    /// every put does.
     /// </summary>
     internal static Mutation PutReference(Key key, ValueReference reference, ReadOnlyMemory<byte> metadata = default, TimeSpan? timeToLive = null)
     {
@@ -121,4 +135,7 @@ public readonly struct Mutation
     /// delete what they put. If a transaction would delete more than <see cref="Limits.MaxPrefixRows"/> rows, it fails and changes nothing.
     /// </summary>
     public static Mutation DeletePrefix(Key prefix) => new(MutationKind.DeletePrefix, NotReserved(prefix), default, default, null);
+
+    /// <inheritdoc/>
+    public override string ToString() => $"Mutation {{ Kind = {Kind}, Key = {Key}, Length = {Value.Length} }}";
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text.Json.Serialization;
 using Orleans.Serialization;
 using Orleans.Serialization.Buffers;
 using Orleans.Serialization.Cloning;
@@ -12,6 +13,7 @@ namespace Quicksilver.Model;
 /// <see cref="ReadOnlyMemory{T}"/> argument has all three). Whoever makes one gives the bytes away: they must never change
 /// afterwards and their array must not go back to a pool.
 /// </summary>
+[JsonConverter(typeof(ModelJsonConverter)), Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
 public readonly struct Payload(ReadOnlyMemory<byte> memory)
 {
     public ReadOnlyMemory<byte> Memory { get; } = memory;

@@ -14,7 +14,7 @@ namespace Quicksilver.Hosting;
 /// </summary>
 /// <param name="sdk">The keyspace as the SDK has it, over the same replica.</param>
 /// <param name="session">That of the SDK.</param>
-internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replica, KeyspaceClient sdk, Session session) : ILocalKeyspace
+internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replica, KeyspaceClient sdk, Session session) : ILocalKeyspace, IClientKeyspace
 {
     // Id of the keyspace as it was found last, or that of the catalog where it was not yet. Ids are never used again, so each View tells whether it
     // is still that. The upper half is the version of the RingMap for which it is right: in one word, so that no thread mixes two.
@@ -30,6 +30,8 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
 
     /// <inheritdoc/>
     public IKeyspaceHistory History => sdk.History;
+
+    public QuicksilverClient Client => sdk.Client;
 
     /// <inheritdoc/>
     public bool TryGet(ReadOnlySpan<byte> key, IBufferWriter<byte> value)

@@ -14,7 +14,7 @@ namespace Quicksilver.Hosting;
 /// A replica in this process, with the SDK over it. Owned by a host: <see cref="StartAsync"/>, <see cref="StopAsync"/>, and
 /// <see cref="DisposeAsync"/>, once each and in this order; reads and writes wait for the start up to their deadline, and go on until it is disposed.
 /// </summary>
-public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedService, IAsyncDisposable
+public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedService, IStartsEarly, IAsyncDisposable, IDisposable
 {
     /// <summary>How often a start looks whether there is data.</summary>
     private static readonly TimeSpan LookPeriod = TimeSpan.FromMilliseconds(20);
@@ -29,6 +29,7 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
     private readonly ConcurrentDictionary<KeyspaceName, LocalKeyspace> _keyspaces = new();
     private PeerTransport? _transport;
     private NodeRuntime? _engines;
+    private readonly Lazy<Task> _earlyStart;
     private int _isStarted;
     private int _isDisposed;
 
@@ -47,6 +48,7 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
         _loggers = loggers;
         _logger = loggers.CreateLogger<QuicksilverReplica>();
         _link = new(time);
+        _earlyStart = new(() => Task.Run(() => StartOnceAsync(CancellationToken.None)));
 
         // The link to the upstream merges commits; two mergers one behind the other would only wait for each other. Reads make no calls.
         _client = new(_link, new() { Deadline = options.Deadline, MergeCommits = false, MergeReads = false }, time);
@@ -54,8 +56,9 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
         var reporting = new QuicksilverClientOptions
         {
             InstanceName = options.InstanceName, ReportPeriod = options.ReportPeriod, Host = options.Host,
-            ReportRequests = options.ReportRequests,
+            ReportRequests = options.ReportRequests, AllowStaleWhenCutOff = options.AllowStaleWhenCutOff,
         };
+        _client.ServeApplication(reporting, loggers);
         _client.Reports = options.ReportState ? new(_client, reporting, _logger, new ReplicaReports(this)) : null;
     }
 
@@ -133,7 +136,13 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
     /// Does not wait for the hub otherwise. Throws <see cref="StorageException"/> where the directory cannot be used; nothing is left running or locked
     /// then.
     /// </summary>
-    public async Task StartAsync(CancellationToken cancellationToken)
+    public Task StartAsync(CancellationToken cancellationToken) =>
+        _earlyStart.IsValueCreated ? _earlyStart.Value.WaitAsync(cancellationToken) : StartOnceAsync(cancellationToken);
+
+    Task IStartsEarly.EnsureStartedAsync() =>
+        _earlyStart.IsValueCreated || Volatile.Read(ref _isStarted) == 0 ? _earlyStart.Value : Task.CompletedTask;
+
+    private async Task StartOnceAsync(CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed) != 0, this);
         if (Interlocked.Exchange(ref _isStarted, 1) != 0)
@@ -249,6 +258,9 @@ public sealed partial class QuicksilverReplica : IQuicksilverReplica, IHostedSer
 
         _transport?.Dispose();
     }
+
+    /// <summary>As <see cref="DisposeAsync"/>, and blocks until the replica has stopped.</summary>
+    public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
 
     [LoggerMessage(1, LogLevel.Information, "Embedded replica {Node} uses data directory {Directory} (revision {Revision})")]
     private partial void LogStarted(string node, string directory, long revision);

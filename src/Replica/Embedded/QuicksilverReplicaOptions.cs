@@ -38,6 +38,12 @@ public sealed class QuicksilverReplicaOptions
     public TimeSpan Deadline { get; set; } = QuicksilverClientOptions.DefaultDeadline;
 
     /// <summary>
+    /// Keeps reading while the replica is cut off from the hub, even if it lacks a write of this application. Default false: such reads
+    /// fail with NotYet.
+    /// </summary>
+    public bool AllowStaleWhenCutOff { get; set; }
+
+    /// <summary>
     /// How long the start of a replica without data waits for its first snapshot. Default 30 s, enough for a few hundred megabytes. 0 to 1 day; 0: it
     /// does not wait. After that the application starts, and reads fail with Unavailable until there is data. A replica with data never waits.
     /// </summary>

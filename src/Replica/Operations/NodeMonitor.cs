@@ -15,6 +15,9 @@ internal sealed class NodeMonitor(
 {
     private static readonly string s_version = typeof(NodeMonitor).Assembly.GetName().Version?.ToString(3) ?? "unknown";
 
+    /// <summary>An idle node hears from its upstream every 3 s, and a relay adds as much again.</summary>
+    private static readonly TimeSpan s_cutOffAfter = TimeSpan.FromSeconds(15);
+
     private readonly NodeContext _node = role.Node;
     private readonly long _started = time.GetTimestamp();
     private readonly RateMeter _reads = new(time);
@@ -113,6 +116,14 @@ internal sealed class NodeMonitor(
 
     /// <summary>True while an operator has paused the node's replication.</summary>
     public bool IsPaused => role is ReplicaRole { IsPaused: true };
+
+    public Staleness Staleness => this switch
+    {
+        { NotReady: not null } => Staleness.NotReady,
+        { IsPaused: true } => Staleness.Paused,
+        _ when (_node.Clock.Age ?? time.GetElapsedTime(_started)) > s_cutOffAfter => Staleness.CutOff,
+        _ => Staleness.None,
+    };
 
     /// <inheritdoc/>
     public string? NotReady =>

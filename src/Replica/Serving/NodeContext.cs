@@ -44,6 +44,9 @@ public sealed record NodeContext(
     /// <summary>Null on a hub node.</summary>
     internal PullSteering? Steering { get; init; }
 
+    /// <summary>Tells why the node may lack changes. Is set before the node serves.</summary>
+    internal Func<Staleness> FindStaleness { get; set; } = static () => Staleness.None;
+
     /// <summary>Why a revision that this node lacks will not come soon; null if it is not paused.</summary>
     internal string? PauseProblem => Steering?.PauseNotice is { } pause ? $"The node does not have the revision that this read requires: {pause}" : null;
 

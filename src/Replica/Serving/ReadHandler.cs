@@ -258,6 +258,12 @@ public sealed class ReadHandler(NodeContext node, IHubReader hub, ReadHandlerOpt
                 return new(new Admission(ReadStatus.NotYet, null, AskHub: true));
             }
 
+            if (requirement.AllowStaleWhenCutOff && node.FindStaleness() == Staleness.CutOff)
+            {
+                // Otherwise each read of the application would wait for as long as the outage lasts.
+                return new(new Admission(ReadStatus.NotYet, null, AskHub: node.Role != NodeRole.Hub));
+            }
+
             return node.Role == NodeRole.Hub && !requirement.AllowStaleWhenCutOff
                 ? AdmitSessionAtHubAsync(requirement.AtLeast.Revision, cancellation)
                 : AdmitAfterWaitAsync(requirement.AtLeast.Revision, cancellation);

@@ -29,6 +29,7 @@ public sealed record WatchHandlerOptions
 public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandlerOptions options, TimeProvider time)
 {
     private readonly AccessGate _access = new(node);
+    private long _currentAt;
 
     internal WatchRouter Router { get; } = new(node.Store, options, time)
     {
@@ -58,7 +59,9 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
 
         if (request.After is not { } after)
         {
-            return await reads.AnswerAsync(request.Requirement, view => Judge(view, keyspace, request, prefixes) ?? Begin(view, keyspace, request), hub, Refuse, cancellation).ConfigureAwait(false);
+            return WithStaleness(await reads.AnswerAsync(
+                request.Requirement, view => Judge(view, keyspace, request, prefixes) ?? Begin(view, keyspace, request), hub, Refuse,
+                cancellation).ConfigureAwait(false));
         }
 
         var start = time.GetTimestamp();
@@ -90,7 +93,7 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
                 if (answer.Status != ReadStatus.Ok || answer.Changes.Length > 0 || watch is null
                     || answer.FindMove(request.Name, keyspace) is not null)
                 {
-                    return answer;
+                    return WithStaleness(answer);
                 }
 
                 if (options.Stopping.IsCancellationRequested)
@@ -151,13 +154,30 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
 
             var (keyspace, prefixes) = (watch.Keyspace, watch.Prefixes);
             var answer = Judge(view, keyspace, request, prefixes) ?? Read(view, keyspace, request, prefixes, after, unchanged);
-            return answer.Status == ReadStatus.Ok && answer.FindMove(request.Name, keyspace) is null ? answer : null;
+            return answer.Status == ReadStatus.Ok && answer.FindMove(request.Name, keyspace) is null ? WithStaleness(answer) : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // The request that follows reports the cause.
             return null;
         }
+    }
+
+    /// <summary>A change may wake thousands of watches, so their answers share a recent finding that the node is current.</summary>
+    private WatchAnswer WithStaleness(WatchAnswer answer)
+    {
+        if (answer.Changes.Length > 0 && time.GetElapsedTime(Volatile.Read(ref _currentAt)) < options.Pace)
+        {
+            return answer;
+        }
+
+        if (node.FindStaleness() is not Staleness.None and var staleness)
+        {
+            return answer with { Staleness = staleness };
+        }
+
+        Volatile.Write(ref _currentAt, time.GetTimestamp());
+        return answer;
     }
 
     /// <summary>Each answer anew: a right that is lost ends the watch, before it tells a change that comes with the loss or after it.</summary>

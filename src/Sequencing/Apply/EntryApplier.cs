@@ -192,7 +192,7 @@ public sealed class EntryApplier
             command = command.Kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command;
             if (command.ConditionCount > 0
                 || command.DeletesPrefixes
-                || (command.Options & CommandOptions.SkipUnchanged) != 0
+                || (command.Options & (CommandOptions.SkipUnchanged | CommandOptions.KeepExpiry)) != 0
                 || command.Kind is CommandKind.CreateKeyspace or CommandKind.UpdateKeyspace or CommandKind.DeleteKeyspace or CommandKind.Expire
                 || (command.Kind == CommandKind.Transaction && _batch.FindKeyspace(command.Keyspace) is { } keyspace && (keyspace.Settings.SkipUnchanged || _guards.LooksAtRows(keyspace))))
             {
@@ -342,8 +342,9 @@ public sealed class EntryApplier
         }
 
         _batch.TakesReferences = (command.Options & CommandOptions.LargeValues) != 0;
-        return _guards.Judge(command, keyspace, principal, now, out var overridden)
-            ?? Append(command.Keyspace, command.OperationId, requestHash, writer, command.MutationBytes, now, overridden);
+        return KeptExpiry.Judge(command, _batch, now, out var mutations)
+            ?? _guards.Judge(command, keyspace, principal, now, out var overridden)
+            ?? Append(command.Keyspace, command.OperationId, requestHash, writer, mutations, now, overridden);
     }
 
     /// <summary>It copies what rights and guards have been asked about when it was written.</summary>

@@ -66,6 +66,11 @@ internal static class FeatureGate
         {
             var command = CommandView.Parse(bytes);
             command = kind == CommandKind.OnBehalf ? command.ReadOnBehalf(out _) : command;
+            if (KeptExpiry.ProblemOf(command, level) is { } problem)
+            {
+                return problem;
+            }
+
             if (command.Kind != CommandKind.CreateKeyspace)
             {
                 return level < FeatureLevels.Guards && (command.Options & CommandOptions.OverrideGuard) != 0 ? EntryApplier.NeedsGuardsLevel

@@ -193,6 +193,18 @@ public sealed partial class ApplyBatch
         return row.Found ? row.Row.Revision : Revision.None;
     }
 
+    /// <summary>When a key expires, with what is staged; none if it does not exist or does not expire.</summary>
+    internal LogTime RowExpiry(KeyspaceId keyspace, ReadOnlySpan<byte> key)
+    {
+        if (_overlay.TryGet(keyspace, key, out var staged))
+        {
+            return staged.ExpiresAt;
+        }
+
+        using var row = Base.Get(keyspace, key);
+        return row.Found ? row.Row.ExpiresAt : LogTime.None;
+    }
+
     /// <summary>True where the mutation would leave the key as it is, as the batch sees it.</summary>
     public bool WouldChangeNothing(KeyspaceId keyspace, in MutationView mutation)
     {
@@ -205,7 +217,7 @@ public sealed partial class ApplyBatch
         if (_overlay.TryGet(keyspace, mutation.Key, out var staged))
         {
             return mutation.IsPut
-                ? staged.Exists && !staged.Expires && HasValueOf(mutation, staged.IsReference, staged.Value.Span) && staged.Metadata.Span.SequenceEqual(mutation.Metadata)
+                ? staged.Exists && staged.ExpiresAt == LogTime.None && HasValueOf(mutation, staged.IsReference, staged.Value.Span) && staged.Metadata.Span.SequenceEqual(mutation.Metadata)
                 : !staged.Exists;
         }
 
@@ -336,7 +348,7 @@ public sealed partial class ApplyBatch
             StageCatalogRow(mutation);
         }
 
-        _overlay.Record(header.Keyspace, header.Revision, mutation);
+        _overlay.Record(header.Keyspace, header.Revision, header.LogTime, mutation);
     }
 
     /// <summary>Writes the key of a row that changes. What is in memory of it goes now, long before anybody can see the change.</summary>

@@ -14,7 +14,7 @@ internal sealed class PendingRows
 
     /// <param name="Value">Nothing of a part of a large value: nobody compares it.</param>
     public readonly record struct StagedRow(
-        Revision Revision, bool Exists, bool Expires, bool IsReference, ReadOnlyMemory<byte> Metadata, ReadOnlyMemory<byte> Value, int ValueBytes);
+        Revision Revision, bool Exists, LogTime ExpiresAt, bool IsReference, ReadOnlyMemory<byte> Metadata, ReadOnlyMemory<byte> Value, int ValueBytes);
 
     public bool TrackAll { get; set; }
 
@@ -28,12 +28,12 @@ internal sealed class PendingRows
         TrackAll = false;
     }
 
-    public void Record(KeyspaceId keyspace, Revision revision, in MutationView mutation)
+    public void Record(KeyspaceId keyspace, Revision revision, LogTime time, in MutationView mutation)
     {
         if (TrackAll || keyspace == KeyspaceId.Catalog || ValueKeys.Include(mutation.Key))
         {
             _rows[(keyspace, Key.From(mutation.Key))] = new(
-                revision, mutation.IsPut, mutation.ExpiresAt(LogTime.None) != LogTime.None, mutation.Kind == MutationKind.PutReference, mutation.Metadata.ToArray(),
+                revision, mutation.IsPut, mutation.ExpiresAt(time), mutation.Kind == MutationKind.PutReference, mutation.Metadata.ToArray(),
                 ValueKeys.TryReadPart(mutation.Key, out _, out _) ? default : mutation.Value.ToArray(), mutation.ValueBytes);
         }
     }

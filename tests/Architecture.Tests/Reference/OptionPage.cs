@@ -13,7 +13,7 @@ internal static class OptionPage
     [
         ("Settings and flags", new QuicksilverConfigurationOptions()), ("Client", new QuicksilverClientOptions()),
         ("Reads", new ReadOptions()), ("Writes", new WriteOptions()), ("Scans", new ScanOptions()), ("Watches", new WatchOptions()),
-        ("Keyspaces", new KeyspaceSettings()), ("Embedded replica", new QuicksilverReplicaOptions()),
+        ("Tables", new TableOptions<object>()), ("Keyspaces", new KeyspaceSettings()), ("Embedded replica", new QuicksilverReplicaOptions()),
     ];
 
     public static Page WriteOptions()
@@ -21,7 +21,7 @@ internal static class OptionPage
         var page = new Page("Options of the packages", "An invalid option throws an `ArgumentException` that names it, and its valid range.");
         foreach (var (heading, options) in s_options)
         {
-            page.Add($"## {heading}").Add($"The properties of `{options.GetType().Name}`.").Table(
+            page.Add($"## {heading}").Add($"The properties of `{options.GetType().Name.Replace("`1", "<T>")}`.").Table(
                 ["option", "default", "meaning"],
                 options.GetType().GetProperties(BindingFlags.Instance | BindingFlags.Public).OrderBy(option => option.MetadataToken)
                     .Select(option => new[] { $"`{option.Name}`", DefaultOf(option, options), Page.Summary(option) }));
@@ -31,7 +31,7 @@ internal static class OptionPage
     }
 
     /// <summary>Empty for an option that is not set; its summary says what that means.</summary>
-    private static string DefaultOf(PropertyInfo option, object options) => option.GetValue(options) switch
+    private static string DefaultOf(PropertyInfo option, object options) => (option.CanRead ? option.GetValue(options) : null) switch
     {
         bool flag => flag ? "`true`" : "`false`",
         Enum member => $"`{member}`",

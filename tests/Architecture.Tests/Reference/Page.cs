@@ -43,7 +43,7 @@ internal sealed partial class Page(string title, string introduction)
                 .Descendants("member").ToLookup(one => one.Attribute("name")!.Value[2..]);
         }
 
-        return comments[$"{type.FullName}.{member.Name}"].Elements(tag).FirstOrDefault() is { } element
+        return comments[$"{type.FullName!.Split('[')[0]}.{member.Name}"].Elements(tag).FirstOrDefault() is { } element
             ? Blanks().Replace(string.Concat(element.Nodes().Select(node => Markdown(node, type))), " ").Trim()
             : null;
     }

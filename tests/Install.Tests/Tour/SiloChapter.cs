@@ -11,11 +11,11 @@ internal sealed class SiloChapter(Company company)
         var manual = company.Manual;
         company.CopySample("OrleansSilo");
         await company.Operator.RunAsync(manual.Command(Page, "qs keyspace create"), manual.Command(Page, "qs access add"));
-        await company.KeepAsync("silo", company.OpenTerminal().Start(manual.Command(Page, "Quicksilver:Credentials")), "Now listening");
+        await company.KeepAsync("silo", company.OpenTerminal().Start(manual.Command(Page, "Credentials=")), "Now listening");
         await company.SeeAsync($"{Site}/shelf/fruit", "{}");
 
         await company.Operator.RunAsync(manual.Command(Page, "qs put"));
-        await company.SeeAsync($"{Site}/shelf/fruit", """{"fruit/apple":"3"}""");
+        await company.SeeAsync($"{Site}/shelf/fruit", """{"fruit/apple":3}""");
         await ReadAsync();
         await StopBadPriceAsync();
         await ReadAsync();
@@ -32,7 +32,7 @@ internal sealed class SiloChapter(Company company)
         var (code, said) = await company.Operator.TryAsync(manual.Command(Page, "qs rollout wait"));
         Assert.True(code == 4 && said.Contains("fruit/apple", StringComparison.Ordinal), said);
         Assert.DoesNotContain("three", await company.Operator.RunAsync("qs history prices.ring2 fruit/apple"), StringComparison.Ordinal);
-        await company.SeeAsync($"{Site}/shelf/fruit", """{"fruit/apple":"3"}""");
+        await company.SeeAsync($"{Site}/shelf/fruit", """{"fruit/apple":3}""");
         await company.Operator.RunAsync(manual.Block(Page, "qs rollout discard"));
     }
 

@@ -63,7 +63,7 @@ public sealed partial class DocumentSnippetTests
         async Task WatchAsync(CancellationToken cancellation)
         {
             // snippet: watching
-            await foreach (var update in client.Keyspace("rules").WatchAsync(new() { Prefix = "eu/"u8.ToArray() }, cancellation))
+            await foreach (var update in client.Keyspace("rules").WatchAsync(new() { PrefixText = "eu/" }, cancellation))
             {
                 switch (update)
                 {
@@ -105,7 +105,7 @@ public sealed partial class DocumentSnippetTests
 
         // snippet: typed values
         await settings.PutJsonAsync("basket", new Basket(MaxItems: 20), cancellation: cancellation);  // {"maxItems":20}
-        await settings.UpdateJsonAsync<Basket>("basket", old => new((old?.MaxItems ?? 0) + 5), cancellation: cancellation);
+        await settings.EditJsonAsync<Basket>("basket", old => old is null ? null : old with { MaxItems = old.MaxItems + 5 }, cancellation: cancellation);
         JsonEntry<Basket>? basket = await settings.GetJsonAsync<Basket>("basket", cancellation: cancellation);
         // end snippet
         Assert.Equal(25, basket!.Value!.MaxItems);
@@ -152,7 +152,6 @@ public sealed partial class DocumentSnippetTests
 
         async Task FollowAsync(CancellationToken cancellation)
         {
-            // snippet: what is there, and then what changes
             var known = new Dictionary<Key, Entry>();
             await foreach (var update in client.Keyspace("rules").WatchAsync(new() { WithInitialState = true }, cancellation))
             {
@@ -170,7 +169,6 @@ public sealed partial class DocumentSnippetTests
                         break;
                 }
             }
-            // end snippet
         }
     }
 }

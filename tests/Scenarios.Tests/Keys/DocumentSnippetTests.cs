@@ -85,7 +85,7 @@ public sealed partial class DocumentSnippetTests(SharedCluster shared) : IDispos
         // Changes both keys at one revision, or neither if a condition does not hold.
         var result = await flags.CommitAsync(
             [Condition.RevisionIs("checkout", entry.Revision), Condition.Absent("banner")],
-            [Mutation.Put("checkout", "off"u8.ToArray()), Mutation.Put("banner", "maintenance"u8.ToArray())]);
+            [Mutation.Put("checkout", "off"), Mutation.Put("banner", "maintenance")]);
         Console.WriteLine(result.Status == CommitStatus.ConditionFailed
             ? $"condition {result.FailedCondition} failed, the key is at revision {result.Revision}"
             : $"committed at revision {result.Revision}");
@@ -102,13 +102,10 @@ public sealed partial class DocumentSnippetTests(SharedCluster shared) : IDispos
     {
         await using var other = await ConnectAsync("us", "flags");
         var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["ConnectionStrings:quicksilver"] = $"Gateway={Cluster.Gateway("eu")},{Cluster.Gateway("us")}";
 
         // snippet: connecting
-        builder.Services.AddQuicksilverClient(options =>
-        {
-            options.Gateways.Add(Cluster.Gateway("eu"));         // eu, preferred
-            options.Gateways.Add(Cluster.Gateway("us"));         // us, as a fallback
-        });
+        builder.AddQuicksilverClient();
         // end snippet
 
         using var host = builder.Build();
@@ -351,7 +348,7 @@ public sealed partial class DocumentSnippetTests(SharedCluster shared) : IDispos
 
         // snippet: scanning
         var rules = client.Keyspace("rules");
-        await foreach (var row in rules.ScanAsync(new() { Prefix = "eu/"u8.ToArray() }, cancellation))
+        await foreach (var row in rules.ScanAsync(new() { PrefixText = "eu/" }, cancellation))
         {
             Console.WriteLine($"{row.Key} = {row.Entry.Text}");
         }

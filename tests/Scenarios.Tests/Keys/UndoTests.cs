@@ -51,7 +51,7 @@ public sealed class UndoTests(AgedCluster aged)
             Console.WriteLine($"{version.Revision} {version.CommittedAt} {version.Entry?.Text ?? "deleted"}");
         }
 
-        var plan = await history.PlanUndoAsync("fruit/"u8.ToArray(), revision, cancellation);  // changes nothing
+        var plan = await history.PlanUndoAsync("fruit/", revision, cancellation);  // changes nothing
         var undone = await history.UndoAsync(plan, cancellation: cancellation);
         // end snippet
 

@@ -2,7 +2,7 @@ using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.RegularExpressions;
 
-namespace Quicksilver.Configuration;
+namespace Quicksilver.Model;
 
 /// <summary>A connection string. No message quotes it, as it may contain a secret.</summary>
 internal sealed partial class ConnectionSettings
@@ -13,7 +13,7 @@ internal sealed partial class ConnectionSettings
     public const string None = "none";
 
     private const string Form = "Write the URL of a node's HTTP port, such as http://127.0.0.1:8081, "
-        + "or Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Token=FILE;Authority=FILE.";
+        + "or Endpoint=URL[,URL];Credentials=FILE;Secret=SECRET;Token=FILE;Authority=FILE. The .NET client also takes Gateway=HOST:PORT[,HOST:PORT];Certificate=FILE.";
 
     /// <summary>In the order of preference; each ends with a slash.</summary>
     public Uri[] Endpoints { get; private set; } = [];
@@ -30,14 +30,28 @@ internal sealed partial class ConnectionSettings
 
     public string? Authority { get; private set; }
 
-    public bool IsNone => Endpoints.Length == 0;
+    /// <summary>The Orleans gateways, which only the .NET client uses.</summary>
+    public string[] Gateways { get; private set; } = [];
 
-    public static ConnectionSettings Parse(string? text)
+    /// <summary>The file with the client's certificate for <see cref="Gateways"/>.</summary>
+    public string? Certificate { get; private set; }
+
+    public string? CertificateKey { get; private set; }
+
+    public bool IsNone => Endpoints.Length == 0 && Gateways.Length == 0;
+
+    /// <summary>For settings and flags, which need an endpoint.</summary>
+    public static ConnectionSettings Parse(string? text) => ParseAny(text) is var settings && settings is { Endpoints: [], IsNone: false }
+        ? throw Invalid("it has only Gateway, but settings and flags use the HTTP port of a node. Add Endpoint=URL.")
+        : settings;
+
+    /// <param name="key">The name of the connection string, for the message if it is missing.</param>
+    public static ConnectionSettings ParseAny(string? text, string key = Name)
     {
         if (string.IsNullOrWhiteSpace(text))
         {
             throw new InvalidOperationException(
-                $"The setting ConnectionStrings:{Name} is missing. {Form} For a test without a cluster, write {None}.");
+                $"The setting ConnectionStrings:{key} is missing. {Form} For a test without a cluster, write {None}.");
         }
 
         var settings = new ConnectionSettings();
@@ -53,7 +67,10 @@ internal sealed partial class ConnectionSettings
                 case "ENDPOINT":
                     settings.Endpoints = [.. settings.Endpoints, .. value.Split(',', StringSplitOptions.TrimEntries).Select(EndpointOf)];
                     break;
-                case "CREDENTIALS" or "SECRET" or "AUTHORITY" or "TOKEN" or "PRINCIPAL" when value.Length == 0:
+                case "GATEWAY":
+                    settings.Gateways = [.. settings.Gateways, .. value.Split(',', StringSplitOptions.TrimEntries)];
+                    break;
+                case "CREDENTIALS" or "SECRET" or "AUTHORITY" or "TOKEN" or "PRINCIPAL" or "CERTIFICATE" or "CERTIFICATEKEY" when value.Length == 0:
                     throw Invalid($"its part {char.ToUpperInvariant(name[0])}{name[1..]} is empty.");
                 case "CREDENTIALS":
                     settings.Credentials = Path.GetFullPath(value);
@@ -72,6 +89,12 @@ internal sealed partial class ConnectionSettings
                 case "AUTHORITY":
                     settings.Authority = Path.GetFullPath(value);
                     break;
+                case "CERTIFICATE":
+                    settings.Certificate = Path.GetFullPath(value);
+                    break;
+                case "CERTIFICATEKEY":
+                    settings.CertificateKey = Path.GetFullPath(value);
+                    break;
                 default:
                     throw Invalid($"it has an unknown part. {Form}");
             }
@@ -79,7 +102,10 @@ internal sealed partial class ConnectionSettings
 
         return settings switch
         {
-            { Endpoints: [] } => throw Invalid($"it has no endpoint. {Form}"),
+            { IsNone: true } => throw Invalid($"it has no endpoint. {Form}"),
+            { Gateways: [], Certificate: not null } => throw Invalid("Certificate needs Gateway=HOST:PORT. An endpoint takes Credentials."),
+            { Endpoints: [] } when (settings.Credentials ?? settings.Secret ?? settings.Token) is not null =>
+                throw Invalid("Credentials, Secret and Token need Endpoint=URL. A gateway takes a Certificate."),
             { Credentials: not null, Secret: not null } => throw Invalid("it has both Credentials and Secret. Remove one."),
             { Token: not null } when settings.ProblemWithToken() is { } problem => throw Invalid(problem),
             { Secret: not null } or { Authority: not null } when settings.Endpoints.Any(endpoint => endpoint.Scheme != Uri.UriSchemeHttps) =>

@@ -1,0 +1,90 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>Turns the connection string or the URLs of a client's options into gateways and an identity.</summary>
+internal static class ClientAddresses
+{
+    /// <summary>Returns options with gateways as <c>host:port</c>. Throws <see cref="ArgumentException"/> for invalid ones.</summary>
+    public static QuicksilverClientOptions Resolve(QuicksilverClientOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        try
+        {
+            var resolved = Convert(options);
+            return !resolved.HasNoCluster && resolved.Problem() is { } problem ? throw Invalid(problem) : resolved;
+        }
+        catch (InvalidOperationException e)
+        {
+            throw new ArgumentException(e.Message, nameof(options));
+        }
+    }
+
+    private static QuicksilverClientOptions Convert(QuicksilverClientOptions options)
+    {
+        if (options.ConnectionString is { } text)
+        {
+            return options.Gateways.Count == 0
+                ? Apply(ConnectionSettings.ParseAny(text, options.Name ?? ConnectionSettings.Name), options)
+                : throw Invalid("both a connection string and Gateways are set. Remove Gateways: the string can have Gateway=HOST:PORT");
+        }
+
+        var hasUrl = options.Gateways.Any(gateway => gateway?.Contains("://", StringComparison.Ordinal) == true);
+        return hasUrl ? WithUrls(options, [.. options.Gateways.Select(ToUrl)]) : options;
+    }
+
+    private static QuicksilverClientOptions Apply(ConnectionSettings connection, QuicksilverClientOptions options)
+    {
+        var hasPrincipal = options.IsOfPrincipal || (connection.Credentials ?? connection.Secret ?? connection.Token) is not null;
+        var canUseGateways = connection.Gateways.Length > 0 && !options.UseHttp && OrleansTransport.IsSupported
+            && (!hasPrincipal || (options.Certificate ?? connection.Certificate) is not null);
+        QuicksilverClientOptions resolved;
+        if (canUseGateways || connection.Endpoints.Length == 0)
+        {
+            resolved = options.With(connection.Gateways);
+            resolved.Certificate ??= connection.Certificate;
+            resolved.CertificateKey ??= connection.CertificateKey;
+            resolved.HasNoCluster = connection.IsNone;
+        }
+        else
+        {
+            resolved = WithUrls(options, connection.Endpoints);
+            resolved.Credentials ??= connection.Credentials;
+            resolved.TokenFile ??= connection.Token;
+            resolved.Principal ??= resolved.HasToken ? connection.Principal : null;
+            resolved.Secret = connection.Secret;
+        }
+
+        resolved.Authorities ??= connection.Authority;
+        return resolved;
+    }
+
+    private static QuicksilverClientOptions WithUrls(QuicksilverClientOptions options, Uri[] urls)
+    {
+        if (urls.Any(url => url.Scheme != urls[0].Scheme))
+        {
+            throw Invalid("some URLs have http:// and others https://");
+        }
+
+        if (urls.Any(url => url.AbsolutePath != "/"))
+        {
+            throw Invalid("a URL has a path, which the client's calls cannot have. Give the nodes a host name or a port of their own");
+        }
+
+        if (options.Certificate is not null)
+        {
+            throw Invalid("a Certificate needs a gateway as HOST:PORT, and not the URL of an HTTP port");
+        }
+
+        var resolved = options.With(urls.Select(url => $"{url.Host}:{url.Port}"));
+        (resolved.UseHttp, resolved.Scheme) = (true, urls[0].Scheme);
+        return resolved;
+    }
+
+    private static Uri ToUrl(string text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "", Query: "" }
+            ? url
+            : throw Invalid("Gateways must all be HOST:PORT, or all be URLs such as http://127.0.0.1:8081");
+
+    private static InvalidOperationException Invalid(string problem) => new($"Invalid client options: {problem}.");
+}

@@ -1,0 +1,111 @@
+using System.Buffers;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Quicksilver.Client;
+
+/// <summary>Applies the difference between two JSON forms of a typed value to the stored JSON, which may have more than the type.</summary>
+internal static class JsonMerge
+{
+    /// <summary>Returns the new stored JSON, or null if the two forms are equal.</summary>
+    public static byte[]? Apply(ReadOnlySpan<byte> stored, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, JsonSerializerOptions options)
+    {
+        if (before.SequenceEqual(after))
+        {
+            return null;
+        }
+
+        var reading = new JsonDocumentOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip, MaxDepth = options.MaxDepth };
+        var names = options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
+        JsonNode? Parse(ReadOnlySpan<byte> json) => JsonNode.Parse(json, documentOptions: reading);
+        if (Merge(Parse(stored), Parse(before), Parse(after), names) is not { } merged)
+        {
+            return "null"u8.ToArray();
+        }
+
+        // JSON that a person has written stays readable.
+        var writing = new JsonWriterOptions
+        {
+            Encoder = options.Encoder ?? JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+            Indented = stored.TrimEnd("\r\n"u8).Contains((byte)'\n'),
+            NewLine = "\n",
+        };
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(bytes, writing))
+        {
+            merged.WriteTo(writer);
+        }
+
+        return bytes.WrittenSpan.ToArray();
+    }
+
+    private static JsonNode? Merge(JsonNode? stored, JsonNode? before, JsonNode? after, StringComparer names) => (stored, before, after) switch
+    {
+        (JsonObject all, JsonObject old, JsonObject wanted) when JsonNode.DeepEquals(old["$type"], wanted["$type"]) =>
+            MergeObject(all, old, wanted, names),
+        (JsonArray all, JsonArray old, JsonArray wanted) when all.Count == old.Count => MergeArray(all, old, wanted, names),
+        _ => after?.DeepClone(),
+    };
+
+    private static JsonObject MergeObject(JsonObject stored, JsonObject before, JsonObject after, StringComparer names)
+    {
+        var merged = stored.DeepClone().AsObject();
+        foreach (var (name, _) in before.Where(field => !after.ContainsKey(field.Key)))
+        {
+            merged.Remove(StoredName(name));
+        }
+
+        foreach (var (name, value) in after)
+        {
+            if (name == after.GetAt(0).Key && !before.ContainsKey(name) && !stored.ContainsKey(StoredName(name)))
+            {
+                // It may name a derived type, which must come first.
+                merged.Insert(0, name, value?.DeepClone());
+            }
+            else if (!before.TryGetPropertyValue(name, out var old) || !JsonNode.DeepEquals(old, value))
+            {
+                merged[StoredName(name)] = Merge(stored[StoredName(name)], old, value, names);
+            }
+        }
+
+        return merged;
+
+        // A stored property may have another case. The keys of a dictionary are read as they are, so they are all in the old form.
+        string StoredName(string name) => stored.ContainsKey(name)
+            ? name
+            : stored.FirstOrDefault(field => names.Equals(field.Key, name) && !before.ContainsKey(field.Key)).Key ?? name;
+    }
+
+    /// <summary>A changed item is recognised by its first property, if no other item has the same. Otherwise it counts as new.</summary>
+    private static JsonArray MergeArray(JsonArray stored, JsonArray before, JsonArray after, StringComparer names)
+    {
+        // Only objects can have more than the type. Other items may be those of a set, whose order is not the stored one.
+        if (!before.Any(item => item is JsonObject or JsonArray))
+        {
+            return after.DeepClone().AsArray();
+        }
+
+        var places = Enumerable.Range(0, before.Count).GroupBy(i => TextOf(before[i])).ToDictionary(same => same.Key, same => new Queue<int>(same));
+        var origins = after.Select(item => places.GetValueOrDefault(TextOf(item))?.TryDequeue(out var i) == true ? i : -1).ToArray();
+        var changed = Enumerable.Range(0, before.Count).Except(origins).ToLookup(i => IdentityOf(before[i]));
+        var wanted = after.Where((_, place) => origins[place] < 0).ToLookup(IdentityOf);
+        return new([.. after.Select(ItemAt)]);
+
+        JsonNode? ItemAt(JsonNode? item, int place)
+        {
+            if (origins[place] >= 0)
+            {
+                return stored[origins[place]]?.DeepClone();
+            }
+
+            return IdentityOf(item) is { } identity && wanted[identity].Count() == 1 && changed[identity].Take(2).ToArray() is [var origin]
+                ? Merge(stored[origin], before[origin], item, names)
+                : item?.DeepClone();
+        }
+    }
+
+    private static string TextOf(JsonNode? json) => json?.ToJsonString() ?? "null";
+
+    private static string? IdentityOf(JsonNode? item) => (item as JsonObject)?.FirstOrDefault(field => field.Key != "$type").Value?.ToJsonString();
+}

@@ -1,0 +1,7 @@
+namespace Quicksilver.Client;
+
+/// <summary>A keyspace of our client or of the embedded replica, unlike a fake or a decorator of the application.</summary>
+internal interface IClientKeyspace
+{
+    QuicksilverClient Client { get; }
+}

@@ -1,0 +1,208 @@
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Serialization;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>One client in the services of an application, and where its options come from.</summary>
+/// <param name="key">Null for the client without a key.</param>
+internal sealed partial class ClientRegistration(IServiceCollection services, string? key)
+{
+    private readonly List<Action<QuicksilverClientOptions>> _steps = [];
+    private ServiceDescriptor? _descriptor;
+    private bool _ignoresOptions;
+
+    /// <summary>Null if only the overload of version 0.5 was called, which reads no section and has no health check.</summary>
+    private IConfiguration? _configuration;
+
+    /// <summary>False if the application has replaced the client, as its tests may.</summary>
+    private bool IsInUse => FindClient(services, key) == _descriptor;
+
+    public static void Add(IServiceCollection services, string? key, IConfiguration? configuration, Action<QuicksilverClientOptions>? configure)
+    {
+        services.TryAddSingleton(TimeProvider.System);
+        services.AddLogging();
+        services.AddReportingHost();
+        var existing = FindClient(services, key);
+        var registration = existing is null
+            ? new ClientRegistration(services, key).Register()
+            : services.Select(service => service.ImplementationInstance).OfType<ClientRegistration>()
+                .FirstOrDefault(one => one._descriptor == existing);
+        if (registration is null)
+        {
+            // The application has registered a client of its own, or an embedded replica.
+            return;
+        }
+
+        if (configuration is not null && registration._configuration is null)
+        {
+            registration._configuration = configuration;
+            registration.AddHealthCheck();
+        }
+
+        if (existing is not null && registration._configuration is null)
+        {
+            // Released programs rely on the first call.
+            registration._ignoresOptions |= configure is not null;
+        }
+        else if (configure is not null)
+        {
+            registration._steps.Add(configure);
+        }
+    }
+
+    public static IQuicksilverClient Resolve(IServiceProvider provider, string? key) =>
+        key is null ? provider.GetRequiredService<IQuicksilverClient>() : provider.GetRequiredKeyedService<IQuicksilverClient>(key);
+
+    private static ServiceDescriptor? FindClient(IServiceCollection services, string? key) =>
+        services.LastOrDefault(service => service.ServiceType == typeof(IQuicksilverClient) && Equals(service.ServiceKey, key));
+
+    private void AddHealthCheck()
+    {
+        var name = key is null ? "quicksilver-client" : $"quicksilver-client:{key}";
+        services.AddHealthChecks().Services.AddOptions<HealthCheckServiceOptions>().Configure<IServiceProvider>((checks, provider) =>
+        {
+            if (IsInUse && !OptionsIn(provider).DisableHealthChecks)
+            {
+                checks.Registrations.Add(new(name, all => new ClientHealthCheck(Resolve(all, key)), HealthStatus.Degraded, ["quicksilver"]));
+            }
+        });
+    }
+
+    private ClientRegistration Register()
+    {
+        _descriptor = key is null
+            ? ServiceDescriptor.Singleton<IQuicksilverClient>(Create)
+            : ServiceDescriptor.KeyedSingleton<IQuicksilverClient>(key, (provider, _) => Create(provider));
+        services.Add(_descriptor);
+        services.AddSingleton(this);
+        services.AddKeyedSingleton(this, (provider, _) => ReadOptions(provider));
+        services.AddSingleton<IHostedService, StartCheck>(provider => new(() => Check(provider)));
+        if (OrleansTransport.IsSupported)
+        {
+            // A grain that lets our exception pass must be able to send its inner exceptions too.
+            services.Configure<ExceptionSerializationOptions>(exceptions => exceptions.SupportedNamespacePrefixes.UnionWith(["Grpc.Core", "Quicksilver"]));
+        }
+
+        return this;
+    }
+
+    private QuicksilverClient Create(IServiceProvider provider)
+    {
+        var options = OptionsIn(provider);
+        var loggers = provider.GetRequiredService<ILoggerFactory>();
+        var logger = loggers.CreateLogger<QuicksilverClient>();
+        if (_ignoresOptions)
+        {
+            LogSecondRegistration(logger);
+        }
+
+        if (options is { ConnectionString: null, Gateways: [] })
+        {
+            LogDefaultGateway(logger, options.ToLinkOptions().Gateways[0]);
+        }
+
+        return new(options, provider.GetRequiredService<TimeProvider>(), loggers);
+    }
+
+    private void Check(IServiceProvider provider)
+    {
+        if (IsInUse && _configuration is not null)
+        {
+            Resolve(provider, key);
+        }
+        else if (IsInUse && FindMistypedGateway(provider) is { } gateway)
+        {
+            throw new ArgumentException($"Invalid options of the Quicksilver client: '{gateway}' is neither HOST:PORT nor a URL.");
+        }
+    }
+
+    /// <summary>Any other fault must wait for the first use: a released program may get its settings later, or never use the client.</summary>
+    private string? FindMistypedGateway(IServiceProvider provider)
+    {
+        try
+        {
+            return ReadOptions(provider).Gateways.FirstOrDefault(gateway => !string.IsNullOrWhiteSpace(gateway)
+                && !GatewayAddress.TryParse(gateway, out _) && !(Uri.TryCreate(gateway, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"));
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+
+    private QuicksilverClientOptions OptionsIn(IServiceProvider provider) => provider.GetRequiredKeyedService<QuicksilverClientOptions>(this);
+
+    private QuicksilverClientOptions ReadOptions(IServiceProvider provider)
+    {
+        var options = new QuicksilverClientOptions
+        {
+            Host = provider.GetRequiredService<ReportingHost>(), Meters = provider.GetService<IMeterFactory>(), Name = key,
+        };
+        var settings = ClientSettings.WithoutKeyspaces(_configuration ?? provider.GetService<IConfiguration>());
+        var connection = settings.GetConnectionString(key ?? ConnectionSettings.Name) is { Length: > 0 } text ? text : null;
+        if (_configuration is null)
+        {
+            _steps.ForEach(step => step(options));
+            if (options is { Gateways: [], IsOfPrincipal: false, Certificate: null })
+            {
+                options.ConnectionString ??= connection;
+            }
+
+            return options;
+        }
+
+        ClientSettings.Bind(settings.GetSection(key is null ? "Quicksilver:Client" : $"Quicksilver:Clients:{key}"), options);
+        var configured = options.ConnectionString = connection ?? options.ConnectionString;
+        var hadGateways = options.Gateways.Count > 0;
+        _steps.ForEach(step => step(options));
+        ApplyOptionsPattern(provider, options);
+        if (options.Gateways.Count == 0)
+        {
+            // The empty string is reported as missing. The default gateway could be that of another cluster.
+            options.ConnectionString ??= "";
+        }
+        else if (!hadGateways && options.ConnectionString == configured)
+        {
+            options.ConnectionString = null;
+        }
+
+        return options;
+    }
+
+    /// <summary>Lets <c>services.Configure</c> set options that need other services, such as a token callback.</summary>
+    private void ApplyOptionsPattern(IServiceProvider provider, QuicksilverClientOptions options) =>
+        new StartedFactory(options, provider).Create(key ?? Options.DefaultName);
+
+    [LoggerMessage(20, LogLevel.Warning, "AddQuicksilverClient was called again, and its options are ignored. For a second cluster, call AddKeyedQuicksilverClient")]
+    private static partial void LogSecondRegistration(ILogger logger);
+
+    [LoggerMessage(21, LogLevel.Warning, "The client has no address, and uses the development cluster at {Gateway}. Set ConnectionStrings:quicksilver, or a list of Gateways")]
+    private static partial void LogDefaultGateway(ILogger logger, string gateway);
+
+    private sealed class StartedFactory(QuicksilverClientOptions start, IServiceProvider provider) : OptionsFactory<QuicksilverClientOptions>(
+        provider.GetServices<IConfigureOptions<QuicksilverClientOptions>>(),
+        provider.GetServices<IPostConfigureOptions<QuicksilverClientOptions>>(),
+        provider.GetServices<IValidateOptions<QuicksilverClientOptions>>())
+    {
+        protected override QuicksilverClientOptions CreateInstance(string name) => start;
+    }
+
+    private sealed class StartCheck(Action check) : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken)
+        {
+            check();
+            return Task.CompletedTask;
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

@@ -1,0 +1,71 @@
+using Quicksilver.Contracts;
+
+namespace Quicksilver.Client;
+
+/// <summary>
+/// Sends the requests of one watch to both nodes of a client, so that a change arrives while one node answers but lags.
+/// Invariant: a node has at most one request of this watch, so requests do not pile up at the node that lags.
+/// </summary>
+internal sealed class TwoNodePoll(LinkPair links)
+{
+    private Request? _first;
+    private Request? _second;
+    private bool _isSecondCurrent;
+
+    /// <summary>Returns the answer of the first node, or that of the second node if it comes sooner and is current or has changes.</summary>
+    public async ValueTask<WatchAnswer> AskAsync(INodeCalls node, Func<INodeCalls, ValueTask<WatchAnswer>> send)
+    {
+        if (links.Current is not { } current || links.SpareFor(current) is not { } spare || spare.Node == node)
+        {
+            return await send(node).ConfigureAwait(false);
+        }
+
+        var first = _first = Renew(_first, node, send);
+        var second = _second = Renew(_second, spare.Node, send);
+        while (true)
+        {
+            await (second is null ? Task.WhenAny(first.Answer) : Task.WhenAny(first.Answer, second.Answer)).ConfigureAwait(false);
+            if (first.Answer.IsCompleted && first.Sender == send)
+            {
+                var answer = await first.Answer.ConfigureAwait(false);
+                return _isSecondCurrent && answer.Staleness != Staleness.None ? answer with { Staleness = Staleness.None } : answer;
+            }
+
+            if (second is { Answer.IsCompleted: true })
+            {
+                // Only the first node's errors count: it decides whether the watch ends or fails.
+                var other = second.Answer.IsCompletedSuccessfully ? await second.Answer.ConfigureAwait(false) : null;
+                _isSecondCurrent = other is { Status: ReadStatus.Ok, Staleness: Staleness.None };
+                if (second.Sender == send && (_isSecondCurrent || other is { Status: ReadStatus.Ok, Changes.Length: > 0 }))
+                {
+                    return other!;
+                }
+
+                second = _second = second.Sender == send ? null : Renew(second, spare.Node, send);
+            }
+
+            if (first.Sender != send)
+            {
+                first = _first = Renew(first, node, send);
+            }
+        }
+    }
+
+    /// <summary>Keeps a request that still waits at that node. It ends at the next change there, or at its time limit.</summary>
+    private static Request Renew(Request? earlier, INodeCalls node, Func<INodeCalls, ValueTask<WatchAnswer>> send)
+    {
+        if (earlier is { Answer.IsCompleted: false } && earlier.Node == node)
+        {
+            return earlier;
+        }
+
+        var answer = SendAsync();
+        answer.ObserveException();
+        return new(node, send, answer);
+
+        async Task<WatchAnswer> SendAsync() => await send(node).ConfigureAwait(false);
+    }
+
+    /// <param name="Sender">Tells the requests of this call from those of earlier calls, which had other cursors.</param>
+    private sealed record Request(INodeCalls Node, Func<INodeCalls, ValueTask<WatchAnswer>> Sender, Task<WatchAnswer> Answer);
+}

@@ -1,0 +1,37 @@
+using Microsoft.Extensions.Primitives;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>The keys of a keyspace or a prefix in memory, with parsed values. It follows their changes by itself. Thread-safe.</summary>
+/// <typeparam name="T">The type of the values. All readers share them, so it should be immutable.</typeparam>
+public interface ITable<T>
+{
+    /// <summary>
+    /// The newest state. Keep it in a variable to read several keys of one revision. Throws <see cref="QuicksilverException"/> with
+    /// Unavailable if the table has not loaded yet.
+    /// </summary>
+    TableState<T> Current { get; }
+
+    /// <summary>True from the first load on.</summary>
+    bool IsLoaded { get; }
+
+    /// <summary>Why the table has not loaded or may lack changes; null while it is current.</summary>
+    string? Problem { get; }
+
+    /// <summary>Waits for a state that has a revision, such as that of the application's own write. It has no time limit of its own.</summary>
+    /// <param name="revision">By default, any state will do.</param>
+    ValueTask<TableState<T>> WaitForAsync(Revision revision = default, CancellationToken cancellation = default);
+
+    /// <summary>
+    /// Calls a listener after each later change, on the thread pool, and one call at a time. Changes that arrive during a call are
+    /// combined into the next one. An exception is logged. Dispose of the result to end the calls.
+    /// </summary>
+    IDisposable OnChange(Action<TableChange<T>> listener);
+
+    /// <inheritdoc cref="OnChange(Action{TableChange{T}})"/>
+    IDisposable OnChange(Func<TableChange<T>, Task> listener);
+
+    /// <summary>Returns a token for the next change. Take it before you read <see cref="Current"/>, so that you miss none.</summary>
+    IChangeToken GetChangeToken();
+}

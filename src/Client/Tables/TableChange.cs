@@ -1,0 +1,33 @@
+namespace Quicksilver.Client;
+
+/// <summary>What has happened to a table since the last call of a listener.</summary>
+/// <param name="previous">Null for the first load.</param>
+public sealed class TableChange<T>(TableState<T>? previous, TableState<T> current)
+{
+    /// <summary>Null for the first load.</summary>
+    public TableState<T>? Previous => previous;
+
+    public TableState<T> Current => current;
+
+    /// <summary>The keys that were put or deleted, each once. After the table has loaded again, all keys count as put.</summary>
+    public IReadOnlyList<string> Keys => field ??= FindKeys().ToArray();
+
+    /// <inheritdoc/>
+    public override string ToString() => $"TableChange {{ Revision = {current.Revision}, Keys = {ListText.Of(Keys)} }}";
+
+    private IEnumerable<string> FindKeys()
+    {
+        if (previous is null)
+        {
+            return current.Keys;
+        }
+
+        var put = KeysApart(current, previous).Where(key => !ReferenceEquals(key, TableMap.Find(previous.Segments, key).Key));
+        return put.Concat(KeysApart(previous, current).Where(key => !current.ContainsKey(key)));
+    }
+
+    /// <summary>The keys in those segments of a state that the other state does not share.</summary>
+    private static IEnumerable<string> KeysApart(TableState<T> state, TableState<T> other) => TableMap
+        .RowsOf(state.Segments.Where((segment, i) => i >= other.Segments.Length || segment != other.Segments[i]))
+        .Select(row => row.Key!);
+}

@@ -1,0 +1,196 @@
+using Microsoft.Extensions.Logging;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>The loop of a table: it loads the keys, follows their changes, and loads again whenever its watch ends.</summary>
+/// <param name="publish">Gets each state, one at a time.</param>
+internal sealed class TableFollower<T>(
+    IKeyspace keyspace, TableOptions<T> options, Action<TableState<T>> publish, TimeProvider time, ILogger logger)
+{
+    /// <summary>A keyspace of another format must not write a log line for each of its keys.</summary>
+    private const int MaxLoggedKeys = 20;
+
+    private static readonly TimeSpan s_pauseIfTooLarge = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan s_longestPause = TimeSpan.FromSeconds(2);
+
+    private readonly TableParser<T> _parser = new(options);
+    private readonly KeyspaceReports? _reports = (keyspace as KeyspaceClient)?.Reports;
+    private readonly TaskCompletionSource _tooLarge = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile string? _problem = "No node has answered yet.";
+    private long _progressAt = time.GetTimestamp();
+
+    // Of the loop.
+    private TableState<T>? _served;
+    private string? _staleness;
+    private string? _logged;
+    private bool _isFollowing;
+    private int _loggedKeys;
+    private int _failures;
+    private long _loaded;
+    private long _mostLoaded;
+
+    public string Name { get; } = options.NameIn(keyspace.Name);
+
+    public string? Problem => _problem;
+
+    /// <summary>The time since a load has last received keys.</summary>
+    public TimeSpan SinceProgress => time.GetElapsedTime(Volatile.Read(ref _progressAt));
+
+    /// <summary>Completes when the keys first exceed the limit, against which waiting does not help.</summary>
+    public Task TooLarge => _tooLarge.Task;
+
+    /// <summary>Ends when it is stopped, or when the client is disposed. Never throws.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        // Invariant: no report to a rollout is ahead of the published state, also between two watches.
+        _reports?.OnWatched(this, default, isChange: false);
+        while (!stop.IsCancellationRequested)
+        {
+            var pause = s_pauseIfTooLarge;
+            try
+            {
+                await FollowAsync(stop).ConfigureAwait(false);
+                SetProblem($"Its keys need more than {options.MaxBytes} bytes. Raise MaxBytes, set a Prefix, or read them from an embedded replica.");
+                _tooLarge.TrySetResult();
+            }
+            catch (Exception e) when (stop.IsCancellationRequested || e is ObjectDisposedException)
+            {
+                break;
+            }
+            catch (Exception e)
+            {
+                SetProblem(CauseOf(e));
+                pause = s_longestPause / (1 << Math.Max(0, 6 - _failures++));
+            }
+
+            await Task.Delay(Backoff.Jittered(pause), time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        _problem = "The table or its client was disposed.";
+        _reports?.OnClosed(this);
+    }
+
+    /// <summary>Runs one watch. Returns if the keys exceed the limit, and throws for any other end.</summary>
+    private async Task FollowAsync(CancellationToken stop)
+    {
+        (_isFollowing, _loaded) = (false, 0);
+        var rows = new TableRows<T>(_parser, _served, OnInvalid);
+        var watch = new WatchOptions
+        {
+            PrefixText = options.Prefix, WithInitialState = true, IsOfTable = true, Trouble = e => SetProblem(e.Message), Stale = OnAnswered,
+        };
+        await foreach (var happened in keyspace.WatchAsync(watch, stop).ConfigureAwait(false))
+        {
+            happened.ThrowIfLast(keyspace.Name);
+            if (happened is WatchEvent.Loading loading)
+            {
+                await LoadAsync(rows, loading.Changes, stop).ConfigureAwait(false);
+            }
+            else
+            {
+                rows.Apply(happened.ChangesOf());
+            }
+
+            if (rows.Bytes > options.MaxBytes)
+            {
+                return;
+            }
+
+            if (happened is not WatchEvent.Loading && !happened.HasMore)
+            {
+                Publish(rows, happened.Cursor);
+            }
+        }
+
+        throw new IOException("The watch has ended.");
+    }
+
+    private async ValueTask LoadAsync(TableRows<T> rows, IReadOnlyList<Change> changes, CancellationToken stop)
+    {
+        if (!changes.Any(change => change is Change.Put { Entry.IsLeftOut: true }))
+        {
+            Load(rows, changes);
+            return;
+        }
+
+        foreach (var change in changes.TakeWhile(_ => rows.Bytes <= options.MaxBytes))
+        {
+            Load(rows, [change is Change.Put put ? put with { Entry = await put.Entry.LoadAsync(stop).ConfigureAwait(false) } : change]);
+        }
+    }
+
+    /// <summary>Only a load that gets further than all earlier ones makes progress, or repeated failures would hold up a start for ever.</summary>
+    private void Load(TableRows<T> rows, IReadOnlyList<Change> changes)
+    {
+        rows.Apply(changes);
+        _loaded += changes.Count;
+        if (_loaded > _mostLoaded)
+        {
+            _mostLoaded = _loaded;
+            Volatile.Write(ref _progressAt, time.GetTimestamp());
+        }
+    }
+
+    private void Publish(TableRows<T> rows, WatchCursor cursor)
+    {
+        // Invariant: within one history a table never goes back, although it may have loaded again from a node that lags.
+        if (_served?.Position.History == cursor.Position.History && cursor.Position.Revision < _served.Revision)
+        {
+            SetProblem("The node lags behind the state of the table.");
+            return;
+        }
+
+        var state = rows.StateAt(cursor.Position);
+        var isChange = state.Segments != _served?.Segments;
+        (_served, _isFollowing, _failures, _loggedKeys) = (state, true, 0, 0);
+        SetProblem(_staleness);
+        publish(state);
+        _reports?.OnWatched(this, cursor, isChange);
+    }
+
+    private void OnAnswered(string? staleness)
+    {
+        _staleness = staleness is null ? null : $"It may lack changes: {staleness}.";
+        if (_isFollowing)
+        {
+            SetProblem(_staleness);
+        }
+    }
+
+    private void OnInvalid(Change.Put put, string reason)
+    {
+        _reports?.Reject(put.Key, Rejections.HashOf(put.Entry), reason);
+        if (_loggedKeys++ < MaxLoggedKeys)
+        {
+            logger.InvalidKey(Name, put.Key, put.Entry.Revision, reason);
+        }
+    }
+
+    private void SetProblem(string? problem)
+    {
+        _problem = problem;
+        if (problem == _logged)
+        {
+            return;
+        }
+
+        _logged = problem;
+        if (problem is null)
+        {
+            logger.CurrentAgain(Name);
+        }
+        else
+        {
+            logger.NotCurrent(Name, problem);
+        }
+    }
+
+    /// <summary>The advice of these two errors is for the caller of a watch.</summary>
+    private string CauseOf(Exception e) => (e as QuicksilverException)?.Code switch
+    {
+        QuicksilverErrorCode.TooOld => "Its next changes are no longer retained, so it loads again.",
+        QuicksilverErrorCode.ForeignPosition when _isFollowing => "The hub was restored or replaced, so it loads again.",
+        _ => e.Message,
+    };
+}

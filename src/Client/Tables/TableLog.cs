@@ -1,0 +1,21 @@
+using Microsoft.Extensions.Logging;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+internal static partial class TableLog
+{
+    public const string Category = "Quicksilver.Client.Table";
+
+    [LoggerMessage(1, LogLevel.Warning, "Table '{Table}' is not current, and keeps trying. {Cause} If this lasts, run 'qs status'")]
+    public static partial void NotCurrent(this ILogger logger, string table, string cause);
+
+    [LoggerMessage(2, LogLevel.Information, "Table '{Table}' is current")]
+    public static partial void CurrentAgain(this ILogger logger, string table);
+
+    [LoggerMessage(3, LogLevel.Warning, "Table '{Table}' ignores revision {Revision} of key '{Key}', and keeps its last valid value, if any. {Reason} Correct that key")]
+    public static partial void InvalidKey(this ILogger logger, string table, Key key, Revision revision, string reason);
+
+    [LoggerMessage(4, LogLevel.Error, "A listener of table '{Table}' has thrown, and gets the next change as usual. Correct the listener")]
+    public static partial void ListenerFailed(this ILogger logger, string table, Exception exception);
+}

@@ -1,0 +1,137 @@
+namespace Quicksilver.Client;
+
+/// <summary>
+/// Changes the <see cref="TableMap"/> of a table. Invariant: a segment that a snapshot has is never changed; the first change after
+/// a snapshot copies it. For one thread at a time.
+/// </summary>
+internal sealed class TableMapBuilder<T>
+{
+    /// <summary>Each snapshot copies the list of segments, which must stay off the large object heap.</summary>
+    private const int MaxSegments = 8_192;
+
+    private static readonly TableSlot<T>[] s_empty = new TableSlot<T>[1];
+
+    private TableSlot<T>[][] _segments = [s_empty];
+    private int[] _counts = [0];
+    private bool[] _isOwn = [false];
+
+    public int Count { get; private set; }
+
+    public long Bytes { get; private set; }
+
+    public TableSlot<T> Find(string key) => TableMap.Find(_segments, key);
+
+    public TableSlot<T>[][] Snapshot()
+    {
+        Array.Clear(_isOwn);
+        return [.. _segments];
+    }
+
+    public void Set(string key, T value, int bytes)
+    {
+        // A change copies the list and one segment, so both should grow with the square root of the rows.
+        if (Count > _segments.Length * _segments.Length / 4 && _segments.Length < MaxSegments)
+        {
+            Split();
+        }
+
+        var hash = TableMap.HashOf(key);
+        var number = (int)hash & (_segments.Length - 1);
+        var segment = Open(number);
+        ref var slot = ref segment[TableMap.PlaceOf(segment, hash, key)];
+        if (slot.Key is null)
+        {
+            _counts[number]++;
+            Count++;
+        }
+
+        Bytes += bytes - slot.Bytes;
+        slot = new(key, value, hash, bytes);
+    }
+
+    public void Remove(string key)
+    {
+        if (Find(key) is not { Key: not null } row)
+        {
+            return;
+        }
+
+        var number = (int)row.Hash & (_segments.Length - 1);
+        var segment = Open(number);
+        var place = TableMap.PlaceOf(segment, row.Hash, key);
+        segment[place] = default;
+        _counts[number]--;
+        Count--;
+        Bytes -= row.Bytes;
+
+        // A search ends at a free slot, so the rows behind the gap are placed again.
+        while (segment[place = (place + 1) % segment.Length] is { Key: not null } next)
+        {
+            segment[place] = default;
+            Place(segment, next);
+        }
+    }
+
+    /// <summary>Visits all rows.</summary>
+    public void RemoveWhere(Func<string, bool> isRemoved) =>
+        TableMap.RowsOf(_segments).Select(row => row.Key!).Where(isRemoved).ToList().ForEach(Remove);
+
+    /// <summary>Returns a segment that may be changed, and that is at most 60 % full with one more row.</summary>
+    private TableSlot<T>[] Open(int number)
+    {
+        var (segment, rows) = (_segments[number], _counts[number] + 1);
+        if (rows * 5L > segment.Length * 3L || rows * 8L < segment.Length)
+        {
+            var resized = NewSegment(rows);
+            foreach (var slot in segment)
+            {
+                Place(resized, slot);
+            }
+
+            _segments[number] = resized;
+        }
+        else if (!_isOwn[number])
+        {
+            _segments[number] = [.. segment];
+        }
+
+        _isOwn[number] = true;
+        return _segments[number];
+    }
+
+    private void Split()
+    {
+        var rows = TableMap.RowsOf(_segments);
+        _counts = new int[2 * _segments.Length];
+        foreach (var row in rows)
+        {
+            _counts[(int)row.Hash & (_counts.Length - 1)]++;
+        }
+
+        _segments = Array.ConvertAll(_counts, NewSegment);
+        _isOwn = Array.ConvertAll(_counts, _ => true);
+        foreach (var row in rows)
+        {
+            Place(_segments[(int)row.Hash & (_counts.Length - 1)], row);
+        }
+    }
+
+    private static TableSlot<T>[] NewSegment(int rows) => new TableSlot<T>[(3 * rows) + 1];
+
+    /// <summary>Adds a row that the segment does not have.</summary>
+    private static void Place(TableSlot<T>[] segment, in TableSlot<T> row)
+    {
+        if (row.Key is null)
+        {
+            return;
+        }
+
+        var place = TableMap.HomeOf(row.Hash, segment.Length);
+        while (segment[place].Key is not null)
+        {
+            place = (place + 1) % segment.Length;
+        }
+
+        segment[place] = row;
+    }
+}

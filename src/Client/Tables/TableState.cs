@@ -1,0 +1,84 @@
+using System.Collections;
+using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>
+/// The keys of a table at exactly one revision. It never changes. Keys are case-sensitive, and are enumerated in no particular order.
+/// A lookup takes no lock and allocates nothing.
+/// </summary>
+[SuppressMessage("Naming", "CA1710", Justification = "It is the state of a table, with its revision.")]
+[Newtonsoft.Json.JsonDictionary(IsReference = false)]
+public sealed class TableState<T> : IReadOnlyDictionary<string, T>
+{
+    /// <summary>Creates a state for a fake of <see cref="ITable{T}"/>.</summary>
+    public TableState(IEnumerable<KeyValuePair<string, T>> rows)
+    {
+        ArgumentNullException.ThrowIfNull(rows);
+        var map = new TableMapBuilder<T>();
+        foreach (var (key, value) in rows)
+        {
+            map.Set(new(key), value, 0);
+        }
+
+        (Segments, Count) = (map.Snapshot(), map.Count);
+    }
+
+    internal TableState(TableSlot<T>[][] segments, int count) => (Segments, Count) = (segments, count);
+
+    public Revision Revision => Position.Revision;
+
+    /// <summary>Pass it to <see cref="ReadOptions.AtLeast"/> for a read that is not older than this state.</summary>
+    public LogPosition Position { get; init; }
+
+    /// <summary>
+    /// The keys whose stored values are invalid, or that are not UTF-8, with the reasons. The state has the last valid value of such
+    /// a key, or lacks the key if the table has seen none.
+    /// </summary>
+    public IReadOnlyDictionary<Key, string> InvalidKeys { get; init; } = ImmutableDictionary<Key, string>.Empty;
+
+    /// <inheritdoc/>
+    public int Count { get; }
+
+    /// <inheritdoc/>
+    public IEnumerable<string> Keys => TableMap.RowsOf(Segments).Select(row => row.Key!);
+
+    /// <inheritdoc/>
+    public IEnumerable<T> Values => TableMap.RowsOf(Segments).Select(row => row.Value);
+
+    internal TableSlot<T>[][] Segments { get; }
+
+    /// <inheritdoc/>
+    public T this[string key] => TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"The table has no key '{key}'.");
+
+    /// <inheritdoc/>
+    public bool ContainsKey(string key) => ContainsKey(key.AsSpan());
+
+    /// <inheritdoc cref="ContainsKey(string)"/>
+    public bool ContainsKey(ReadOnlySpan<char> key) => TableMap.Find(Segments, key).Key is not null;
+
+    /// <inheritdoc/>
+    public bool TryGetValue(string key, [MaybeNullWhen(false)] out T value) => TryGetValue(key.AsSpan(), out value);
+
+    /// <inheritdoc cref="TryGetValue(string, out T)"/>
+    public bool TryGetValue(ReadOnlySpan<char> key, [MaybeNullWhen(false)] out T value)
+    {
+        ref readonly var slot = ref TableMap.Find(Segments, key);
+        value = slot.Value;
+        return slot.Key is not null;
+    }
+
+    /// <summary>Returns the value of a key, or the default of <typeparamref name="T"/> if the table lacks the key.</summary>
+    public T? GetValueOrDefault(ReadOnlySpan<char> key) => TableMap.Find(Segments, key).Value;
+
+    /// <inheritdoc/>
+    public IEnumerator<KeyValuePair<string, T>> GetEnumerator() =>
+        TableMap.RowsOf(Segments).Select(row => KeyValuePair.Create(row.Key!, row.Value)).GetEnumerator();
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    /// <inheritdoc/>
+    public override string ToString() => $"TableState {{ Revision = {Revision}, Count = {Count}, InvalidKeys = {InvalidKeys.Count} }}";
+}

@@ -1,0 +1,7 @@
+namespace Quicksilver.Model;
+
+/// <summary>
+/// Marks the configuration provider of a keyspace. It is never asked for a connection string: a keyspace that was imported from an
+/// appsettings.json has the address of the developer's cluster.
+/// </summary>
+internal interface IKeyspaceSettings;

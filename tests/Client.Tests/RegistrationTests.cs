@@ -1,0 +1,101 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Quicksilver.Model;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Client.Tests;
+
+/// <summary>Goal: options come from the configuration, and a mistake stops the start. Method: hosts without a cluster.</summary>
+public sealed class RegistrationTests
+{
+    private const string None = "ConnectionStrings:quicksilver=none";
+
+    public static TheoryData<string> Options =>
+    [
+        .. typeof(QuicksilverClientOptions).GetProperties().Where(option => !option.PropertyType.IsSubclassOf(typeof(Delegate)))
+            .Select(option => option.Name),
+    ];
+
+    [Theory]
+    [MemberData(nameof(Options))]
+    public void Each_option_binds_from_a_single_value(string name)
+    {
+        var (options, property) = (new QuicksilverClientOptions(), typeof(QuicksilverClientOptions).GetProperty(name)!);
+        var text = property.GetValue(options) switch
+        {
+            bool isOn => $"{!isOn}",
+            TimeSpan => "00:00:07",
+            _ => "node:1",
+        };
+
+        ClientSettings.Bind(NewBuilder($"Client:{name}={text}").Configuration.GetSection("Client"), options);
+
+        Assert.Equal(text, Samples.Describe(property.GetValue(options)).Trim('[', ']'));
+    }
+
+    [Theory]
+    [InlineData("Other=1", "ConnectionStrings:quicksilver is missing")]
+    [InlineData("ConnectionStrings:quicksilver=Gateway=127.0.0.1:80a80", "is not HOST:PORT")]
+    [InlineData("ConnectionStrings:quicksilver=http://127.0.0.1:1/store", "has a path")]
+    [InlineData("ConnectionStrings:quicksilver=https://127.0.0.1:1;Credentials=absent.key", "absent.key")]
+    [InlineData("ConnectionStrings:quicksilver=https://127.0.0.1:1;Certificate=a.pem", "Certificate needs Gateway")]
+    [InlineData($"{None} Quicksilver:Client:Gateways=127.0.0.1:1", "both a connection string and Gateways")]
+    [InlineData($"{None} Quicksilver:Client:Dedline=5s", "Quicksilver:Client:Dedline is unknown")]
+    [InlineData($"{None} Quicksilver:Client:Deadline=1", "write a time")]
+    public async Task A_mistake_stops_the_start(string settings, string cause)
+    {
+        var builder = NewBuilder(settings.Split(' '));
+        builder.AddQuicksilverClient();
+        using var host = builder.Build();
+
+        Assert.Contains(cause, (await Assert.ThrowsAnyAsync<Exception>(() => host.StartAsync())).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_invalid_address_in_the_released_overload_stops_the_start()
+    {
+        var builder = NewBuilder();
+        builder.Services.AddQuicksilverClient(options => options.Gateways.Add("127.0.0.1:80a80"));
+        using var host = builder.Build();
+
+        await Assert.ThrowsAsync<ArgumentException>(() => host.StartAsync());
+    }
+
+    [Fact]
+    public void A_second_registration_configures_the_client_or_is_reported()
+    {
+        using var log = new LogLines();
+        var builder = NewBuilder(None, "ConnectionStrings:other=none");
+        builder.Logging.AddProvider(log);
+        builder.Services.AddQuicksilverClient(null).AddQuicksilverClient(options => options.MergeReads = false);
+        builder.AddKeyedQuicksilverClient("other");
+        builder.AddKeyedQuicksilverClient("other", options => options.MergeReads = false);
+        using var services = builder.Services.BuildServiceProvider();
+
+        Assert.True(((QuicksilverClient)services.GetRequiredService<IQuicksilverClient>()).MergesReads);
+        Assert.True(log.Has("its options are ignored"));
+        Assert.False(((QuicksilverClient)services.GetRequiredKeyedService<IQuicksilverClient>("other")).MergesReads);
+    }
+
+    [Fact]
+    public async Task Without_a_cluster_the_host_starts_and_its_table_does_not_pose_as_empty()
+    {
+        var builder = NewBuilder(None);
+        builder.AddQuicksilverClient().AddTable<string>("one").AddTable<string>("two");
+        using var host = builder.Build();
+        await host.StartAsync();
+
+        Assert.Throws<QuicksilverException>(() => host.Services.GetRequiredKeyedService<ITable<string>>("one").Current);
+        var ambiguous = Assert.Throws<InvalidOperationException>(host.Services.GetRequiredService<ITable<string>>);
+        Assert.Contains("one, two", ambiguous.Message, StringComparison.Ordinal);
+    }
+
+    private static HostApplicationBuilder NewBuilder(params string[] settings)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddCommandLine(settings);
+        return builder;
+    }
+}

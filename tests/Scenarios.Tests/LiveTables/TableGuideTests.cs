@@ -1,0 +1,60 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Quicksilver.Client;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Scenarios.Tests;
+
+/// <summary>Goal: the code of docs/tables.md works. Method: it runs word for word, and alone because it has the default time limits.</summary>
+[Collection(Alone.Name)]
+public sealed class TableGuideTests(SharedCluster shared)
+{
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task The_application_of_the_guide_reads_its_tenants_and_its_own_write()
+    {
+        await shared.Cluster.RunAsync("keyspace create tenants");
+        string[] args = [$"--ConnectionStrings:quicksilver={shared.Cluster.UrlOf("eu")}", "--urls=http://127.0.0.1:0", "--Logging:LogLevel:Default=None"];
+
+        // snippet: a table
+        var builder = WebApplication.CreateBuilder(args);
+        builder.AddQuicksilverClient().AddTable<Tenant>("tenants");
+        var app = builder.Build();
+        app.MapGet("/{host}", (string host, ITable<Tenant> tenants) => tenants.Current.GetValueOrDefault(host)?.Origin);
+        await app.StartAsync(Stop);
+        // end snippet
+        await using var running = app;
+        var (client, table, cancellation) = (app.Services.GetRequiredService<IQuicksilverClient>(), app.Services.GetRequiredService<ITable<Tenant>>(), Stop);
+        var heard = new TaskCompletionSource<(string, Tenant?)>();
+        void Rebuild(string key, Tenant? tenant) => heard.SetResult((key, tenant));
+
+        // snippet: listening to a table
+        using var subscription = table.OnChange(change =>
+        {
+            foreach (var key in change.Keys)
+            {
+                Rebuild(key, change.Current.GetValueOrDefault(key));  // null if the key was deleted
+            }
+        });
+        // end snippet
+
+        // snippet: the own write in a table
+        var put = await client.Keyspace("tenants").PutJsonAsync("blog.example", new Tenant("http://10.0.0.8"));
+        var state = await table.WaitForAsync(put.Revision, cancellation);
+        // end snippet
+
+        // snippet: a table without a host
+        await using var blogs = await client.Keyspace("tenants").OpenTableAsync<Tenant>(new() { Prefix = "blog." });
+        // end snippet
+        using var http = new HttpClient();
+        Assert.Equal("http://10.0.0.8", await http.GetStringAsync($"{app.Urls.Single()}/blog.example", Stop));
+        Assert.Equal(("blog.example", state["blog.example"]), await heard.Task);
+        Assert.Single(blogs.Current);
+    }
+
+    // snippet: the value of a table
+    public sealed record Tenant(string Origin);
+    // end snippet
+}
