@@ -56,7 +56,7 @@ public sealed class ContractManifestTests
         .OrderBy(type => type.FullName, StringComparer.Ordinal);
 
     private static IEnumerable<Type> Records() => Assemblies.SelectMany(assembly => assembly.GetTypes())
-        .Where(type => type.GetCustomAttribute<GenerateSerializerAttribute>() is not null)
+        .Where(type => type.GetCustomAttribute<GenerateSerializerAttribute>(inherit: false) is not null)
         .OrderBy(type => type.FullName, StringComparer.Ordinal);
 
     private static IEnumerable<Type> WireTypes() => GrainInterfaces().Concat(Records());
