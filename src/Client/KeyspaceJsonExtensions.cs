@@ -72,7 +72,7 @@ public static class KeyspaceJsonExtensions
         ArgumentNullException.ThrowIfNull(update);
         ArgumentNullException.ThrowIfNull(type);
         T? value = default;
-        var (revision, _) = await KeyUpdate.RunAsync(keyspace, key, Compute, keepsExpiry: false, options, cancellation).ConfigureAwait(false);
+        var (revision, _) = await KeyUpdate.RunAsync(keyspace, key, Compute, isEdit: false, options, cancellation).ConfigureAwait(false);
         return new(value, revision);
 
         byte[] Compute(Entry? entry) => JsonSerializer.SerializeToUtf8Bytes(value = update(entry is null ? default : Parse(key, entry, type)), type);
@@ -86,8 +86,8 @@ public static class KeyspaceJsonExtensions
 
     /// <summary>
     /// Changes only what a function changes. The key keeps its expiry and its metadata, unless the options set them, and the JSON
-    /// properties that <typeparamref name="T"/> does not have. A changed item of a list keeps those only if its first property
-    /// identifies it. Conflicts and unknown outcomes are handled as by <c>UpdateJsonAsync</c>.
+    /// properties that <typeparamref name="T"/> does not have. If it is not clear to which item of a list those belong, it throws
+    /// <see cref="InvalidOperationException"/>. Conflicts and unknown outcomes are handled as by <c>UpdateJsonAsync</c>.
     /// </summary>
     /// <param name="edit">
     /// Gets the value, or the default of <typeparamref name="T"/> if the key does not exist. It declines by returning null, or a value
@@ -102,7 +102,7 @@ public static class KeyspaceJsonExtensions
         ArgumentNullException.ThrowIfNull(type);
         T? value = default;
         var (revision, isChanged) =
-            await KeyUpdate.RunAsync(keyspace, key, Compute, keepsExpiry: true, options, cancellation).ConfigureAwait(false);
+            await KeyUpdate.RunAsync(keyspace, key, Compute, isEdit: true, options, cancellation).ConfigureAwait(false);
         return new(isChanged, value, revision);
 
         byte[]? Compute(Entry? entry)

@@ -20,6 +20,7 @@ public static class QuicksilverConfigurationExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         var source = Create(builder.Configuration, keyspace, configure);
+        source.Plan.Host.IsExpected = true;
         HostedSource.Prepare(builder.Services, source.Plan);
         builder.Configuration.Add(source);
         HostedSource.Add(builder.Services, source.Plan, () => source.Follower!);

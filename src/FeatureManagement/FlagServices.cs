@@ -3,6 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Microsoft.FeatureManagement;
 using Microsoft.FeatureManagement.FeatureFilters;
+using Quicksilver.Configuration;
 using Quicksilver.Flags;
 
 namespace Quicksilver.FeatureManagement;
@@ -44,6 +45,9 @@ internal static class FlagServices
         {
             // All registrations are known by now, and the library has not created a filter yet.
             ReflectedMembers.CheckOwnTypes(services);
+
+            // Without a host, this gives the sources their logger, and ends them with the services.
+            _ = provider.GetServices<HostedSource>();
             return ActivatorUtilities.CreateInstance<FlagSources>(provider);
         });
         services.AddSingleton<IFlagSegments>(provider => provider.GetRequiredService<FlagSources>());

@@ -83,7 +83,7 @@ public sealed class RegistrationTests
     public async Task Without_a_cluster_the_host_starts_and_its_table_does_not_pose_as_empty()
     {
         var builder = NewBuilder(None);
-        builder.AddQuicksilverClient().AddTable<string>("one").AddTable<string>("two");
+        builder.AddQuicksilverClient().AddTable<string>("one").AddTable<string>("two").AddTable<string>("one").AddTable<int>("one");
         using var host = builder.Build();
         await host.StartAsync();
 

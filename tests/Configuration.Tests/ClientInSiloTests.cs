@@ -63,6 +63,8 @@ public sealed class ClientInSiloTests(SecuredNode node) : IClassFixture<SecuredN
         await using (var table = await keys.OpenTableAsync<int>(new() { Prefix = "a", StartTimeout = Eventually.Deadline }))
         {
             AssertTravels(table.Current);
+            AssertTravels(table.Current.InvalidKeys);
+            AssertTravels(new TableChange<int>(table.Current, table.Current));
         }
 
         var inner = new Grpc.Core.RpcException(new(Grpc.Core.StatusCode.PermissionDenied, "No."));

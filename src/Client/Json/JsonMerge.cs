@@ -51,6 +51,7 @@ internal static class JsonMerge
     private static JsonObject MergeObject(JsonObject stored, JsonObject before, JsonObject after, StringComparer names)
     {
         var merged = stored.DeepClone().AsObject();
+        var spellings = stored.ToLookup(field => field.Key, field => field.Key, names);
         foreach (var (name, _) in before.Where(field => !after.ContainsKey(field.Key)))
         {
             merged.Remove(StoredName(name));
@@ -72,12 +73,10 @@ internal static class JsonMerge
         return merged;
 
         // A stored property may have another case. The keys of a dictionary are read as they are, so they are all in the old form.
-        string StoredName(string name) => stored.ContainsKey(name)
-            ? name
-            : stored.FirstOrDefault(field => names.Equals(field.Key, name) && !before.ContainsKey(field.Key)).Key ?? name;
+        // Of several spellings, a reader takes the last.
+        string StoredName(string name) => spellings[name].LastOrDefault(other => other == name || !before.ContainsKey(other)) ?? name;
     }
 
-    /// <summary>A changed item is recognised by its first property, if no other item has the same. Otherwise it counts as new.</summary>
     private static JsonArray MergeArray(JsonArray stored, JsonArray before, JsonArray after, StringComparer names)
     {
         // Only objects can have more than the type. Other items may be those of a set, whose order is not the stored one.
@@ -86,26 +85,24 @@ internal static class JsonMerge
             return after.DeepClone().AsArray();
         }
 
-        var places = Enumerable.Range(0, before.Count).GroupBy(i => TextOf(before[i])).ToDictionary(same => same.Key, same => new Queue<int>(same));
-        var origins = after.Select(item => places.GetValueOrDefault(TextOf(item))?.TryDequeue(out var i) == true ? i : -1).ToArray();
-        var changed = Enumerable.Range(0, before.Count).Except(origins).ToLookup(i => IdentityOf(before[i]));
-        var wanted = after.Where((_, place) => origins[place] < 0).ToLookup(IdentityOf);
-        return new([.. after.Select(ItemAt)]);
-
-        JsonNode? ItemAt(JsonNode? item, int place)
+        var origins = ListOrigins.Of(before, after);
+        var gone = Enumerable.Range(0, before.Count).Except(origins.OfType<int>());
+        if (origins.Contains(null) && gone.Any(i => HasMore(stored[i], before[i], names)))
         {
-            if (origins[place] >= 0)
-            {
-                return stored[origins[place]]?.DeepClone();
-            }
-
-            return IdentityOf(item) is { } identity && wanted[identity].Count() == 1 && changed[identity].Take(2).ToArray() is [var origin]
-                ? Merge(stored[origin], before[origin], item, names)
-                : item?.DeepClone();
+            throw new InvalidOperationException(
+                "Nothing was changed. The stored items of a list have properties that the type lacks, and the edit does not show which "
+                + "new item stands for which old one. Give the type of the items a property with [JsonExtensionData].");
         }
+
+        return new([.. after.Zip(origins, (item, origin) => origin is { } i ? Merge(stored[i], before[i], item, names) : item?.DeepClone())]);
     }
 
-    private static string TextOf(JsonNode? json) => json?.ToJsonString() ?? "null";
-
-    private static string? IdentityOf(JsonNode? item) => (item as JsonObject)?.FirstOrDefault(field => field.Key != "$type").Value?.ToJsonString();
+    /// <summary>True if the stored JSON has a property that its typed form lacks.</summary>
+    private static bool HasMore(JsonNode? stored, JsonNode? typed, StringComparer names) => (stored, typed) switch
+    {
+        (JsonObject all, JsonObject known) when known.ToLookup(field => field.Key, field => field.Value, names) is var values =>
+            all.Any(field => values[field.Key].All(value => HasMore(field.Value, value, names))),
+        (JsonArray all, JsonArray known) => all.Zip(known).Any(pair => HasMore(pair.First, pair.Second, names)),
+        _ => false,
+    };
 }

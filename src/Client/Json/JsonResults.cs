@@ -46,6 +46,7 @@ public sealed record JsonChange<T>(
 
 /// <summary>What has happened to the key of a <see cref="JsonChange{T}"/>.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<JsonChangeKind>))]
+[Newtonsoft.Json.JsonConverter(typeof(Newtonsoft.Json.Converters.StringEnumConverter))]
 public enum JsonChangeKind
 {
     Unspecified = 0,

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -16,6 +17,9 @@ namespace Quicksilver.Client;
 internal sealed partial class ClientRegistration(IServiceCollection services, string? key)
 {
     private readonly List<Action<QuicksilverClientOptions>> _steps = [];
+
+    /// <summary>The options of each container, by one of its singletons. A keyed service would not work in every container.</summary>
+    private readonly ConditionalWeakTable<ReportingHost, QuicksilverClientOptions> _options = [];
     private ServiceDescriptor? _descriptor;
     private bool _ignoresOptions;
 
@@ -83,7 +87,6 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
             : ServiceDescriptor.KeyedSingleton<IQuicksilverClient>(key, (provider, _) => Create(provider));
         services.Add(_descriptor);
         services.AddSingleton(this);
-        services.AddKeyedSingleton(this, (provider, _) => ReadOptions(provider));
         services.AddSingleton<IHostedService, StartCheck>(provider => new(() => Check(provider)));
         if (OrleansTransport.IsSupported)
         {
@@ -138,7 +141,8 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
         }
     }
 
-    private QuicksilverClientOptions OptionsIn(IServiceProvider provider) => provider.GetRequiredKeyedService<QuicksilverClientOptions>(this);
+    private QuicksilverClientOptions OptionsIn(IServiceProvider provider) =>
+        _options.GetValue(provider.GetRequiredService<ReportingHost>(), _ => ReadOptions(provider));
 
     private QuicksilverClientOptions ReadOptions(IServiceProvider provider)
     {

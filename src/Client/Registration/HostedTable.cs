@@ -17,18 +17,27 @@ internal sealed class HostedTable<T>(IQuicksilverClient client, string keyspace,
         configure?.Invoke(options);
         options.ThrowIfUnusable();
         var name = options.NameIn(KeyspaceName.Parse(keyspace));
-        if (services.Any(service => service.ImplementationInstance is TableName taken && taken.Name == name))
+        var added = new TableName(typeof(T), name, (clientKey, keyspace, configure));
+        var namesakes = services.Select(service => service.ImplementationInstance).OfType<TableName>().Where(other => other.Name == name).ToList();
+        if (namesakes.Contains(added))
         {
-            throw new InvalidOperationException($"The table '{name}' was added already. Give a second table another Name in its options.");
+            return;
         }
 
+        if (namesakes.Exists(other => other.Type == typeof(T)))
+        {
+            throw new InvalidOperationException($"The table '{name}' was added with other options or another client. Give one of them another Name.");
+        }
+
+        // Health checks and metrics do not have the type, by which the services tell two tables apart.
+        options.Name = namesakes.Count == 0 ? name : $"{name}:{namesakes.Count + 1}";
         if (!services.Any(service => service.ServiceType == typeof(IQuicksilverClient)))
         {
             throw new InvalidOperationException("A table needs a client. Call AddQuicksilverClient or AddQuicksilverReplica first.");
         }
 
         HostedTable<T> Find(IServiceProvider provider) => provider.GetRequiredKeyedService<HostedTable<T>>(name);
-        services.AddSingleton(new TableName(typeof(T), name));
+        services.AddSingleton(added);
         services.AddKeyedSingleton(name, (provider, _) =>
             new HostedTable<T>(ClientRegistration.Resolve(provider, clientKey), keyspace, options, () => IsInUse(services, name)));
         services.AddKeyedSingleton<ITable<T>, LiveTable<T>>(name, (provider, _) => Find(provider).Resolve());
@@ -38,7 +47,7 @@ internal sealed class HostedTable<T>(IQuicksilverClient client, string keyspace,
         }
 
         services.AddSingleton<IHostedService, HostedTable<T>>(Find);
-        services.AddHealthChecks().Add(new($"quicksilver-table:{name}", Find, HealthStatus.Degraded, ["quicksilver"]));
+        services.AddHealthChecks().Add(new($"quicksilver-table:{options.Name}", Find, HealthStatus.Degraded, ["quicksilver"]));
     }
 
     /// <summary>Before all other services start, because a silo or a web server then takes calls.</summary>
@@ -112,4 +121,5 @@ internal sealed class HostedTable<T>(IQuicksilverClient client, string keyspace,
 }
 
 /// <summary>Says that a table is registered.</summary>
-internal sealed record TableName(Type Type, string Name);
+/// <param name="Arguments">Equal if the same table is added again, for example by two libraries.</param>
+internal sealed record TableName(Type Type, string Name, object Arguments);

@@ -47,7 +47,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, ID
 
     int ITableStatus.Count => _state?.Count ?? 0;
 
-    int ITableStatus.InvalidCount => _state?.InvalidKeys.Count ?? 0;
+    int ITableStatus.InvalidCount => _state?.Invalid.Count ?? 0;
 
     /// <inheritdoc/>
     public ValueTask<TableState<T>> WaitForAsync(Revision revision = default, CancellationToken cancellation = default)

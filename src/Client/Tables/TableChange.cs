@@ -2,6 +2,7 @@ namespace Quicksilver.Client;
 
 /// <summary>What has happened to a table since the last call of a listener.</summary>
 /// <param name="previous">Null for the first load.</param>
+[Newtonsoft.Json.JsonObject(IsReference = false)]
 public sealed class TableChange<T>(TableState<T>? previous, TableState<T> current)
 {
     /// <summary>Null for the first load.</summary>
@@ -10,7 +11,7 @@ public sealed class TableChange<T>(TableState<T>? previous, TableState<T> curren
     public TableState<T> Current => current;
 
     /// <summary>The keys that were put or deleted, each once. After the table has loaded again, all keys count as put.</summary>
-    public IReadOnlyList<string> Keys => field ??= FindKeys().ToArray();
+    public IReadOnlyList<string> Keys { get => field ??= FindKeys().ToArray(); init; }
 
     /// <inheritdoc/>
     public override string ToString() => $"TableChange {{ Revision = {current.Revision}, Keys = {ListText.Of(Keys)} }}";

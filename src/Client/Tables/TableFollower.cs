@@ -32,7 +32,7 @@ internal sealed class TableFollower<T>(
 
     public string Name { get; } = options.NameIn(keyspace.Name);
 
-    public string? Problem => _problem;
+    public string? Problem => _problem ?? (keyspace is IClientKeyspace { Client.Connection: null } ? "It is not connected to a node." : null);
 
     /// <summary>The time since a load has last received keys.</summary>
     public TimeSpan SinceProgress => time.GetElapsedTime(Volatile.Read(ref _progressAt));

@@ -13,6 +13,8 @@ namespace Quicksilver.Client;
 [Newtonsoft.Json.JsonDictionary(IsReference = false)]
 public sealed class TableState<T> : IReadOnlyDictionary<string, T>
 {
+    private Dictionary<Key, string>? _invalidKeys;
+
     /// <summary>Creates a state for a fake of <see cref="ITable{T}"/>.</summary>
     public TableState(IEnumerable<KeyValuePair<string, T>> rows)
     {
@@ -37,7 +39,10 @@ public sealed class TableState<T> : IReadOnlyDictionary<string, T>
     /// The keys whose stored values are invalid, or that are not UTF-8, with the reasons. The state has the last valid value of such
     /// a key, or lacks the key if the table has seen none.
     /// </summary>
-    public IReadOnlyDictionary<Key, string> InvalidKeys { get; init; } = ImmutableDictionary<Key, string>.Empty;
+    public IReadOnlyDictionary<Key, string> InvalidKeys { get => _invalidKeys ??= new(Invalid); init => Invalid = value; }
+
+    /// <summary>Is shared between states. Callers get a plain dictionary, which the storage of a grain can read back.</summary>
+    internal IReadOnlyDictionary<Key, string> Invalid { get; private init; } = ImmutableDictionary<Key, string>.Empty;
 
     /// <inheritdoc/>
     public int Count { get; }
@@ -80,5 +85,5 @@ public sealed class TableState<T> : IReadOnlyDictionary<string, T>
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
     /// <inheritdoc/>
-    public override string ToString() => $"TableState {{ Revision = {Revision}, Count = {Count}, InvalidKeys = {InvalidKeys.Count} }}";
+    public override string ToString() => $"TableState {{ Revision = {Revision}, Count = {Count}, InvalidKeys = {Invalid.Count} }}";
 }

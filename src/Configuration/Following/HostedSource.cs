@@ -13,7 +13,7 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
     /// <summary>To be called before the follower starts.</summary>
     public static void Prepare(IServiceCollection registered, SourcePlan plan)
     {
-        plan.Host.IsExpected = registered.Any(service => service.ServiceType == typeof(IHostApplicationLifetime));
+        plan.Host.IsExpected |= registered.Any(service => service.ServiceType == typeof(IHostApplicationLifetime));
 
         // Two sources of one application would overwrite each other's file.
         if (plan.CacheFile is { } file && PlansOf(registered).Any(other => other.CacheFile == file))
@@ -30,7 +30,9 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
         registered.AddHealthChecks().AddCheck(name, () => follower().Health(), ["quicksilver"]);
         HostBinding.Add(registered, _ => plan.Host);
         registered.AddSingleton(new Registration(plan, follower));
-        registered.AddSingleton<IHostedService>(services =>
+
+        // Without a host, the flags resolve it at their first use.
+        registered.AddSingleton(plan.Host.IsExpected ? typeof(IHostedService) : typeof(HostedSource), services =>
         {
             (plan.Logger as DeferredLogger)?.Attach(services.GetRequiredService<ILoggerFactory>().CreateLogger(SourcePlan.LogCategory));
             plan.Validators.Find(registered, services);

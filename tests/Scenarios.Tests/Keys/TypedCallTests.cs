@@ -40,7 +40,7 @@ public sealed class TypedCallTests(SharedCluster shared) : IDisposable
     public async Task An_edit_keeps_the_JSON_that_its_type_lacks()
     {
         var keys = await CreateAsync("edited-json");
-        await keys.PutAsync("key", """{"Scope":"read","owner":"Zoë","limits":{"a":1,"A":2},"parts":[{"scope":"x","n":1},{"scope":"y","n":2.50}]}""");
+        await keys.PutAsync("key", """{"Scope":"read","owner":"Zoë","limits":{"a":1,"A":2},"parts":[{"scope":"x"},{"scope":"y","n":2.50}]}""");
 
         await keys.EditJsonAsync<ApiKey>("key", old =>
         {
@@ -57,10 +57,10 @@ public sealed class TypedCallTests(SharedCluster shared) : IDisposable
     public async Task A_function_that_declines_writes_nothing_and_concurrent_edits_all_count()
     {
         var keys = await CreateAsync("edited-together");
-        await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => keys.EditJsonAsync<int>("count", old => old + 1).AsTask()));
+        await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => keys.EditJsonAsync<int>("count", old => old + 1).AsTask()));
         var revision = (await keys.GetAsync("count"))!.Revision;
 
-        Assert.Equal(new(false, 8, revision), await keys.EditJsonAsync<int>("count", old => old));
+        Assert.Equal(new(false, 40, revision), await keys.EditJsonAsync<int>("count", old => old));
         Assert.Equal(new(false, null, Revision.None), await keys.EditJsonAsync<ApiKey>("absent", _ => null));
     }
 
