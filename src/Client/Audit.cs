@@ -21,7 +21,7 @@ public sealed record AuditFilter
     [Id(3)] public int Limit { get; init; } = 100;
 
     /// <inheritdoc cref="AuditRequest.WithAllKeys"/>
-    internal bool WithAllKeys { get; init; }
+    [field: NonSerialized] internal bool WithAllKeys { get; init; }
 }
 
 /// <summary>One revision: who made it, when, and what it changed.</summary>

@@ -195,10 +195,10 @@ public sealed record ReadOptions
     [Id(4)] public bool WithLargeValues { get; init; } = true;
 
     /// <summary>As <see cref="ReadRequirement.IsContinuation"/>.</summary>
-    internal bool IsContinuation { get; init; }
+    [field: NonSerialized] internal bool IsContinuation { get; init; }
 
     /// <summary>True for the read of a part of a large value.</summary>
-    internal bool IsPart { get; init; }
+    [field: NonSerialized] internal bool IsPart { get; init; }
 
     /// <summary>Not older than this position.</summary>
     public static ReadOptions AtLeast(LogPosition position) => new() { Position = position };
@@ -241,10 +241,10 @@ public sealed record WriteOptions
     [Id(0)] public Revision? IfRevision { get; init; }
 
     /// <summary>The history that <see cref="IfRevision"/> is of: in a later one the condition fails. None for any.</summary>
-    internal HistoryId IfHistory { get; init; }
+    [field: NonSerialized] internal HistoryId IfHistory { get; init; }
 
     /// <summary>As <see cref="CommandOptions.KeepExpiry"/>.</summary>
-    internal bool KeepsExpiry { get; init; }
+    [field: NonSerialized] internal bool KeepsExpiry { get; init; }
 
     /// <summary>Put: only if the key does not exist.</summary>
     [Id(1)] public bool IfAbsent { get; init; }

@@ -90,10 +90,10 @@ public sealed record WatchOptions
 public abstract record WatchEvent([property: Id(0)] WatchCursor Cursor)
 {
     /// <summary>True for the first event in another copy of a staged keyspace.</summary>
-    internal bool IsMove { get; init; }
+    [field: NonSerialized] internal bool IsMove { get; init; }
 
     /// <summary>True if the next event has arrived already.</summary>
-    internal bool HasMore { get; init; }
+    [field: NonSerialized] internal bool HasMore { get; init; }
 
     /// <summary>
     /// A part of the initial state: rows as puts, and then the changes that were made while the rows were read. Apply all in order to an empty map, and do

@@ -132,6 +132,10 @@ public sealed class SerializerTests : IDisposable
         },
         new RequestCount(9, 2), Reader with { Requests = new(9, 2), RecentRequests = new(5, 1) },
         Application with { Requests = new(9, 2), RecentRequests = new(5, 1) },
+        (Key)"a", default(Key), Condition.RevisionIs("a", new(3)), Mutation.Put("a", "value", "note", TimeSpan.FromMinutes(1)),
+        new Expiry(new(8), new(5), new(3), "a"), new ValueId(1, 2), new ValueReference(new(1, 2), 3, 4, Chain), Staleness.Paused,
+        new NodeHealth(Context, null) { Staleness = Staleness.CutOff },
+        new WatchAnswer(ReadStatus.Ok, Context, default, Position, new(4), null) { Staleness = Staleness.Paused },
         new RegionReport(NodeId.Parse("eu-0"), NodeId.Parse("hub-0"), Cluster, new([Bytes], Bytes), [Below]),
     ];
 
@@ -199,6 +203,7 @@ public sealed class SerializerTests : IDisposable
         null => "null",
         string text => $"\"{text}\"",
         Payload payload => Convert.ToHexString(payload.Span),
+        ReadOnlyMemory<byte> bytes => Convert.ToHexString(bytes.Span),
         IEnumerable list => $"[{string.Join(", ", list.Cast<object?>().Select(Dump))}]",
         _ when value.GetType() is { IsPrimitive: true } or { IsEnum: true } || value is TimeSpan => $"{value}",
         _ => $"{value.GetType().Name}({string.Join(", ", Fields(value.GetType()).Select(field => $"{field.Name}={Dump(field.GetValue(value))}"))})",

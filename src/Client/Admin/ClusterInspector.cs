@@ -70,13 +70,13 @@ public sealed record Verification(
     public bool IsEqual => Nodes.Count > 0 && Different.Count == 0 && Nodes.All(node => node.Problem is null);
 
     /// <summary>Of each sharded region.</summary>
-    internal IReadOnlyList<CopyCount> Copies { get; init; } = [];
+    [field: NonSerialized] internal IReadOnlyList<CopyCount> Copies { get; init; } = [];
 
     /// <summary>Embedded replicas, which cannot be asked.</summary>
-    internal IReadOnlyList<NodeId> Embedded { get; init; } = [];
+    [field: NonSerialized] internal IReadOnlyList<NodeId> Embedded { get; init; } = [];
 
     /// <summary>Nodes that report to the hub, and to which the caller has no route.</summary>
-    internal IReadOnlyList<NodeStatus> Unrouted { get; init; } = [];
+    [field: NonSerialized] internal IReadOnlyList<NodeStatus> Unrouted { get; init; } = [];
 }
 
 /// <summary>

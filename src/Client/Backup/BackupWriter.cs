@@ -16,16 +16,16 @@ public sealed record BackupRun(
     [property: Id(2)] DateTimeOffset Time,
     [property: Id(3)] long Bytes)
 {
-    internal TimeCorrections Corrections { get; init; } = TimeCorrections.None;
+    [field: NonSerialized] internal TimeCorrections Corrections { get; init; } = TimeCorrections.None;
 
     /// <summary>After a state that was resumed: the file with what has changed since it, if anything has.</summary>
-    internal BackupRun? Later { get; init; }
+    [field: NonSerialized] internal BackupRun? Later { get; init; }
 
     /// <summary>Why the backup could not be restored before this run, which has therefore written a state; null if it could.</summary>
-    internal string? Repaired { get; init; }
+    [field: NonSerialized] internal string? Repaired { get; init; }
 
     /// <summary>The node that was read, as it was at the start of the run.</summary>
-    internal SourceDescription? Source { get; init; }
+    [field: NonSerialized] internal SourceDescription? Source { get; init; }
 }
 
 /// <summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
 using Quicksilver.Model;
@@ -46,7 +47,7 @@ internal sealed class TableParser<T>(TableOptions<T> options)
     private static Func<Key, Entry, T?> Choose(TableOptions<T> options) => options switch
     {
         { Parse: { } parse } => (_, entry) => parse(entry),
-        { JsonType: { } type } => Json(type),
+        { JsonType: { } type } => Json(IgnoringCase(type)),
         _ when typeof(T) == typeof(string) => (_, entry) => Utf8.IsValid(entry.Value.Span) ? (T)(object)entry.Text : default,
         _ when typeof(T) == typeof(byte[]) => (_, entry) => (T)(object)entry.Value.ToArray(),
         _ when typeof(T) == typeof(ReadOnlyMemory<byte>) => (_, entry) => (T)(object)entry.Value,
@@ -55,6 +56,17 @@ internal sealed class TableParser<T>(TableOptions<T> options)
     };
 
     private static Func<Key, Entry, T?> Json(JsonTypeInfo<T> type) => (key, entry) => KeyspaceJsonExtensions.Parse(key, entry, type);
+
+    /// <summary>A generated context is case-sensitive by default, and would leave the properties of camel-case JSON empty without an error.</summary>
+    private static JsonTypeInfo<T> IgnoringCase(JsonTypeInfo<T> type)
+    {
+        if (type.Options.PropertyNameCaseInsensitive || type.OriginatingResolver is not JsonSerializerContext)
+        {
+            return type;
+        }
+
+        return (JsonTypeInfo<T>)new JsonSerializerOptions(type.Options) { PropertyNameCaseInsensitive = true }.GetTypeInfo(typeof(T));
+    }
 
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Guarded)]
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = Guarded)]
