@@ -15,27 +15,46 @@ internal sealed class TableMapBuilder<T>
     private int[] _counts = [0];
     private bool[] _isOwn = [false];
 
+    /// <summary>
+    /// The first rows, for as long as their keys ascend and are therefore distinct, as in a scan. They are placed together, because new
+    /// objects that are scattered over old segments make each garbage collection slow. Null once they are placed.
+    /// </summary>
+    private List<TableSlot<T>>? _scanned = [];
+
     public int Count { get; private set; }
 
     public long Bytes { get; private set; }
 
-    public TableSlot<T> Find(string key) => TableMap.Find(_segments, key);
+    public TableSlot<T> Find(string key)
+    {
+        PlaceScanned();
+        return TableMap.Find(_segments, key);
+    }
 
     public TableSlot<T>[][] Snapshot()
     {
+        PlaceScanned();
         Array.Clear(_isOwn);
         return [.. _segments];
     }
 
     public void Set(string key, T value, int bytes)
     {
-        // A change copies the list and one segment, so both should grow with the square root of the rows.
-        if (Count > _segments.Length * _segments.Length / 4 && _segments.Length < MaxSegments)
+        var hash = TableMap.HashOf(key);
+        if (_scanned is not null && (Count == 0 || string.CompareOrdinal(_scanned[^1].Key, key) < 0))
         {
-            Split();
+            _scanned.Add(new(key, value, hash, bytes));
+            Count++;
+            Bytes += bytes;
+            return;
         }
 
-        var hash = TableMap.HashOf(key);
+        PlaceScanned();
+        if (AreTooFew(_segments.Length))
+        {
+            Rebuild(TableMap.RowsOf(_segments));
+        }
+
         var number = (int)hash & (_segments.Length - 1);
         var segment = Open(number);
         ref var slot = ref segment[TableMap.PlaceOf(segment, hash, key)];
@@ -73,8 +92,11 @@ internal sealed class TableMapBuilder<T>
     }
 
     /// <summary>Visits all rows.</summary>
-    public void RemoveWhere(Func<string, bool> isRemoved) =>
+    public void RemoveWhere(Func<string, bool> isRemoved)
+    {
+        PlaceScanned();
         TableMap.RowsOf(_segments).Select(row => row.Key!).Where(isRemoved).ToList().ForEach(Remove);
+    }
 
     /// <summary>Returns a segment that may be changed, and that is at most 60 % full with one more row.</summary>
     private TableSlot<T>[] Open(int number)
@@ -99,10 +121,27 @@ internal sealed class TableMapBuilder<T>
         return _segments[number];
     }
 
-    private void Split()
+    private void PlaceScanned()
     {
-        var rows = TableMap.RowsOf(_segments);
-        _counts = new int[2 * _segments.Length];
+        if (_scanned is not null)
+        {
+            Rebuild(_scanned);
+            _scanned = null;
+        }
+    }
+
+    /// <summary>A change copies the list and one segment, so both should grow with the square root of the rows.</summary>
+    private bool AreTooFew(int segments) => Count > segments * segments / 4 && segments < MaxSegments;
+
+    private void Rebuild(IEnumerable<TableSlot<T>> rows)
+    {
+        var segments = _segments.Length;
+        while (AreTooFew(segments))
+        {
+            segments *= 2;
+        }
+
+        _counts = new int[segments];
         foreach (var row in rows)
         {
             _counts[(int)row.Hash & (_counts.Length - 1)]++;

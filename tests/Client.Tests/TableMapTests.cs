@@ -1,0 +1,51 @@
+namespace Quicksilver.Client.Tests;
+
+/// <summary>Goal: the rows of a scan are all there for whatever call comes next. Method: each call of the builder, compared with a dictionary.</summary>
+public sealed class TableMapTests
+{
+    public static MatrixTheoryData<int, string> Cases => new([0, 1, 2, 3_000], ["snapshot", "find", "put first", "put last", "remove", "remove many"]);
+
+    [Theory]
+    [MemberData(nameof(Cases))]
+    public void Each_call_sees_the_rows_of_a_scan(int count, string call)
+    {
+        var map = new TableMapBuilder<int>();
+        Dictionary<string, int> expected = [];
+        for (var i = 0; i < count; i++)
+        {
+            Put(i, i);
+        }
+
+        switch (call)
+        {
+            case "find":
+                Assert.Equal(count > 0, map.Find("0000").Key is not null);
+                break;
+            case "put first":
+                Put(0, -1);
+                break;
+            case "put last":
+                Put(count - 1, -1);
+                break;
+            case "remove":
+                map.Remove("0000");
+                expected.Remove("0000");
+                break;
+            case "remove many":
+                map.RemoveWhere(key => key.EndsWith('0'));
+                expected = expected.Where(row => !row.Key.EndsWith('0')).ToDictionary();
+                break;
+        }
+
+        Assert.Equal((expected.Count, 10L * expected.Count), (map.Count, map.Bytes));
+        var segments = map.Snapshot();
+        Assert.Equal(expected.Keys.Order(), TableMap.RowsOf(segments).Select(row => row.Key).Order());
+        Assert.All(expected, row => Assert.Equal(row.Value, TableMap.Find(segments, row.Key).Value));
+
+        void Put(int number, int value)
+        {
+            map.Set($"{number:D4}", value, bytes: 10);
+            expected[$"{number:D4}"] = value;
+        }
+    }
+}
