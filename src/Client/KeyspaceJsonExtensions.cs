@@ -132,7 +132,7 @@ public static class KeyspaceJsonExtensions
     private static ReadOnlySpan<byte> JsonOf(Entry entry) => entry.Value.Span.StartsWith("\uFEFF"u8) ? entry.Value.Span[3..] : entry.Value.Span;
 
     [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection)]
-    internal static JsonTypeInfo<T> Web<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+    internal static JsonTypeInfo<T> Web<T>() => (JsonTypeInfo<T>)DefaultJson.Options.GetTypeInfo(typeof(T));
 
     internal static T? Parse<T>(Key key, Entry entry, JsonTypeInfo<T> type)
     {
@@ -146,6 +146,12 @@ public static class KeyspaceJsonExtensions
             throw new JsonException(
                 $"The value of key '{key}' at revision {entry.Revision} is not JSON of type {typeof(T).Name}: see line {e.LineNumber + 1}, byte {e.BytePositionInLine + 1}.",
                 e.Path, e.LineNumber, e.BytePositionInLine);
+        }
+        catch (NotSupportedException) when (type.PolymorphismOptions is { } derived)
+        {
+            throw new JsonException(
+                $"The value of key '{key}' at revision {entry.Revision} does not say in '{derived.TypeDiscriminatorPropertyName}' which "
+                + $"{typeof(T).Name} it is, or that type cannot be created. Write the value with PutJsonAsync<{typeof(T).Name}>.");
         }
     }
 }

@@ -89,9 +89,9 @@ public static class KeyspaceJsonSequences
                 _ => new(JsonChangeKind.PrefixDeleted, ((Change.PrefixDeleted)change).Prefix, default),
             };
         }
-        catch (JsonException) when (change is Change.Put put)
+        catch (Exception e) when (e is not OutOfMemoryException && change is Change.Put put)
         {
-            // An exception would stop the watch at this revision, also after each restart.
+            // An exception, also one of the type's constructor, would stop the watch at this revision after each restart.
             return new(JsonChangeKind.Invalid, put.Key, default);
         }
     }

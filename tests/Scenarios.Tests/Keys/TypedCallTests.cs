@@ -1,3 +1,5 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -82,12 +84,44 @@ public sealed class TypedCallTests(SharedCluster shared) : IDisposable
         await Assert.ThrowsAsync<QuicksilverException>(() => watch.MoveNextAsync().AsTask());
     }
 
+    [Fact]
+    public async Task A_tuple_keeps_its_items()
+    {
+        var keys = await CreateAsync("tuples");
+        await keys.PutJsonAsync("pair", (42, ("a", true)));
+
+        Assert.Equal((42, ("a", true)), (await keys.GetJsonAsync<(int, (string, bool))>("pair"))!.Value);
+    }
+
+    [Fact]
+    public async Task No_value_ends_a_typed_watch()
+    {
+        var keys = await CreateAsync("shapes");
+        await keys.PutAsync("a", """{"radius":1}""");
+        await keys.PutAsync("b", """{"$type":"circle","radius":-1}""");
+        await keys.PutAsync("c", """{"radius":1,"$type":"circle"}""");
+
+        var first = await keys.WatchJsonAsync<Shape>(new() { WithInitialState = true }).FirstAsync();
+
+        Assert.Equal([JsonChangeKind.Invalid, JsonChangeKind.Invalid, JsonChangeKind.Put], first.Changes.Select(change => change.Kind));
+        Assert.Equal(new Circle(1), first.Changes[2].Value);
+        Assert.Contains("key 'a'", (await Assert.ThrowsAsync<JsonException>(() => keys.GetJsonAsync<Shape>("a").AsTask())).Message);
+    }
+
     public void Dispose() => _client.Dispose();
 
     private async Task<IKeyspace> CreateAsync(string name)
     {
         await _client.Catalog.CreateAsync(name);
         return _client.Keyspace(name);
+    }
+
+    [JsonDerivedType(typeof(Circle), "circle")]
+    private abstract record Shape;
+
+    private sealed record Circle(int Radius) : Shape
+    {
+        public int Radius { get; } = Radius > 0 ? Radius : throw new ArgumentOutOfRangeException(nameof(Radius));
     }
 
     private sealed record ApiKey(string Scope, Dictionary<string, int>? Limits = null, ApiKey[]? Parts = null);
