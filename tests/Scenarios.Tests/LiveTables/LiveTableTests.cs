@@ -131,6 +131,7 @@ public sealed class LiveTableTests(SharedCluster shared)
             builder.Services.AddQuicksilverReplica(options =>
             {
                 (options.NodeId, options.DataDirectory, options.StartTimeout) = ("web-0", directory.Path, Eventually.Deadline);
+                options.Region = "eu";
                 options.Upstreams.Add(cluster.Gateway("hub"));
             });
             builder.Services.AddQuicksilverTable<int>("routes", table => table.StartTimeout = Eventually.Deadline);
