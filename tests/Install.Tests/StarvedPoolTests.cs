@@ -16,6 +16,6 @@ public sealed class StarvedPoolTests(Installation installation)
         var output = await installation.RunAsync("env", installation.Sub(), stop, "DOTNET_PROCESSOR_COUNT=2", program, $"{installation.Http}");
 
         Assert.Contains("starved", output.Split('\n'));
-        Assert.DoesNotMatch("lost|deadline|Check the addresses", output);
+        Assert.All(output.Split('\n'), line => Assert.DoesNotMatch("lost|deadline|Check the addresses", line));
     }
 }
