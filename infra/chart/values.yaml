@@ -114,6 +114,8 @@ backup:
   # A PersistentVolumeClaim that is mounted at /backup. All machines must be able to mount it.
   volumeClaim: ""
   schedule: "17 * * * *"
+  # When a second CronJob reads the whole backup with qs backup verify, such as "47 3 * * *". Empty for no such job.
+  verifySchedule: ""
   fullEvery: 7d
   keep: 30d
   # A job ends after this time, such as 90m or 2d. It must be enough for a full backup.

@@ -66,6 +66,19 @@ public sealed class ChartRenderingTests
     }
 
     [Fact]
+    public async Task The_job_that_verifies_the_backup_has_no_access_to_the_nodes_and_cannot_write_the_volume()
+    {
+        var objects = await RenderAsync("backup.enabled=true,backup.url=/backup/a,backup.volumeClaim=c,backup.verifySchedule=47 3 * * *");
+        var job = objects.OfType<V1CronJob>().Single(one => one.Name() == "a-backup-verify").Spec;
+        var pod = job.JobTemplate.Spec.Template.Spec;
+        Assert.Equal("47 3 * * *", job.Schedule);
+        Assert.Equal(["/qs/qs", "backup", "verify", "$(BACKUP)"], pod.Containers[0].Command);
+        Assert.Equal("/backup/a", Assert.Single(pod.Containers[0].Env).Value);
+        Assert.DoesNotContain(pod.Volumes, volume => volume.Secret is not null);
+        Assert.True(pod.Containers[0].VolumeMounts.Single(mount => mount.Name == "backup").ReadOnlyProperty);
+    }
+
+    [Fact]
     public async Task A_joined_release_names_no_authority_and_its_operator_may_write_each_mounted_secret()
     {
         var objects = await RenderAsync($"{Joined},backup.enabled=true,backup.url=s3://b");

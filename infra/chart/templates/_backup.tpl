@@ -26,10 +26,11 @@
 {{- dict "principal" (print "backup.job." $set) "secret" $secret "set" $set | toJson }}
 {{- end }}
 
-{{/* The pod of a backup or a restore. Takes the root, its command, and true if it connects to the nodes. */}}
+{{/* The pod of a job that uses the backup. Takes the root, its command, and its task: backup, verify or restore. */}}
 {{- define "quicksilver.backupPod" -}}
 {{- $command := index . 1 }}
-{{- $connects := index . 2 }}
+{{- $task := index . 2 }}
+{{- $connects := eq $task "backup" }}
 {{- with first . }}
 {{- $prefix := include "quicksilver.prefix" . }}
 {{- $access := include "quicksilver.backupSpec" . | fromJson }}
@@ -48,7 +49,7 @@ spec:
   affinity: { nodeAffinity: {{ toJson . }} }
   {{- end }}
   containers:
-    - name: {{ $connects | ternary "backup" "restore" }}
+    - name: {{ $task }}
       {{- include "quicksilver.container" (list . $backup.resources) | nindent 6 }}
       command: {{ toJson $command }}
       {{- with $backup.secret }}
@@ -69,7 +70,7 @@ spec:
           valueFrom: { secretKeyRef: { name: {{ $access.secret }}, key: certificate-path, optional: true } }
         # This name has the address of every pod, also of one that is not ready.
         - { name: QUICKSILVER_GATEWAY, value: "{{ $access.set }}:$(SOURCE_PORT)" }
-        {{- else }}
+        {{- else if eq $task "restore" }}
         - { name: RESTORE_FROM, value: {{ .Values.restore.url | default "$(BACKUP)" | quote }} }
         {{- end }}
       volumeMounts:

@@ -76,7 +76,7 @@ backup: {{ include "quicksilver.backupSpec" . }}
 {{- if not .Values.hub.enabled }}
 upstreams: {{ (include "quicksilver.sets" . | fromYamlArray | first).upstreams | splitList "," | toJson }}
 {{- else }}
-restorePod: {{- include "quicksilver.backupPod" (list . list false) | nindent 2 }}
+restorePod: {{- include "quicksilver.backupPod" (list . list "restore") | nindent 2 }}
 {{- with .Values.restore }}
 {{- if .name }}
 {{- $options := .copy | ternary (list "--copy") list }}

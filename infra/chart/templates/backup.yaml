@@ -21,6 +21,7 @@ metadata:
   {{- fail (printf "backup.deadline is '%s'. Write a number of seconds, or a number with one unit, such as 90m, 12h or 2d." $deadline) }}
 {{- end }}
 {{- $unit := dig (regexFind "[mhd]" $deadline) 1 (dict "m" 60 "h" 3600 "d" 86400) }}
+{{- $seconds := mul (regexFind "[0-9]+" $deadline | atoi) $unit }}
 {{- /* With its small share of CPU on a busy machine, the default timeout would fail every attempt. */}}
 {{- $command := list "/qs/qs" "backup" "$(BACKUP)" "--full-every" .fullEvery "--keep" .keep "--follow-restore" "--timeout" "2m" }}
 {{- $command = append $command "--newest" }}
@@ -38,8 +39,26 @@ spec:
     spec:
       backoffLimit: 2
       # No other job starts while one runs. It must be enough for a full backup.
-      activeDeadlineSeconds: {{ mul (regexFind "[0-9]+" $deadline | atoi) $unit }}
-      template: {{- include "quicksilver.backupPod" (list $ $command true) | nindent 8 }}
+      activeDeadlineSeconds: {{ $seconds }}
+      template: {{- include "quicksilver.backupPod" (list $ $command "backup") | nindent 8 }}
+{{- with .verifySchedule }}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name }}-verify
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{- include "quicksilver.labels" $ | nindent 4 }}
+spec:
+  schedule: {{ . | quote }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      # An attempt can fail because the backup job deletes expired files at the same time.
+      backoffLimit: 1
+      activeDeadlineSeconds: {{ $seconds }}
+      template: {{- include "quicksilver.backupPod" (list $ (list "/qs/qs" "backup" "verify" "$(BACKUP)") "verify") | nindent 8 }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -98,10 +98,17 @@ public sealed class ChartTests
     {
         var release = new HelmRelease(cluster, "store");
         await release.CreateBackupVolumeAsync();
-        await release.InstallAsync(BackupValues);
+        await release.InstallAsync([.. BackupValues, "backup.verifySchedule=0 0 29 2 *"]);
         await using var load = await release.StartLoadAsync("local");
         await load.ProgressAsync(SomeWrites);
         await release.BackUpAsync("first");
+        await release.VerifyBackupAsync("whole", "complete");
+
+        var state = Assert.Single(Directory.GetFiles(cluster.PathOf("backups/store"), "*state*"));
+        var whole = File.ReadAllBytes(state);
+        File.WriteAllBytes(state, whole[..^1]);
+        await release.VerifyBackupAsync("truncated", "failed");
+        File.WriteAllBytes(state, whole);
 
         var pods = await release.PodsAsync(".metadata.uid");
         await release.BeginUpgradeAsync("restore.name=typo", "restore.url=/backup/stor");

@@ -216,6 +216,13 @@ internal sealed class HelmRelease(KubeCluster cluster, string name, string space
         await KubectlAsync("wait", $"job/{job}", "--for=condition=complete", "--timeout=2m");
     }
 
+    /// <param name="condition">How the job must end: <c>complete</c> or <c>failed</c>.</param>
+    public async Task VerifyBackupAsync(string job, string condition)
+    {
+        await KubectlAsync("create", "job", job, $"--from=cronjob/{name}-backup-verify");
+        await KubectlAsync("wait", $"job/{job}", $"--for=condition={condition}", "--timeout=2m");
+    }
+
     /// <summary>Ends the load, and fails unless the cluster is healthy and has every acknowledged write.</summary>
     public async Task FinishAsync(KubeLoad load)
     {
