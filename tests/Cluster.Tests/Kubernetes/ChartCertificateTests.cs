@@ -1,0 +1,109 @@
+using Quicksilver.Testing;
+using Quicksilver.Testing.Hosts;
+using Quicksilver.Testing.Kubernetes;
+using static Quicksilver.Cluster.Tests.Kubernetes.HelmRelease;
+
+namespace Quicksilver.Cluster.Tests.Kubernetes;
+
+/// <summary>Runs the commands for certificates of docs/kubernetes.md as they are written, and waits for what the guide says.</summary>
+[Collection(Alone.Name)]
+public sealed class ChartCertificateTests
+{
+    private static readonly Document Guide = Document.Read("docs/kubernetes.md");
+
+    [Fact(Explicit = true)]
+    public Task The_guide_limits_the_certificates_revokes_a_key_and_replaces_the_authority() => InClusterAsync(async cluster =>
+    {
+        var release = new HelmRelease(cluster, "store");
+        await release.InstallAsync("hub.members=1", "regions.local.replicas=1");
+        Directory.CreateDirectory(cluster.PathOf("clone"));
+        Directory.CreateSymbolicLink(cluster.PathOf("clone/infra"), Repository.PathOf("infra"));
+
+        await LimitAsync(cluster, release);
+        var pods = await release.PodsAsync(".status.containerStatuses[0].containerID");
+        await RevokeAsync(cluster, release);
+        await ReplaceAuthorityAsync(cluster, release);
+        Assert.Equal(pods, await release.PodsAsync(".status.containerStatuses[0].containerID"));
+
+        await release.HealthyAsync();
+        Assert.Contains("store-local-gateway:30000: read it", await release.TestAsync(), StringComparison.Ordinal);
+    });
+
+    private static async Task LimitAsync(KubeCluster cluster, HelmRelease release)
+    {
+        var steps = StepsOf("Limit the certificates", count: 2);
+        Assert.Contains("set certificates to log", await RunAsync(cluster, steps[0]), StringComparison.Ordinal);
+        await release.UpgradeAsync("tls.limited=true");
+        Assert.Equal("limited", (await RunAsync(cluster, steps[1])).Trim());
+    }
+
+    private static async Task RevokeAsync(KubeCluster cluster, HelmRelease release)
+    {
+        var steps = StepsOf("Revoke the key of a node", count: 4);
+        var old = Assert.Single(KeysOf("store-local-0.pem", await RunAsync(cluster, steps[2])));
+        await RunAsync(cluster, steps[0]);
+        await RunAsync(cluster, steps[1]);
+        await UntilKeysAsync(release, "store-local-0", "store-local-0.pem", keys => keys is [var key] && key != old);
+        Assert.Contains($"revoked key {old}", await RunAsync(cluster, steps[3]), StringComparison.Ordinal);
+        await release.HealthyAsync();
+    }
+
+    private static async Task ReplaceAuthorityAsync(KubeCluster cluster, HelmRelease release)
+    {
+        var steps = StepsOf("Replace the authority", count: 5);
+        var old = Assert.Single(await ReadKeysAsync(release, "store-hub-0", "ca.pem"));
+        await RunAsync(cluster, steps[0]);
+        await RunAsync(cluster, steps[1]);
+        var created = Assert.Single(KeysOf("ca.pem", await RunAsync(cluster, "qs certificates show --directory new")));
+
+        string[][] trustedAfter = [[old, created], [created, old], [created]];
+        foreach (var (upgrade, trusted) in steps[2..].Zip(trustedAfter))
+        {
+            await RunAsync(cluster, upgrade);
+            await UntilKeysAsync(release, "store-hub-0", "ca.pem", keys => keys.SequenceEqual(trusted));
+            await UntilKeysAsync(release, "store-local-0", "ca.pem", keys => keys.SequenceEqual(trusted));
+        }
+    }
+
+    private static string[] StepsOf(string heading, int count)
+    {
+        var blocks = Guide.Blocks().Where(block => block.Heading == heading && block.Language == "sh").ToList();
+        Assert.Equal(count, blocks.Count);
+        return [.. blocks.Select(block => string.Join('\n', block.Lines))];
+    }
+
+    private static Task<string> RunAsync(KubeCluster cluster, string commands)
+    {
+        Note(commands);
+        return cluster.RunAsync("bash", "-ec", $$"""
+            kubectl() { command kubectl -n {{Space}} "$@"; }
+            helm() { command helm -n {{Space}} "$@"; }
+            qs() { '{{HostPrograms.Qs}}' "$@"; }
+            cd '{{cluster.PathOf("clone")}}'
+            {{commands}}
+            """);
+    }
+
+    private static Task UntilKeysAsync(HelmRelease release, string pod, string file, Func<string[], bool> isExpected)
+    {
+        string[] keys = [];
+        var round = 0;
+        return UntilAsync($"other keys in {file} of {pod}", () => string.Join(' ', keys), async () =>
+        {
+            // A change of the pod makes the kubelet update its files at once, instead of within two minutes.
+            await release.KubectlAsync("annotate", "--overwrite", "pod", pod, $"round={++round}");
+            keys = await ReadKeysAsync(release, pod, file);
+            return isExpected(keys);
+        });
+    }
+
+    private static async Task<string[]> ReadKeysAsync(HelmRelease release, string pod, string file) =>
+        KeysOf(file, await release.KubectlAsync("exec", pod, "--", "qs", "certificates", "show", "--directory", "/etc/quicksilver"));
+
+    /// <summary>Returns the key IDs that the output of <c>qs certificates show</c> lists for a file.</summary>
+    private static string[] KeysOf(string file, string output)
+    {
+        var lines = output.Split('\n').Select(line => line.Split(' '));
+        return [.. lines.Where(words => Path.GetFileName(words[0]) == file).Select(words => words[^1])];
+    }
+}
