@@ -21,9 +21,9 @@ public sealed class GrpcApiTests(SharedCluster shared) : IDisposable
 
     public void Dispose() => _channels.ForEach(channel => channel.Dispose());
 
-    private Quicksilver.Api.V1.Quicksilver.QuicksilverClient At(string node)
+    private Quicksilver.Api.V1.Quicksilver.QuicksilverClient At(string node, LiveCluster? cluster = null)
     {
-        var channel = GrpcChannel.ForAddress($"http://127.0.0.1:{shared.Cluster.HttpPort(node)}");
+        var channel = GrpcChannel.ForAddress($"http://127.0.0.1:{(cluster ?? shared.Cluster).HttpPort(node)}");
         _channels.Add(channel);
         return new(channel);
     }
@@ -109,7 +109,8 @@ public sealed class GrpcApiTests(SharedCluster shared) : IDisposable
     [Fact(Explicit = true)]
     public async Task A_watch_tells_that_it_lives_while_nothing_changes()
     {
-        var hub = At("hub");
+        await using var cluster = await LiveCluster.StartAsync(Stop);
+        var hub = At("hub", cluster);
         await hub.CreateKeyspaceAsync(new() { Name = "grpc-silent" }, cancellationToken: Stop);
         using var watch = hub.Watch(new() { Keyspace = "grpc-silent" }, cancellationToken: Stop);
         Assert.True(await watch.ResponseStream.MoveNext(Stop));
