@@ -118,6 +118,28 @@ public sealed class PortSecurityTests : IAsyncLifetime, ILoggerProvider
         await Eventually.TrueAsync(() => _node.NotReady is null, "a node that is ready all the same", Stop, found: () => _node.NotReady);
     }
 
+    [Theory]
+    [InlineData("gateway")]
+    [InlineData("silo")]
+    public async Task A_caller_that_hangs_up_during_the_handshake_is_not_logged_as_refused(string port)
+    {
+        byte[] startOfHello = [0x16, 3, 1, 2, 0, 1];
+
+        // Several times, because the node may close a connection before it logs anything.
+        for (var round = 0; round < 20; round++)
+        {
+            using var client = new TcpClient();
+            await client.ConnectAsync(IPAddress.Loopback, PortOf(port), Stop);
+            var stream = client.GetStream();
+            await stream.WriteAsync(startOfHello, Stop);
+            client.Client.Shutdown(SocketShutdown.Send);
+            var end = await Record.ExceptionAsync(() => stream.CopyToAsync(Stream.Null, Stop));
+            Assert.True(end is null or IOException, $"{end}");
+        }
+
+        Assert.DoesNotContain(_log.Lines, line => line.StartsWith("Refused a connection", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_silo_port_in_a_region_takes_only_nodes_of_that_region()
     {

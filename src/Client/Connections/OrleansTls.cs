@@ -43,16 +43,25 @@ internal static class OrleansTls
         {
             string? refusal = null;
             await using var secured = new SslStream(new PipeStream(context.Transport));
+            var limit = new CancellationTokenSource(PeerStream.HandshakeLimit, transport.Time);
             try
             {
-                using var limit = new CancellationTokenSource(PeerStream.HandshakeLimit, transport.Time);
                 var options = transport.ForServer(judge, why => refusal = why, ToPeerConnection(context));
                 await secured.AuthenticateAsServerAsync(isForClients ? options.OpenToClients() : options, limit.Token).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is IOException or OperationCanceledException && refusal is null && !limit.IsCancellationRequested)
+            {
+                // The caller has hung up, which is no refusal. A client does so when another gateway has answered first.
+                return;
             }
             catch (Exception e) when (e is AuthenticationException or IOException or OperationCanceledException)
             {
                 refused(context.RemoteEndPoint, refusal ?? (e is OperationCanceledException ? "it did not show a certificate in time" : e.Message));
                 return;
+            }
+            finally
+            {
+                limit.Dispose();
             }
 
             context.Items[typeof(PeerName)] = PeerName.Of((X509Certificate2)secured.RemoteCertificate!);
