@@ -94,7 +94,7 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
     [LoggerMessage(22, LogLevel.Information, "Hub bootstrapped with {Count} members")]
     public partial void LogFormed(int count);
 
-    [LoggerMessage(23, LogLevel.Warning, "This node has no data, but {Node} ({Endpoint}) belongs to an initialised hub. See docs/maintenance.md#repair-a-hub-member")]
+    [LoggerMessage(23, LogLevel.Information, "This node has no data, but {Node} ({Endpoint}) belongs to an initialised hub. Asking the leader whether this node may join")]
     private partial void LogFormedWithout(NodeId node, string endpoint);
 
     [LoggerMessage(24, LogLevel.Warning, "{Node} has no data or has lost its votes, and no leader of the hub answers whether it is a member; asking again. Start the other hub nodes if they are not running")]
