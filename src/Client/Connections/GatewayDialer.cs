@@ -42,6 +42,8 @@ internal sealed class GatewayDialer(GatewayLinkOptions options, TimeProvider tim
     {
         var problems = probes.Select((probe, i) => probe.Result switch
         {
+            _ when probe.LacksTls => $"{gateways[i]} does not answer with TLS ({probe.Detail.TrimEnd('.')}). "
+                + "If that node has no certificate, as in a development cluster, connect without a certificate too",
             ProbeResult.SomethingElse => $"{gateways[i]} is not a Quicksilver gateway ({probe.Detail})",
             ProbeResult.Closed => $"{gateways[i]} is secured: {probe.Detail}",
             _ when probe.Starting is { } step => $"{gateways[i]} is starting: {step}",

@@ -34,6 +34,9 @@ public sealed record Probe(ProbeResult Result, GatewayHello? Hello, string Detai
     /// <summary>Whether it was asked over TLS.</summary>
     internal bool IsSecured { get; init; }
 
+    /// <summary>True if the other side did not complete the TLS handshake, and showed no certificate.</summary>
+    internal bool LacksTls { get; init; }
+
     /// <summary>What the node does or waits for, if it runs and has not finished its start; else null.</summary>
     internal string? Starting { get; init; }
 }
@@ -156,7 +159,7 @@ public static class GatewayProbe
         }
         catch (Exception e) when (e is SocketException or IOException)
         {
-            return new(connected ? ProbeResult.SomethingElse : ProbeResult.Refused, null, e.Message);
+            return new(connected ? ProbeResult.SomethingElse : ProbeResult.Refused, null, e.Message) { LacksTls = e is NoTlsException };
         }
     }
 

@@ -222,6 +222,21 @@ public sealed class QsTests(SharedCluster shared)
     }
 
     [Fact]
+    public async Task A_caller_with_a_certificate_is_told_that_the_node_has_none()
+    {
+        using var directory = new TempDirectory();
+        await QsRun.StartAsync("certificates", "init", "prod", "--directory", directory.Sub("ca"));
+        await QsRun.StartAsync("certificates", "application", "web", "--directory", directory.Sub("ca"));
+        string[] get =
+            ["get", "a", "b", "--gateway", Cluster.Gateway("eu"), "--certificate", directory.Sub("ca/web.pem"), "--timeout", "2"];
+        QsRun? run = null;
+        await Eventually.TrueAsync(
+            async () => (run = await QsRun.StartAsync(get)).Errors.Contains("connect without a certificate", StringComparison.Ordinal),
+            "the advice to leave the certificate out", Stop, found: () => run);
+        Assert.Equal(6, run!.ExitCode);
+    }
+
+    [Fact]
     public async Task What_is_no_gateway_is_said_to_be_none()
     {
         // Found out as soon as the other side has said something, for which a busy machine may need more than that.
