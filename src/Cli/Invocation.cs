@@ -106,6 +106,9 @@ internal sealed class Invocation : IAsyncDisposable
     public HubAdministrator HubAdministrator =>
         new(Gateways, Time, NullLoggerFactory.Instance) { Certificate = Certificate, Relay = Relay };
 
+    /// <summary>Returns the session of <see cref="Client"/>, for a call that the client does not offer.</summary>
+    public ValueTask<LinkSession> ConnectAsync() => _client.Value.WaitForConnectionAsync(Deadline, Cancellation);
+
     /// <summary>Throws <see cref="QuicksilverException"/> if a node says that the caller lacks a right.</summary>
     public async Task RequireAsync(Needs needs)
     {

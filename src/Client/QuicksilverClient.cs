@@ -108,6 +108,9 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
     /// <summary>Null while the link is down.</summary>
     internal LinkSession? Connection => _link.Current;
 
+    internal ValueTask<LinkSession> WaitForConnectionAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        _link.ConnectAsync(timeout, cancellation);
+
     internal bool HasSecondNode => _link is LinkPair { Current: { } session } pair && pair.SpareFor(session) is not null;
 
     internal CommitExecutor Commits { get; }

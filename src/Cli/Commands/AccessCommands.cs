@@ -299,10 +299,9 @@ internal static class AccessCommands
         async (parsed, run) =>
         {
             run.EndWithReader();
-            if (await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation) is null)
+            if (!await Trust.HiddenRights.KeyspaceExistsAsync(run))
             {
-                // With credentials the keyspace exists, and is hidden.
-                return !run.IsOfPrincipal ? ExitCodes.Ok : await RefuseAsync(run, "These credentials may not read access rights: that takes --access.");
+                return ExitCodes.Ok;
             }
 
             await foreach (var row in run.Client.Keyspace(AccessPolicy.Keyspace.Value).ScanAsync(cancellation: run.Cancellation))
@@ -431,9 +430,9 @@ internal static class AccessCommands
     /// <summary>A new cluster lacks the keyspace of the rights. Its name would tell the user nothing.</summary>
     private static async Task ThrowIfNoPrincipalsAsync(Invocation run, string name)
     {
-        if (!run.IsOfPrincipal
-            && await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, ReadOptions.Linearizable, run.Cancellation) is null)
+        if (await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, ReadOptions.Linearizable, run.Cancellation) is null)
         {
+            await Trust.HiddenRights.ThrowIfHiddenAsync(run);
             throw new QuicksilverException(QuicksilverErrorCode.KeyspaceNotFound, Missing(Check(name)));
         }
     }

@@ -24,7 +24,7 @@ internal static class CertificateModeCommand
         return add(verb, async (parsed, run) =>
         {
             var rows = run.Client.Keyspace(AccessRows.Keyspace.Value);
-            var exists = await run.Client.Catalog.FindAsync(AccessRows.Keyspace.Value, cancellation: run.Cancellation) is not null;
+            var exists = await Trust.HiddenRights.KeyspaceExistsAsync(run);
             var row = exists ? await rows.GetAsync(CertificateRow.Key, ReadOptions.Linearizable, run.Cancellation) : null;
             var before = CertificateRow.Read(row?.Text) ?? CertificateMode.All;
             return CertificateRow.Read(parsed.GetValue(word)) is { } mode ? await SetAsync(run, rows, before, mode) : Show(run, before);

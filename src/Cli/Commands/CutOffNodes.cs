@@ -20,7 +20,7 @@ internal static class CutOffNodes
                 "with limited certificates, this cuts off {0}, unless their regions have rights of their own.", NamesOf(replicas));
         }
 
-        if (keys.Count == 0 || JoinRequest.RegionOf(principal) is not { } region || !await InviteCommands.HasRowsAsync(run))
+        if (keys.Count == 0 || JoinRequest.RegionOf(principal) is not { } region || !await Trust.HiddenRights.KeyspaceExistsAsync(run))
         {
             return null;
         }

@@ -135,7 +135,8 @@ internal static class InviteCommands
         const int Attempts = 25;
         for (var attempt = 0; attempt < Attempts; attempt++)
         {
-            if (await HasRowsAsync(run) && await rows.GetAsync(key, ReadOptions.Linearizable, run.Cancellation) is { } row)
+            if (await Trust.HiddenRights.KeyspaceExistsAsync(run)
+                && await rows.GetAsync(key, ReadOptions.Linearizable, run.Cancellation) is { } row)
             {
                 return row;
             }
@@ -144,13 +145,6 @@ internal static class InviteCommands
         }
 
         return null;
-    }
-
-    /// <summary>The keyspace also seems to be missing to a principal that may not read it.</summary>
-    public static async Task<bool> HasRowsAsync(Invocation run)
-    {
-        var exists = await run.Client.Catalog.FindAsync(AccessRows.Keyspace.Value, cancellation: run.Cancellation) is not null;
-        return exists || !run.IsOfPrincipal ? exists : throw Trust.TrustRows.NoRight();
     }
 
     private static PeerCertificate AdministratorOf(Invocation run) =>
@@ -184,7 +178,7 @@ internal static class InviteCommands
 
     private static async Task<int> ListAsync(Invocation run)
     {
-        if (!await HasRowsAsync(run))
+        if (!await Trust.HiddenRights.KeyspaceExistsAsync(run))
         {
             return ExitCodes.Ok;
         }

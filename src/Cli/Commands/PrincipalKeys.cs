@@ -21,7 +21,8 @@ internal sealed record PrincipalKeys(string Name, AccessRule Rule, Revision Revi
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound)
         {
-            return run.IsOfPrincipal ? throw Trust.TrustRows.NoRight() : null;
+            await Trust.HiddenRights.ThrowIfHiddenAsync(run);
+            return null;
         }
     }
 

@@ -19,8 +19,12 @@ internal static class Removal
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound)
         {
-            return run.IsOfPrincipal && keyspace == AccessRows.Keyspace ? throw Trust.TrustRows.NoRight()
-                : NotFound(run, run.IsOfPrincipal ? $"{missing} Or these credentials lack --write {keyspace}." : missing);
+            if (keyspace == AccessRows.Keyspace)
+            {
+                await Trust.HiddenRights.ThrowIfHiddenAsync(run);
+            }
+
+            return NotFound(run, run.IsOfPrincipal ? $"{missing} Or these credentials lack --write {keyspace}." : missing);
         }
 
         if (result.Status != CommitStatus.Unchanged)

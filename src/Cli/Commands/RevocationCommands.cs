@@ -76,7 +76,7 @@ internal static class RevocationCommands
     /// <param name="named">The name of a node, or the ID of its key.</param>
     private static async Task<(PeerName Name, string Id)> FindMachineAsync(Invocation run, string named, bool isUndo)
     {
-        var ledger = await InviteCommands.HasRowsAsync(run)
+        var ledger = await Trust.HiddenRights.KeyspaceExistsAsync(run)
             ? await JoinLedger.ReadAsync(run.Client.Keyspace(AccessPolicy.Keyspace.Value), run.Cancellation)
             : new([], new HashSet<string>());
         var found = ledger.Machines.Where(row => row.Id.Name == named || row.Id.Key == named).DistinctBy(row => row.Id.Key).ToList();
@@ -162,9 +162,9 @@ internal static class RevocationCommands
         async (_, run) =>
         {
             run.EndWithReader();
-            if (await run.Client.Catalog.FindAsync(AccessPolicy.Keyspace.Value, cancellation: run.Cancellation) is null)
+            if (!await Trust.HiddenRights.KeyspaceExistsAsync(run))
             {
-                return run.IsOfPrincipal ? throw Trust.TrustRows.NoRight() : ExitCodes.Ok;
+                return ExitCodes.Ok;
             }
 
             await foreach (var row in run.Client.Keyspace(AccessPolicy.Keyspace.Value).ScanAsync(cancellation: run.Cancellation))

@@ -14,12 +14,13 @@ internal sealed class TrustRows(Invocation run, List<Row> rows)
     public static async Task<TrustRows> ReadAsync(Invocation run)
     {
         var rows = await AccessRowsReader.ReadAsync(run.Client, ReadOptions.Linearizable, run.Cancellation);
-        return rows.Count == 0 && run.IsOfPrincipal ? throw NoRight() : new(run, rows);
-    }
+        if (rows.Count == 0)
+        {
+            await HiddenRights.ThrowIfHiddenAsync(run);
+        }
 
-    /// <summary>For a principal that does not find the policies: they exist, and are hidden.</summary>
-    public static QuicksilverException NoRight() =>
-        new(QuicksilverErrorCode.AccessDenied, "These credentials may not read access rights: that takes --access.");
+        return new(run, rows);
+    }
 
     /// <summary>Commits a change, and plans it again if a row that it changes was written meanwhile. Null if it is empty.</summary>
     /// <param name="plan">Returns the new rows; null for one to delete.</param>
