@@ -43,6 +43,9 @@ public static class BackupReader
                 end = Read(file, stream, file.Last, until: null, out times, cancellation, progress);
                 problem = before is { } last ? ProblemAfter(last.File, last.End, file, end) : file.IsState ? null : "no state before it can be used";
                 before = problem is null ? (file, end) : before;
+
+                // A restore to a time needs the end mark. The files after this one can be used without it.
+                BackupStream.ReadEnd(stream);
             }
             catch (Exception e) when (e is MalformedDataException or ArchivedFileException)
             {

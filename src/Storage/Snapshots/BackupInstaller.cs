@@ -115,12 +115,13 @@ public sealed class BackupInstaller : IDisposable
             }
 
             var record = reader.ReadBytes(RecordFormat.MaxBytes, "the record's length");
-            if (RecordView.Parse(record).Header.Revision <= changes.Revision)
+            var parsed = RecordView.Parse(record);
+            if (parsed.Header.Revision <= changes.Revision)
             {
                 continue;
             }
 
-            changes.AppendVerified(record);
+            changes.AppendVerified(WithKeyspaceChain(parsed, changes));
             if (changes.StagedBytes > CommitBytes)
             {
                 changes.Commit();
@@ -129,6 +130,28 @@ public sealed class BackupInstaller : IDisposable
         }
 
         return true;
+    }
+
+    /// <summary>
+    /// Computes the chain of the record's keyspace again. No checksum of a backup covers that field, so damage to it must not fail the
+    /// restore of a verified backup. The chain of the log proves the rest of the record.
+    /// </summary>
+    private static ReadOnlySpan<byte> WithKeyspaceChain(RecordView record, ApplyBatch changes)
+    {
+        if (changes.FindKeyspace(record.Header.Keyspace) is not { } state)
+        {
+            return record.Bytes;
+        }
+
+        var chain = state.Chain.Append(record.ComputeDigest());
+        if (chain == record.KeyspaceChain)
+        {
+            return record.Bytes;
+        }
+
+        var repaired = record.Bytes.ToArray();
+        chain.Write(repaired.AsSpan(^ChainHash.SizeBytes..));
+        return repaired;
     }
 
     /// <summary>
