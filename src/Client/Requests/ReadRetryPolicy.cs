@@ -94,6 +94,10 @@ internal struct ReadRetryPolicy(Session? session, ReadOptions options, KeyspaceN
             $"No answer after {deadline.Limit.TotalSeconds:0.###} s ({e.Message}). Retry, or set a longer deadline.",
             WriteOutcome.NotAWrite, e));
 
+    /// <summary>The node is new, and does not know the rights of the caller's certificate yet.</summary>
+    public ReadDecision OnNotAdmitted(QuicksilverException e, in Deadline deadline) =>
+        TryPause(deadline) ?? new(ReadStep.Fail, Failure: new(e.Code, e.Message, WriteOutcome.NotAWrite, e));
+
     /// <summary>Nodes of older builds answer from a history that the session has left.</summary>
     private readonly bool IsOfReplacedHistory(AnswerContext context) =>
         options is { Consistency: not ReadConsistency.Eventual, IsContinuation: false } && session?.HasLeft(context) == true;

@@ -95,6 +95,11 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
 
                 next = policy.OnAnswer(answer, deadline);
             }
+            catch (QuicksilverException e) when (connection?.Node is GrainCalls
+                && e is { Code: QuicksilverErrorCode.Unavailable, Outcome: WriteOutcome.NotCommitted })
+            {
+                next = policy.OnNotAdmitted(e, deadline);
+            }
             catch (QuicksilverException e) when (e.Outcome != WriteOutcome.NotAWrite)
             {
                 // A link does not know what it was wanted for.

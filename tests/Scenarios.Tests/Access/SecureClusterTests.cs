@@ -303,6 +303,9 @@ public sealed class SecuredCluster : IAsyncLifetime
                 Membership = settings.Region.Value == "eu" ? MembershipStore.Directory(Directory.Sub("membership")) : null,
             };
         });
+        await Eventually.TrueAsync(
+            () => Cluster["eu"].Engines.Node.KnowsRights!() && Cluster["us"].Engines.Node.KnowsRights!(),
+            "regions that admit the certificates of applications", CancellationToken.None);
     }
 
     public async ValueTask DisposeAsync()

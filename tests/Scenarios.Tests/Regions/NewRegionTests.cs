@@ -55,6 +55,27 @@ public sealed class NewRegionTests : IAsyncLifetime
         Assert.Equal((QuicksilverErrorCode.Unavailable, WriteOutcome.NotCommitted, null), (e.Code, e.Outcome, e.OperationId));
     }
 
+    [Fact]
+    public async Task A_read_with_a_certificate_waits_until_the_node_knows_the_rights()
+    {
+        var authority = CertificateAuthority.Create(_directory.Sub("ca"), "prod", TimeProvider.System);
+        authority.IssueApplication("shop", CertificateAuthority.DefaultLife).Dispose();
+        await using var cluster = LiveCluster.Create(hubs: 1, proxied: false, settings =>
+        {
+            authority.IssueNode(settings.NodeId.Value, settings.Region.Value, [], CertificateAuthority.DefaultLife).Dispose();
+            return LiveCluster.WithCertificate(settings, _directory.Sub($"ca/{settings.NodeId}.pem"));
+        }, log: null);
+        await cluster.StartAsync("eu", Stop);
+        await using var client = new QuicksilverClient(
+            new() { Gateways = { cluster.Gateway("eu") }, Certificate = _directory.Sub("ca/shop.pem"), Deadline = Eventually.Deadline },
+            TimeProvider.System, NullLoggerFactory.Instance);
+        await client.WaitForConnectionAsync(Eventually.Deadline, Stop);
+
+        var read = client.Catalog.FindAsync("flags", cancellation: Stop);
+        await cluster.StartAsync("hub", Stop);
+        Assert.Null(await read);
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _node!.DisposeAsync();
