@@ -114,7 +114,7 @@ backup:
   # A PersistentVolumeClaim that is mounted at /backup. All machines must be able to mount it.
   volumeClaim: ""
   schedule: "17 * * * *"
-  # When a second CronJob reads the whole backup with qs backup verify, such as "47 3 * * *". Empty for no such job.
+  # When a second CronJob reads the whole backup with qs backup verify, such as "47 3 * * *". It needs enabled: true.
   verifySchedule: ""
   fullEvery: 7d
   keep: 30d

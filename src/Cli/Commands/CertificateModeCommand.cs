@@ -145,7 +145,7 @@ internal static class CertificateModeCommand
     }
 
     /// <summary>Null if the caller has no certificate.</summary>
-    private static PeerName? NameOf(Invocation run) =>
+    public static PeerName? NameOf(Invocation run) =>
         run.IsOfPrincipal || run.Certificate is not { } file ? null : PeerName.Of(PeerCertificate.ReadAll(file)[0]);
 
     private static async Task<(AccessRule? Rule, Revision? Revision)> RuleOfAsync(Invocation run, IKeyspace rows, string principal) =>

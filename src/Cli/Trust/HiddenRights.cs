@@ -30,14 +30,15 @@ internal static class HiddenRights
             throw Denied("These credentials");
         }
 
-        if (run.Certificate is not { } file || PeerName.Of(PeerCertificate.ReadAll(file)[0]) is not { HasAllRights: false } name)
+        if (Commands.CertificateModeCommand.NameOf(run) is not { HasAllRights: false } name)
         {
             return;
         }
 
         // Every certificate may ask for the version of the rows. The second lookup finds a keyspace that has just been created.
         var session = await run.ConnectAsync();
-        if (await NewestAccess.ReadAsync(session, run.Time) is { } newest && newest.Version.Chain != ChainHash.Empty
+        if (await NewestAccess.ReadAsync(session, run.Time).WaitAsync(run.Cancellation) is { } newest
+            && newest.Version.Chain != ChainHash.Empty
             && await run.Client.Catalog.FindAsync(AccessRows.Keyspace.Value, ReadOptions.Linearizable, run.Cancellation) is null)
         {
             throw Denied($"The certificate of '{name.Principal}'");
