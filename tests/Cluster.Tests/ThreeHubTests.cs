@@ -168,14 +168,14 @@ public sealed class ThreeHubTests
         }
     }
 
-    /// <summary>Waits for the end of <c>qs import --json</c>, which must have imported all records, and counts nothing else.</summary>
+    /// <summary>Waits for the end of <c>qs import --json</c>, which must count all records as imported and added, and nothing else.</summary>
     internal static async Task ImportedAsync(ChildProcess import, int records)
     {
         var code = await import.WaitAsync(Stop);
         Assert.True(code == 0, $"exit {code}: {import.Output} {import.Errors}");
         using var report = JsonDocument.Parse(import.Output);
-        Assert.All(report.RootElement.EnumerateObject(), count => Assert.Equal(count.NameEquals("imported") ? records : 0, count.Value.GetInt32()));
-        Assert.True(report.RootElement.TryGetProperty("imported", out _), import.Output);
+        var counts = report.RootElement.EnumerateObject().Select(field => (field.Name, Count: field.Value.GetInt32()));
+        Assert.Equal([("imported", records), ("added", records)], counts.Where(field => field.Count != 0));
     }
 
     private static async Task WriteLinesAsync(StreamWriter input, string[] lines)
