@@ -7,25 +7,46 @@ namespace Quicksilver.Cli.Commands;
 /// <summary>Names the nodes that a change of access rights cuts off. They are asked before the change, while they still answer.</summary>
 internal static class CutOffNodes
 {
-    /// <summary>The warning for a change that removes or revokes keys; null if it cuts off no running node.</summary>
+    /// <summary>How long a change waits for the answers. A silent node must not hold up a revocation.</summary>
+    private static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(2);
+
+    /// <summary>Prepares the warning for a change that removes or revokes keys. Print it after the commit.</summary>
     /// <param name="principal">Whose keys these are.</param>
     /// <param name="keys">The IDs of the keys of machines or of credentials.</param>
     /// <param name="isRemoved">True if the whole principal is removed.</param>
-    public static async Task<string?> FindAsync(Invocation run, string principal, IReadOnlyCollection<string> keys, bool isRemoved = false)
+    public static async Task<PendingWarning> FindAsync(
+        Invocation run, string principal, IReadOnlyCollection<string> keys, bool isRemoved = false)
     {
         if (principal == CertificateRow.Regions && isRemoved)
         {
-            var replicas = (await FindRunningAsync(run) ?? []).Where(node => node.Role == NodeRole.Replica);
-            return Sentence(
-                "with limited certificates, this cuts off {0}, unless their regions have rights of their own.", NamesOf(replicas));
+            return await AfterHeadStartAsync(DescribeReplicasAsync(run), run.Cancellation);
         }
 
         if (keys.Count == 0 || JoinRequest.RegionOf(principal) is not { } region || !await Trust.HiddenRights.KeyspaceExistsAsync(run))
         {
-            return null;
+            return new(Task.FromResult<string?>(null));
         }
 
         var ledger = await JoinLedger.ReadAsync(run.Client.Keyspace(AccessRows.Keyspace.Value), run.Cancellation);
+        return await AfterHeadStartAsync(DescribeRegionAsync(run, region, ledger, keys), run.Cancellation);
+    }
+
+    private static async Task<PendingWarning> AfterHeadStartAsync(Task<string?> text, CancellationToken cancellation)
+    {
+        await Task.WhenAny(text, Task.Delay(HeadStart, TimeProvider.System, cancellation));
+        cancellation.ThrowIfCancellationRequested();
+        return new(text);
+    }
+
+    private static async Task<string?> DescribeReplicasAsync(Invocation run)
+    {
+        var replicas = (await FindRunningAsync(run) ?? []).Where(node => node.Role == NodeRole.Replica);
+        return Sentence("with limited certificates, this cuts off {0}, unless their regions have rights of their own.", NamesOf(replicas));
+    }
+
+    private static async Task<string?> DescribeRegionAsync(
+        Invocation run, string region, JoinLedger ledger, IReadOnlyCollection<string> keys)
+    {
         var machines = ledger.Unrevoked.Select(row => row.Id).Where(id => keys.Contains(id.Source) || keys.Contains(id.Key)).ToList();
         var ended = machines.Select(id => id.Key).Concat(keys).ToHashSet();
         var running = (await FindRunningAsync(run) ?? []).Where(node => node.Region.Value == region).ToList();

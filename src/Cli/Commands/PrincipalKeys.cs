@@ -69,11 +69,7 @@ internal sealed record PrincipalKeys(string Name, AccessRule Rule, Revision Revi
             return null;
         }
 
-        if (cutOff is not null)
-        {
-            run.Warn(cutOff);
-        }
-
+        await cutOff.PrintAsync(run);
         return result;
     }
 }

@@ -51,11 +51,7 @@ internal static class RevocationCommands
         }
 
         var code = run.Report(result, $"revoked key {id} of {name}", $"key {id} of {name} is revoked already");
-        if (cutOff is not null)
-        {
-            run.Warn(cutOff);
-        }
-
+        await cutOff.PrintAsync(run);
         await (name.IsNode ? TellOfMachineAsync(run, name, id) : Task.CompletedTask);
         while (await PrincipalKeys.FindAsync(run, name.Principal) is { } owner && PrincipalKeys.KeyIds(owner.Rule.Keys).Contains(id))
         {
