@@ -16,6 +16,7 @@ internal sealed class TrialServices(ILookup<Type, ServiceDescriptor> registered,
 
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = OptionsValidators.Generics)]
     [UnconditionalSuppressMessage("Trimming", "IL2055", Justification = OptionsValidators.Generics)]
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = OptionsValidators.Generics)]
     [UnconditionalSuppressMessage("Trimming", "IL2071", Justification = OptionsValidators.Generics)]
     [DynamicDependency(DynamicallyAccessedMemberTypes.All, typeof(Monitor<object>))]
     public IOptionsMonitor<object> MonitorOf(Type options) =>

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Nodes;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Linq;
@@ -24,6 +25,7 @@ internal class NewtonsoftConverter : JsonConverter
         ToToken(value is null ? null : FormOf(value.GetType()).ToJson(value), naming).WriteTo(writer);
     }
 
+    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "Without converters, a token is written without reflection.")]
     public override object? ReadJson(JsonReader reader, Type objectType, object? existingValue, JsonSerializer serializer)
     {
         if (OwnConverter(serializer, objectType) is { CanRead: true } own)
