@@ -51,7 +51,6 @@ internal static class RevocationCommands
         }
 
         var code = run.Report(result, $"revoked key {id} of {name}", $"key {id} of {name} is revoked already");
-        await cutOff.PrintAsync(run);
         await (name.IsNode ? TellOfMachineAsync(run, name, id) : Task.CompletedTask);
         while (await PrincipalKeys.FindAsync(run, name.Principal) is { } owner && PrincipalKeys.KeyIds(owner.Rule.Keys).Contains(id))
         {
@@ -62,6 +61,7 @@ internal static class RevocationCommands
             }
         }
 
+        await cutOff.PrintAsync(run);
         // A node that does not apply knows the revision of the row, and need not know the newest one.
         var row = result.Status == CommitStatus.Unchanged ? await access.GetAsync(key, cancellation: run.Cancellation) : null;
         await RemovalReach.ReportAsync(run, row?.Revision ?? result.Revision, isCertificate: true);
