@@ -30,6 +30,18 @@ public sealed class AbsentNodesTests
     }
 
     [Fact]
+    public void Only_nodes_without_a_status_are_unseen_and_each_is_named_once()
+    {
+        _absent.AddRoster([Entry("eu-0"), Entry("eu-1"), Entry("us-0")]);
+        _absent.AddSilent(["eu-0"], [], "eu-1");
+        NodeStatus[] found = [Found("eu-0"), Found("eu-1")];
+        Unreachable[] unreachable = [new("us-0:1", "no answer"), new("unknown:1", "no answer"), .. _absent.Describe(found)];
+
+        Assert.Contains(unreachable, one => one.Address == "eu-0");
+        Assert.Equal(["unknown:1", "us-0"], _absent.SelectUnseen(unreachable, found));
+    }
+
+    [Fact]
     public void A_second_gateway_of_a_name_is_asked_and_a_gateway_of_two_names_is_reported()
     {
         _absent.AddRoster([Entry("eu-0", version: 2), Entry("eu-0") with { Gateway = "twin:1" }, Entry("us-0") with { Gateway = "eu-0:1" }]);

@@ -28,7 +28,8 @@ internal static class RemovalReach
         }
         catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
         {
-            run.Warn($"the change is committed, but it is not known which nodes enforce it: {e.Message.TrimEnd('.')}. See qs status.");
+            var cause = run.Cancellation.IsCancellationRequested ? "the check was interrupted" : e.Message.TrimEnd('.');
+            run.Warn($"the change is committed, but it is not known which nodes enforce it: {cause}. See qs status.");
         }
     }
 
@@ -57,8 +58,7 @@ internal static class RemovalReach
             .. behind.Select(node => node.AccessPosition is null && !HasRights(node)
                 ? $"{node.Node} still accepts it, as it does not replicate '{AccessPolicy.Keyspace}'. Add that to its Keyspaces."
                 : $"{node.Node} may still accept what was removed. Its state: {node.State.TrimEnd('.')}."),
-            .. inspection.Unreachable.Select(
-                missing => $"{missing.Address} was not reached, and may still accept what was removed. {Learns}"),
+            .. inspection.Unseen.Select(missing => $"{missing} was not reached, and may still accept what was removed. {Learns}"),
             .. inspection.Findings.Where(problem => problem is { Level: HealthLevel.Silent, Region: not null, Node: null })
                 .Select(problem => $"region {problem.Region} was not reached, and may still accept what was removed. {Learns}"),
         ];

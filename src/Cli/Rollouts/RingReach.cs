@@ -28,7 +28,7 @@ internal static class RingReach
             List<string> places =
             [
                 .. behind.Select(node => $"{node.Node} ({node.State.TrimEnd('.')})"),
-                .. inspection.Unreachable.Select(missing => $"{missing.Address} (not reached)"),
+                .. inspection.Unseen.Select(missing => $"{missing} (not reached)"),
                 .. inspection.Silent.Select(silent => $"region {silent.Region} (not reached)"),
             ];
             if (places.Count > 0)
@@ -40,7 +40,8 @@ internal static class RingReach
         }
         catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
         {
-            run.Warn($"it is not known which nodes have this state: {e.Message.TrimEnd('.')}. See qs status.");
+            var cause = run.Cancellation.IsCancellationRequested ? "the check was interrupted" : e.Message.TrimEnd('.');
+            run.Warn($"it is not known which nodes have this state: {cause}. See qs status.");
         }
     }
 }

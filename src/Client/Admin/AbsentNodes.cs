@@ -69,6 +69,14 @@ internal sealed class AbsentNodes
         return missing.Union(elsewhere.Select(entry => entry.Gateway));
     }
 
+    /// <summary>Leaves out the nodes that were found, and the gateways of nodes that are also listed by name.</summary>
+    public string[] SelectUnseen(IEnumerable<Unreachable> unreachable, IReadOnlyList<NodeStatus> found)
+    {
+        var unseen = unreachable.Select(one => one.Address).Except(found.Select(node => node.Node.Value)).ToList();
+        var gateways = _roster.Values.Where(entry => unseen.Contains(entry.Node.Value)).Select(entry => entry.Gateway);
+        return [.. unseen.Except(gateways)];
+    }
+
     /// <summary>The nodes that should be there and were not found, or were found and do not answer their peers.</summary>
     public IEnumerable<Unreachable> Describe(IReadOnlyList<NodeStatus> found)
     {

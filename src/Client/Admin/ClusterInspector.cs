@@ -33,6 +33,11 @@ public sealed record Inspection(
     /// <summary>Nodes that run and have not finished their start.</summary>
     [Id(4)] internal IReadOnlyList<StartingNode> Starting { get; init; } = [];
 
+    /// <summary>
+    /// The nodes and gateways whose status is unknown. <see cref="Unreachable"/> also has nodes that only a peer cannot reach.
+    /// </summary>
+    [Id(5)] internal string[] Unseen { get; init; } = [];
+
     /// <summary>False if a write now reaches every node that was not paused on purpose, and nothing has failed.</summary>
     internal bool IsDegraded => Unreachable.Count > 0 || Findings.Any(problem => problem.Severity >= HealthLevel.Silent) || Silent.Count > 0;
 }

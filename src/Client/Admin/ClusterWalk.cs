@@ -400,8 +400,10 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     public Inspection ToInspection()
     {
         var found = _nodes.Select(node => node.Region).ToHashSet();
-        return new(_nodes, Unreachable)
+        var unreachable = Unreachable;
+        return new(_nodes, unreachable)
         {
+            Unseen = _absent.SelectUnseen(unreachable, _nodes),
             Starting = _absent.Starting,
             ClockSkew = _clockSkew,
             Silent =
