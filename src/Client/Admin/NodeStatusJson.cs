@@ -64,6 +64,11 @@ internal static class NodeStatusJson
         json.WriteString("chain", node.Chain.ToString());
         json.WriteNumber("fullCopies", node.FullCopies);
         json.WriteString("version", node.Version);
+        if (node is { Role: NodeRole.Hub, FeatureLevel: > 0 })
+        {
+            json.WriteNumber("featureLevel", node.FeatureLevel);
+        }
+
         json.WriteNumber("uptimeSeconds", Math.Round(node.Uptime.TotalSeconds, 1));
         if (node.FreeBytes is { } free)
         {

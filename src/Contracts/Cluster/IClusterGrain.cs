@@ -260,6 +260,10 @@ public sealed record NodeStatus(
     /// <summary>The <see cref="KeyId"/> of its certificate; null without one, and from nodes before version 0.6.</summary>
     [Id(137)]
     internal string? CertificateKey { get; init; }
+
+    /// <summary>The feature level that a hub member has applied; 0 from replicas, and from nodes before version 0.6.</summary>
+    [Id(138)]
+    internal int FeatureLevel { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>

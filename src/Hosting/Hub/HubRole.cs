@@ -131,6 +131,7 @@ internal sealed class HubRole : INodeRole
                 ? $"it does not reach the gateway port of the leader {leader} ({trouble})"
                 : null,
             SupportedFeatureLevel = EntryApplier.SupportedFeatureLevel,
+            FeatureLevel = Node.Store.Progress.FeatureLevel,
             Holds = [.. Held().Take(MaxHolds).Select(staged => $"{staged.Name} {staged.State.Reason}")],
         };
     }

@@ -71,6 +71,10 @@ public sealed class ValueTests(LiveNode node)
     }
 
     [Fact]
+    public async Task Status_shows_the_feature_level() => Assert.Contains(
+        $"\"featureLevel\":{Model.FeatureLevels.Supported},", (await node.QsAsync("status", "--json")).Output, StringComparison.Ordinal);
+
+    [Fact]
     public async Task Status_shows_what_uses_the_disk()
     {
         var lines = (await node.QsAsync("status", "--disk")).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
