@@ -172,6 +172,12 @@ public static class BackupReader
             throw new InvalidDataException($"'{backup.Name}' has no backup.");
         }
 
+        if (!files.Any(file => file.IsState))
+        {
+            throw new InvalidDataException(
+                $"'{backup.Name}' has only changes. A restore also needs the full backup before them, whose name begins with 'state-'.");
+        }
+
         var revision = time is { } moment ? FindRevision(backup, files, moment, cancellation) : at ?? files[^1].Last;
         if (revision is not { } wanted || BackupFile.Select(files, wanted) is not { } chosen)
         {

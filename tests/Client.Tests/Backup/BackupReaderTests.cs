@@ -85,6 +85,7 @@ public sealed class BackupReaderTests : IDisposable
         Assert.Equal([StateOf(10), Changes(11, 20), Changes(21, 30)], _hub.Unusable());
         File.Delete(Path.Combine(_hub.Backup, StateOf(10)));
         Assert.Equal([Changes(11, 20), Changes(21, 30)], _hub.Unusable());
+        Assert.Contains("has only changes", Refusal(), StringComparison.Ordinal);
 
         // With a new state, only what is before it is lost.
         await _hub.BackUpAsync(40, full: true);
