@@ -90,8 +90,30 @@ internal static class RevocationCommands
         }
 
         var (id, machine) = open.Concat(found).First();
+        if (!isUndo && open.Count > 0 && named == id.Name && machine.Region == Invitation.HubRegion && await IsMemberAsync(run, named))
+        {
+            throw new InvalidDataException($"{named} was not revoked, because it is a member of the hub. The hub could lose its majority, "
+                + $"which it also needs to undo a revocation. Run 'qs hub remove {named}' first. "
+                + $"To revoke it regardless, run 'qs certificates revoke {id.Key}'.");
+        }
+
         var cluster = AccessCommands.AuthoritiesOf(run).FirstOrDefault()?.GetNameInfo(X509NameType.SimpleName, forIssuer: false) ?? "";
         return (new(cluster, RegionName.Parse(machine.Region), NodeId.Parse(id.Name)), id.Key);
+    }
+
+    /// <summary>False also if the caller cannot list the members, because that must not prevent a revocation.</summary>
+    private static async Task<bool> IsMemberAsync(Invocation run, string node)
+    {
+        try
+        {
+            await using var administrator = run.HubAdministrator;
+            var hub = await administrator.MembersAsync(run.Deadline, run.Cancellation);
+            return hub.Members.Concat(hub.Invited).Any(member => member.Node.Value == node);
+        }
+        catch (QuicksilverException)
+        {
+            return false;
+        }
     }
 
     /// <summary>Tells what else the holder of a revoked machine has.</summary>

@@ -94,9 +94,14 @@ internal sealed class MachineRegistry(
             throw Denied($"The token was not made with a certificate of the present authority that has all rights. {NewToken}");
         }
 
-        if (ledger.Revoked.Contains(KeyId.Of(request.Key.PublicKey)))
+        var key = KeyId.Of(request.Key.PublicKey);
+        if (ledger.Revoked.Contains(key))
         {
-            throw Denied("The key of this machine is revoked. Delete node.key in its folder 'certificates', and join with a new token");
+            // A revoked replica keeps its name and its address until it is replaced or retired.
+            var token = ledger.Machines.Where(row => row.Id.Key == key && row.Machine.Region != Invitation.HubRegion)
+                .Select(row => $"a token of 'qs invite --region {row.Machine.Region} --replace {row.Id.Name}'")
+                .FirstOrDefault("a new token");
+            throw Denied($"The key of this machine is revoked. Delete node.key in its folder 'certificates', and join with {token}");
         }
 
         if (!isRepeated && ledger.FindRevokedOf(JoinToken.IdOf(request.Secret)) is { } revoked)

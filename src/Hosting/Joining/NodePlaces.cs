@@ -69,7 +69,8 @@ internal sealed class NodePlaces
         {
             if (others.Find(place => place.Hosts.Any(other => AreSame(host, other))) is { } holder)
             {
-                throw CertificateRights.Denied($"{host} is the address of {holder.Name}. {HowToReplace(holder)}");
+                throw CertificateRights.Denied($"{host} is the address of {holder.Name}. Each node needs its own address, even with "
+                    + $"other ports; for a trial on one machine, use 127.0.0.2, 127.0.0.3 and so on. {HowToReplace(holder)}");
             }
 
             if (region != Invitation.HubRegion && _hostsOfHub.Exists(other => AreSame(host, other)))

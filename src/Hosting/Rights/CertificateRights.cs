@@ -31,7 +31,7 @@ internal sealed partial class CertificateRights(NodeContext node, PeerTransport?
         // A new node does not know the mode. It must not pass calls on with its own certificate then.
         if (!IsTrusted(certificate) && !(node.KnowsRights?.Invoke() ?? !node.IsEmpty))
         {
-            var problem = $"{ReadHandler.NoData}. It cannot judge the rights of a certificate before.";
+            var problem = $"{ReadHandler.NoData}. Until it has data, it cannot check the rights of a certificate.";
             return new UnknownCaller(new(QuicksilverErrorCode.Unavailable, problem, WriteOutcome.NotCommitted));
         }
 

@@ -49,7 +49,9 @@ public sealed class TokenTests(LimitedCluster limited) : IClassFixture<LimitedCl
         Assert.Equal(before, await limited.QsAsync("scan", AccessRows.Keyspace.Value));
         Assert.Contains(
             "cannot become a node of region b", (await RunAsync(1, $"join {await InviteAsync("b")}")).Said, StringComparison.Ordinal);
-        Assert.Contains("key of this machine is revoked", (await RunAsync(2, $"join {valid}")).Said, StringComparison.Ordinal);
+        Assert.Matches("key of this machine is revoked.*--region a --replace a-1", (await RunAsync(2, $"join {valid}")).Said);
+        File.Delete(PathOf(2, "certificates/node.key"));
+        Assert.Equal("a-1", await AdmitAsync(2, await InviteAsync("a --replace a-1")));
     }
 
     /// <summary>A folder in the place of a file's temporary name ends the command just before that file, with no cleaning up.</summary>
@@ -108,6 +110,20 @@ public sealed class TokenTests(LimitedCluster limited) : IClassFixture<LimitedCl
             Enumerable.Range(20, 4),
             machine => Assert.DoesNotContain(KeyId.Of(CertificateOf(machine).Own), revoked, StringComparison.Ordinal));
         Assert.Equal("d-4", await AdmitAsync(24, token));
+    }
+
+    [Fact]
+    public async Task A_hub_machine_is_revoked_by_name_only_after_its_removal()
+    {
+        var token = (await limited.QsAsync("invite", "--hub")).Split(' ')[2];
+        var name = await AdmitAsync(50, $"{token} --name lost");
+        var key = KeyId.Of(CertificateOf(50).Own);
+        var refused = await limited.Cluster.QsAsync("hub", "certificates", "revoke", name, "--certificate", limited.CertificateOf("admin"));
+        await limited.QsAsync("hub", "remove", name);
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Contains($"Run 'qs hub remove {name}' first", refused.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain(key, await limited.QsAsync("certificates", "revoked"), StringComparison.Ordinal);
+        Assert.Contains($"revoked key {key}", await limited.QsAsync("certificates", "revoke", name), StringComparison.Ordinal);
     }
 
     [Fact]
