@@ -90,30 +90,35 @@ internal static class RevocationCommands
         }
 
         var (id, machine) = open.Concat(found).First();
-        if (!isUndo && open.Count > 0 && named == id.Name && machine.Region == Invitation.HubRegion && await IsMemberAsync(run, named))
+        if (!isUndo && open.Count > 0 && named == id.Name && machine.Region == Invitation.HubRegion)
         {
-            throw new InvalidDataException($"{named} was not revoked, because it is a member of the hub. The hub could lose its majority, "
-                + $"which it also needs to undo a revocation. Run 'qs hub remove {named}' first. "
-                + $"To revoke it regardless, run 'qs certificates revoke {id.Key}'.");
+            await RequireRemovedFromHubAsync(run, id);
         }
 
         var cluster = AccessCommands.AuthoritiesOf(run).FirstOrDefault()?.GetNameInfo(X509NameType.SimpleName, forIssuer: false) ?? "";
         return (new(cluster, RegionName.Parse(machine.Region), NodeId.Parse(id.Name)), id.Key);
     }
 
-    /// <summary>False also if the caller cannot list the members, because that must not prevent a revocation.</summary>
-    private static async Task<bool> IsMemberAsync(Invocation run, string node)
+    private static async Task RequireRemovedFromHubAsync(Invocation run, MachineKey id)
     {
+        var cause = "it is a member of the hub";
         try
         {
             await using var administrator = run.HubAdministrator;
             var hub = await administrator.MembersAsync(run.Deadline, run.Cancellation);
-            return hub.Members.Concat(hub.Invited).Any(member => member.Node.Value == node);
+            if (!hub.Members.Concat(hub.Invited).Any(member => member.Node.Value == id.Name))
+            {
+                return;
+            }
         }
-        catch (QuicksilverException)
+        catch (QuicksilverException e)
         {
-            return false;
+            cause = $"qs could not check that it has left the hub ({e.Message.TrimEnd('.')})";
         }
+
+        throw new InvalidDataException($"{id.Name} was not revoked, because {cause}. The hub could lose its majority, "
+            + $"which it also needs to undo a revocation. Run 'qs hub remove {id.Name}' first. "
+            + $"To revoke it regardless, run 'qs certificates revoke {id.Key}'.");
     }
 
     /// <summary>Tells what else the holder of a revoked machine has.</summary>

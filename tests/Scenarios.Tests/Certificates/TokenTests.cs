@@ -122,6 +122,12 @@ public sealed class TokenTests(LimitedCluster limited) : IClassFixture<LimitedCl
         await limited.QsAsync("hub", "remove", name);
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains($"Run 'qs hub remove {name}' first", refused.Errors, StringComparison.Ordinal);
+
+        var credentials = limited.PathOf("revoker.key");
+        await File.WriteAllTextAsync(credentials, await limited.QsAsync("access", "add", "revoker", "--access"), Stop);
+        var http = $"127.0.0.1:{limited.Cluster.HttpPort("hub")}";
+        var unsure = await limited.Cluster.QsAsync("hub", "certificates", "revoke", name, "--credentials", credentials, "--gateway", http);
+        Assert.Matches($"could not check.*'qs certificates revoke {key}'", unsure.Errors);
         Assert.DoesNotContain(key, await limited.QsAsync("certificates", "revoked"), StringComparison.Ordinal);
         Assert.Contains($"revoked key {key}", await limited.QsAsync("certificates", "revoke", name), StringComparison.Ordinal);
     }
