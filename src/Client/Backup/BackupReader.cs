@@ -172,7 +172,7 @@ public static class BackupReader
             throw new InvalidDataException($"'{backup.Name}' has no backup.");
         }
 
-        if (!files.Any(file => file.IsState))
+        if (files.FirstOrDefault(file => file.IsState) is not { } first)
         {
             throw new InvalidDataException(
                 $"'{backup.Name}' has only changes. A restore also needs the full backup before them, whose name begins with 'state-'.");
@@ -181,10 +181,9 @@ public static class BackupReader
         var revision = time is { } moment ? FindRevision(backup, files, moment, cancellation) : at ?? files[^1].Last;
         if (revision is not { } wanted || BackupFile.Select(files, wanted) is not { } chosen)
         {
-            var first = files.FirstOrDefault(file => file.IsState);
             throw new InvalidDataException(
-                $"The backup does not have {(time is { } then ? $"the state of {Text(then)}" : $"revision {revision}")}. It begins at revision {first?.Last} and ends at {files[^1].Last}"
-                    + $"{(revision >= first?.Last && revision <= files[^1].Last ? ", but a file in between is missing" : "")}; 'qs backup verify' shows what is in it.");
+                $"The backup does not have {(time is { } then ? $"the state of {Text(then)}" : $"revision {revision}")}. It begins at revision {first.Last} and ends at {files[^1].Last}"
+                    + $"{(revision >= first.Last && revision <= files[^1].Last ? ", but a file in between is missing" : "")}; 'qs backup verify' shows what is in it.");
         }
 
         RequireOneLog(backup, files, chosen[0], cancellation);
