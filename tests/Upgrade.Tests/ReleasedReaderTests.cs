@@ -98,6 +98,7 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
     [InlineData("04-afb51be3")]
     [InlineData("05-a72a8c43")]
     [InlineData("06-13910176")]
+    [InlineData("07-626ad589")]
     public async Task Released_packages_pass_a_rollout_and_confirm_a_kill_switch_beside_todays(string release)
     {
         await _cluster.StartAsync(Stop);

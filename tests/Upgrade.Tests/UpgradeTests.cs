@@ -53,6 +53,7 @@ public sealed class UpgradeTests
     [InlineData("04-afb51be3")]
     [InlineData("05-a72a8c43")]
     [InlineData("06-13910176")]
+    [InlineData("07-626ad589")]
     public async Task A_cluster_that_goes_back_restores_the_backup_that_was_made_in_between(string build)
     {
         using var old = new ReleasedBuild(build);
