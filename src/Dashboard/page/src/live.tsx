@@ -1,10 +1,11 @@
 // Whether readers have a value. Invariant: a value counts as live only if every ring has it, and every region has reported its revision.
+import { useRef } from 'preact/hooks';
 import { query } from './api';
 import { base64Of, type KeyId } from './bytes';
 import { readRings, type Served, type View } from './flags/routes';
 import { many } from './format';
 import type { Delay, Keyspace, OpenKeyspace } from './keyspace';
-import { useLoaded } from './load';
+import { hasSettled, useLoaded } from './load';
 import { dueOf, regionsOfRing } from './rollouts';
 import { Shown } from './shown';
 
@@ -76,13 +77,24 @@ export function caveatOf(keyspace: OpenKeyspace, standings: Standing[], saved: V
         : standings.some(one => isAsSaved(one) || one.lack !== null) ? 'Saved, not live everywhere yet' : 'Saved, not live yet';
 }
 
-/** @param revision Of the saved value. An answer for an older one would call it live. */
-export function useStandings(keyspace: OpenKeyspace, id: KeyId, revision: number) {
+/**
+ * What the copies have. The last answer stays until the one for a new revision is there, and with it the kill switch.
+ * @param revision Of the saved value; null while that is being read.
+ */
+export function useStandings(keyspace: OpenKeyspace, id: KeyId, revision: number | null) {
     const rings = ringsOf(keyspace);
-    const { value, problem, again } = useLoaded(
-        async stop => rings === null ? [] : readRings(keyspace.source, id, rings, stop), [keyspace.source, id, rings, revision],
-        rings === null ? 0 : 2);
-    return { standings: standingsOf(keyspace, value ?? []), problem, again };
+    const loaded = useLoaded(
+        async stop => rings === null || revision === null ? null : readRings(keyspace.source, id, rings, stop),
+        [keyspace.source, id, rings, revision], rings === null ? 0 : 2);
+    const last = useRef<Served[] | null>(null);
+    if (revision !== null && (rings === null || hasSettled(loaded))) {
+        last.current = loaded.value ?? last.current ?? [];
+    }
+
+    // An answer for an older revision must not call the saved value live.
+    const known = standingsOf(keyspace, last.current ?? []);
+    const standings = loaded.value === null ? known.map(one => ({ ...one, isLatest: false, due: null })) : known;
+    return { standings, isSettled: last.current !== null, problem: loaded.problem, again: loaded.again };
 }
 
 /** Who has a flag, in a word or two, with the class that colours it. */

@@ -60,3 +60,6 @@ export function useLoaded<T>(load: (stop: AbortSignal) => Promise<T>, inputs: re
     const again = useCallback(() => setTurn(value => value + 1), []);
     return state.key === key ? { ...state, again } : { value: null, at: 0, problem: null, again };
 }
+
+/** Whether the request has been answered or has failed. Controls whose place depends on its answer wait for that. */
+export const hasSettled = (loaded: Loaded<unknown>): boolean => loaded.value !== null || loaded.problem !== null;

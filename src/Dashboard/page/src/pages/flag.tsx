@@ -15,7 +15,7 @@ import { Notices } from '../frame';
 import { indented } from '../json';
 import { may, mayEdit, type OpenKeyspace } from '../keyspace';
 import { caveatOf, RingState, useStandings } from '../live';
-import { useLoaded } from '../load';
+import { hasSettled, useLoaded } from '../load';
 import { Fact, Failure } from '../parts';
 import { lastFlags } from '../returning';
 import { to } from '../router';
@@ -30,11 +30,13 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
     const draft = useDraft(source, id, null);
     const { preview } = draft;
     const revision = draft.entry?.revision ?? 0;
-    const { standings, problem, again } = useStandings(keyspace, id, revision);
+    const isReading = preview === null && draft.problem === null;
+    const { standings, isSettled, problem, again } = useStandings(keyspace, id, isReading ? null : revision);
     const [killed, setKilled] = useState<Killed | null>(null);
     const mayWrite = mayEdit(keyspace, id);
     const isSegment = preview?.base.isSegment === true;
-    const segments = useLoaded(stop => listSegments(source, plainKey(id), stop), [source, id], 5 * refreshSeconds).value ?? [];
+    const listed = useLoaded(stop => listSegments(source, plainKey(id), stop), [source, id], 5 * refreshSeconds);
+    const segments = listed.value ?? [];
     const use = useSegmentUse(keyspace, id, isSegment).value;
     const [dialog, setDialog] = useState<'copy' | 'keyspace' | 'delete' | null>(null);
     const opens = (which: typeof dialog, label: string) =>
@@ -49,18 +51,25 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
         draft.replace(toBase64(value));
         scrollTo({ top: 0 });
     };
+
+    // They appear together, and not after the form: one that came later would move the others from under the pointer.
+    const actions = (
+        <>
+            {mayWrite && opens('copy', 'Copy')}
+            {opens('keyspace', 'Copy to a keyspace')}
+            {mayWrite && opens('delete', 'Delete')}
+            {isSegment && <a href={to.flags(name, '', '', { segment: plainKey(id).replace(/^.*?(?=segments\/)/, '') })}>Flags that target it</a>}
+            <a href={to.key(name, id)}>Open as a key</a>
+            <KillButton keyspace={keyspace} id={id} standings={standings} done={onKilled} />
+        </>
+    );
     return (
         <>
             <nav class="crumbs" aria-label="Where this is"><a href={lastFlags(name)}>Flags in {name}</a></nav>
             <div class="bar">
                 <h1 class="key"><ShownKey id={id} /></h1>
                 <span class="grow" />
-                {mayWrite && opens('copy', 'Copy')}
-                {opens('keyspace', 'Copy to a keyspace')}
-                {mayWrite && opens('delete', 'Delete')}
-                {isSegment && <a href={to.flags(name, '', '', { segment: plainKey(id).replace(/^.*?(?=segments\/)/, '') })}>Flags that target it</a>}
-                <a href={to.key(name, id)}>Open as a key</a>
-                <KillButton keyspace={keyspace} id={id} standings={standings} done={onKilled} />
+                {isSettled && actions}
             </div>
             {dialog === 'copy' && <NewFlag keyspace={keyspace} proposal={`${plainKey(id)}-copy`} copied={draft.entry!.value} close={close} />}
             {dialog === 'keyspace' && <CopyToKeyspace keyspace={keyspace} id={id} close={close} />}
@@ -69,7 +78,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
             <Notices of={keyspace} />
             {killed !== null && <KilledNotice keyspace={name} id={id} of={killed} standings={standings} />}
             <Failure problem={draft.problem ?? problem} />
-            {preview === null ? draft.problem === null && <p class="none">Reading …</p> : (
+            {preview === null || !isSettled || !hasSettled(listed) ? draft.problem === null && <p class="none">Reading …</p> : (
                 <div class="flag">
                     <section class="current" aria-label="Who has it">
                         {preview.saved === null

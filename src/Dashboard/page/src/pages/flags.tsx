@@ -13,7 +13,7 @@ import { Heading, NoRight } from '../frame';
 import { editableOf, mayEdit, type OpenKeyspace, readableIn } from '../keyspace';
 import { caveatOf, copiesOf, ringsOf, RingState, standingsOf } from '../live';
 import { useKept } from '../kept';
-import { useLoaded } from '../load';
+import { hasSettled, useLoaded } from '../load';
 import { Failure } from '../parts';
 import { useRemembered } from '../returning';
 import { go, keyIn, route, textIn, to } from '../router';
@@ -26,7 +26,8 @@ export function FlagsPage({ keyspace }: { keyspace: OpenKeyspace }) {
     const find = textIn(route.value, 'find');
     const only = { state: textIn(route.value, 'state'), segment: textIn(route.value, 'segment'), sort: textIn(route.value, 'sort') };
     const isFiltered = find !== '' || Object.values(only).some(choice => choice !== '');
-    const segments = useLoaded(stop => listSegments(source, plainKey(readableIn(keyspace, prefix)[0] ?? prefix), stop), [source, prefix]).value ?? [];
+    const listed = useLoaded(stop => listSegments(source, plainKey(readableIn(keyspace, prefix)[0] ?? prefix), stop), [source, prefix]);
+    const segments = listed.value ?? [];
     const [isSegmenting, setSegmenting] = useState(false);
     const within = readableIn(keyspace, prefix);
     const [rings, copies] = [ringsOf(keyspace), copiesOf(keyspace)];
@@ -81,8 +82,9 @@ export function FlagsPage({ keyspace }: { keyspace: OpenKeyspace }) {
                 {(segments.length > 0 || only.segment !== '') && choice('segment', 'Targeted segment', [
                     ['', 'Any segment'], ...[...new Set([...segments, only.segment])].filter(one => one !== '').map(one => [one, shortName(one)]),
                 ])}
-                {choice('sort', 'Order', [['', 'By name'], ['newest', 'Last changed first']])}
-                {newPrefix !== undefined && <button type="button" class="quiet" onClick={() => setSegmenting(true)}>New segment</button>}
+                {hasSettled(listed) && choice('sort', 'Order', [['', 'By name'], ['newest', 'Last changed first']])}
+                {hasSettled(listed) && newPrefix !== undefined
+                    && <button type="button" class="quiet" onClick={() => setSegmenting(true)}>New segment</button>}
             </div>
             <details class="try">
                 <summary>Try a user</summary>

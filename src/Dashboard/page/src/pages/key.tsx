@@ -7,7 +7,7 @@ import { follow } from '../events';
 import { count, duration, shellWord, size } from '../format';
 import { Notices } from '../frame';
 import { may, mayEdit, type OpenKeyspace } from '../keyspace';
-import { Outlook, useStandings } from '../live';
+import { copiesOf, Outlook, useStandings } from '../live';
 import { type Loaded, useLoaded } from '../load';
 import { Command, Fact, Failure } from '../parts';
 import { asLeft } from '../returning';
@@ -127,12 +127,15 @@ export function KeyPage({ keyspace: open, id }: { keyspace: OpenKeyspace; id: Ke
 }
 
 function InRings({ keyspace, id, revision }: { keyspace: OpenKeyspace; id: KeyId; revision: number }) {
-    const { standings, problem } = useStandings(keyspace, id, revision);
+    const { standings, isSettled, problem } = useStandings(keyspace, id, revision);
     return (
         <section aria-labelledby="rings">
             <h2 id="rings">What readers have</h2>
             <Failure problem={problem} />
             <dl class="facts">
+                {!isSettled && copiesOf(keyspace).map(one => (
+                    <Fact key={one.name} name={`${one.name}: ${one.regions}`} wide>Reading …</Fact>
+                ))}
                 {standings.map(one => (
                     <Fact key={one.name} name={`${one.name}: ${one.regions}`} wide>
                         {one.view === null ? 'No such key' : one.isLatest ? 'This value' : 'An earlier value'}
