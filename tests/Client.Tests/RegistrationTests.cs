@@ -54,10 +54,58 @@ public sealed class RegistrationTests
     }
 
     [Fact]
-    public async Task An_invalid_address_in_the_released_overload_stops_the_start()
+    public async Task Without_the_configuration_an_invalid_address_fails_only_the_first_use()
     {
         var builder = NewBuilder();
         builder.Services.AddQuicksilverClient(options => options.Gateways.Add("127.0.0.1:80a80"));
+        using var host = builder.Build();
+
+        await host.StartAsync();
+
+        var failure = Assert.Throws<ArgumentException>(host.Services.GetRequiredService<IQuicksilverClient>);
+        Assert.Contains("127.0.0.1:80a80", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 1)]
+    public async Task The_callback_runs_once_when_the_client_is_created(bool hasConfiguration, int callsAtStart)
+    {
+        var (builder, calls) = (NewBuilder(None), 0);
+        builder.Services.AddQuicksilverClient(_ => calls++);
+        if (hasConfiguration)
+        {
+            builder.AddQuicksilverClient();
+        }
+
+        using var host = builder.Build();
+        await host.StartAsync();
+        Assert.Equal(callsAtStart, calls);
+
+        var client = (QuicksilverClient)host.Services.GetRequiredService<IQuicksilverClient>();
+        Assert.Equal(1, calls);
+        Assert.True(client.HasNoCluster, "The client must use the connection string.");
+    }
+
+    [Fact]
+    public void Without_the_configuration_a_client_that_could_not_be_created_gets_its_options_again()
+    {
+        var connection = "Gateway=127.0.0.1:80a80";
+        using var services = new ServiceCollection()
+            .AddQuicksilverClient(options => options.ConnectionString = connection).BuildServiceProvider();
+        Assert.ThrowsAny<Exception>(services.GetRequiredService<IQuicksilverClient>);
+
+        connection = "none";
+
+        Assert.True(((QuicksilverClient)services.GetRequiredService<IQuicksilverClient>()).HasNoCluster);
+    }
+
+    [Fact]
+    public async Task An_invalid_address_stops_the_start_if_a_table_needs_the_client()
+    {
+        var builder = NewBuilder();
+        builder.Services.AddQuicksilverClient(options => options.Gateways.Add("127.0.0.1:80a80"));
+        builder.Services.AddQuicksilverTable<string>("one");
         using var host = builder.Build();
 
         await Assert.ThrowsAsync<ArgumentException>(() => host.StartAsync());

@@ -99,7 +99,8 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
 
     private QuicksilverClient Create(IServiceProvider provider)
     {
-        var options = OptionsIn(provider);
+        // Only the health check shares the options. Without it, an attempt after a failure can read newer settings.
+        var options = _configuration is null ? ReadOptions(provider) : OptionsIn(provider);
         var loggers = provider.GetRequiredService<ILoggerFactory>();
         var logger = loggers.CreateLogger<QuicksilverClient>();
         if (_ignoresOptions)
@@ -115,29 +116,12 @@ internal sealed partial class ClientRegistration(IServiceCollection services, st
         return new(options, provider.GetRequiredService<TimeProvider>(), loggers);
     }
 
+    /// <summary>A client that was added without the configuration may get its settings later, or never be used.</summary>
     private void Check(IServiceProvider provider)
     {
         if (IsInUse && _configuration is not null)
         {
             Resolve(provider, key);
-        }
-        else if (IsInUse && FindMistypedGateway(provider) is { } gateway)
-        {
-            throw new ArgumentException($"Invalid options of the Quicksilver client: '{gateway}' is neither HOST:PORT nor a URL.");
-        }
-    }
-
-    /// <summary>Any other fault must wait for the first use: a released program may get its settings later, or never use the client.</summary>
-    private string? FindMistypedGateway(IServiceProvider provider)
-    {
-        try
-        {
-            return ReadOptions(provider).Gateways.FirstOrDefault(gateway => !string.IsNullOrWhiteSpace(gateway)
-                && !GatewayAddress.TryParse(gateway, out _) && !(Uri.TryCreate(gateway, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"));
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            return null;
         }
     }
 
