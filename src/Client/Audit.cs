@@ -18,6 +18,7 @@ public sealed record AuditFilter
     [Id(2)] public Revision? Before { get; init; }
 
     /// <summary>Maximum number of revisions, 1 to 10,000. Default 100.</summary>
+    [Newtonsoft.Json.JsonProperty(DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling.Include)]
     [Id(3)] public int Limit { get; init; } = 100;
 
     /// <inheritdoc cref="AuditRequest.WithAllKeys"/>

@@ -91,12 +91,37 @@ public sealed record Row([property: Id(0)] Key Key, [property: Id(1)] Entry Entr
 [GenerateSerializer, Alias("qs.RowHead")]
 public sealed record RowHead([property: Id(0)] Key Key, [property: Id(1)] Revision Revision)
 {
+    [NonSerialized] private ReadOnlyMemory<byte>? _metadata;
+
     /// <summary>See <see cref="Entry.ExpiresAt"/>.</summary>
     [Id(2)] public DateTimeOffset? ExpiresAt { get; init; }
 
     /// <summary>The metadata; null without <see cref="ScanOptions.WithMetadata"/>, empty if the key has none.</summary>
     [Newtonsoft.Json.JsonConverter(typeof(NewtonsoftConverter))]
-    [Id(3)] public ReadOnlyMemory<byte>? Metadata { get; init; }
+    public ReadOnlyMemory<byte>? Metadata { get => _metadata; init => _metadata = value; }
+
+    /// <summary>
+    /// The metadata in a grain call. Orleans writes the second of two equal memories as a reference, which it cannot read into
+    /// a nullable struct. So each row sends a copy of its own.
+    /// </summary>
+    [Id(3)]
+    internal ReadOnlyMemory<byte>? SerializedMetadata
+    {
+        get
+        {
+            if (_metadata is not { } metadata)
+            {
+                return null;
+            }
+
+            // ToArray would return the same empty array for each row.
+            var copy = new byte[metadata.Length];
+            metadata.CopyTo(copy);
+            return copy;
+        }
+
+        set => _metadata = value;
+    }
 
     /// <inheritdoc/>
     public override string ToString() => $"RowHead {{ Key = {Key}, Revision = {Revision}, ExpiresAt = {ExpiresAt:O} }}";
@@ -173,6 +198,7 @@ public sealed record ReadOptions
     public static readonly ReadOptions Linearizable = new() { Consistency = ReadConsistency.Linearizable };
 
     /// <summary>How new the data must be: <c>Session</c>, <c>Eventual</c> or <c>Linearizable</c>.</summary>
+    [Newtonsoft.Json.JsonProperty(DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling.Include)]
     [Id(0)] public ReadConsistency Consistency { get; init; } = ReadConsistency.Session;
 
     /// <summary>A session read is not older than this position either; null for none.</summary>
@@ -192,6 +218,7 @@ public sealed record ReadOptions
     /// Returns values over 1 MiB (<see cref="Limits.MaxValueBytes"/>), too. False: leaves them out, so that their bytes are not in memory at once;
     /// <see cref="Entry.Length"/> says how long they are, and <see cref="Entry.OpenRead"/> reads them. Default true.
     /// </summary>
+    [Newtonsoft.Json.JsonProperty(DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling.Include)]
     [Id(4)] public bool WithLargeValues { get; init; } = true;
 
     /// <summary>As <see cref="ReadRequirement.IsContinuation"/>.</summary>
@@ -336,6 +363,7 @@ public sealed record ScanOptions
     [Id(4)] public bool WithMetadata { get; init; }
 
     /// <summary>Maximum number of rows of a page, 1 to 10,000. A page with values also ends at 1 MiB. Default 1,000.</summary>
+    [Newtonsoft.Json.JsonProperty(DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling.Include)]
     [Id(5)] public int PageSize { get; init; } = 1_000;
 
     /// <summary>How each page is read. Default <see cref="ReadOptions.Session"/>.</summary>

@@ -37,6 +37,7 @@ public sealed record WatchOptions
     public bool WithAuthors { get; init; }
 
     /// <summary>As <see cref="ReadOptions.WithLargeValues"/>. Default true.</summary>
+    [Newtonsoft.Json.JsonProperty(DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling.Include)]
     public bool WithLargeValues { get; init; } = true;
 
     /// <summary>Called when the watch is interrupted and retries, for example after a lost gateway. On any thread; must not throw.</summary>

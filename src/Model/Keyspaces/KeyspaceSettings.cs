@@ -8,6 +8,7 @@ public sealed record KeyspaceSettings
     public static readonly KeyspaceSettings Default = new();
 
     /// <summary>Reserved, 1 to 1,024: has no effect yet. Default 1.</summary>
+    [Newtonsoft.Json.JsonProperty(DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling.Include)]
     [Id(0)]
     public int ShardCount { get; init; } = 1;
 

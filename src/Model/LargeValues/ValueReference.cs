@@ -20,7 +20,7 @@ public readonly record struct ValueReference(
     public const int SizeBytes = ValueId.SizeBytes + ChainHash.SizeBytes + sizeof(long) + sizeof(int);
 
     /// <summary>Number of parts, from 0 on.</summary>
-    public int PartCount => (int)((LengthBytes + PartBytes - 1) / PartBytes);
+    public int PartCount => this == default ? 0 : (int)((LengthBytes + PartBytes - 1) / PartBytes);
 
     /// <summary>Bytes that a part has.</summary>
     public int LengthOf(int part) => (int)Math.Min(PartBytes, LengthBytes - ((long)part * PartBytes));

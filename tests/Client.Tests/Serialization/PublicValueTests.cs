@@ -13,7 +13,8 @@ namespace Quicksilver.Client.Tests;
 
 /// <summary>
 /// Goal: every public value can leave its method. Method: each public record and struct of the client's packages, found by reflection,
-/// goes through each serializer, with text, with bytes that are not text, and with text that looks like a time.
+/// goes through each serializer, with text, with bytes that are not text, and with text that looks like a time. It does so again
+/// with parts that are empty, default, null or shared.
 /// </summary>
 public sealed partial class PublicValueTests
 {
@@ -49,6 +50,17 @@ public sealed partial class PublicValueTests
         }
 
         Assert.Equal(new ReadOptions(), ReadOptions.Session);
+    }
+
+    /// <summary>A serializer may write the second of two equal parts as a reference, so one value alone proves little.</summary>
+    [Theory]
+    [MemberData(nameof(Types))]
+    public void Values_with_empty_default_or_shared_parts_come_back_from_one_message(string type)
+    {
+        var check = typeof(PublicValueTests).GetMethod(nameof(AssertTravelTogether), BindingFlags.NonPublic | BindingFlags.Static)!
+            .MakeGenericMethod(s_types[type]).CreateDelegate<Action<Samples>>();
+
+        Assert.All(Enum.GetValues<SampleKind>(), kind => check(new([65], kind)));
     }
 
     [Fact]
@@ -98,6 +110,12 @@ public sealed partial class PublicValueTests
     {
         Assert.Throws<JsonException>(() => JsonSerializer.Deserialize<WatchCursor>(json));
         Assert.Throws<Newtonsoft.Json.JsonSerializationException>(() => JsonConvert.DeserializeObject<Entry>(json));
+    }
+
+    private static void AssertTravelTogether<T>(Samples samples)
+    {
+        var (first, second) = ((T)samples.Of(typeof(T))!, (T)samples.Of(typeof(T))!);
+        AssertTravels(new[] { first, second, first });
     }
 
     private static void AssertTravels<T>(T value)
