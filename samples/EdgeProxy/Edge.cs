@@ -17,7 +17,7 @@ internal sealed record Tenant(string Origin)
 internal sealed class Edge(
     ITable<Tenant> tenants,
     ITable<Uri> redirects,
-    ITable<string> blocked,
+    BlockList blocked,
     IHttpForwarder forwarder,
     ITransformBuilder transforms) : IDisposable
 {
@@ -30,7 +30,7 @@ internal sealed class Edge(
     {
         var host = new HostString(context.Request.Host.Host).ToUriComponent().ToLowerInvariant();
         var caller = context.Connection.RemoteIpAddress;
-        if (caller is not null && blocked.Current.ContainsKey((caller.IsIPv4MappedToIPv6 ? caller.MapToIPv4() : caller).ToString()))
+        if (caller is not null && blocked.Contains(caller))
         {
             context.Response.StatusCode = StatusCodes.Status403Forbidden;
         }

@@ -10,7 +10,7 @@ builder.AddQuicksilverClient()
         table.Validate = target => target.OriginalString.Length > 0;
     })
     .AddTable<string>("edge-blocked");
-builder.Services.AddHttpForwarder().AddSingleton<Edge>();
+builder.Services.AddHttpForwarder().AddSingleton<BlockList>().AddSingleton<Edge>();
 
 var app = builder.Build();
 await using var demo = await Demo.StartAsync(app.Services.GetRequiredService<IQuicksilverClient>(), app.Configuration["DemoOrigin"]);
