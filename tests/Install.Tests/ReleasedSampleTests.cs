@@ -67,6 +67,19 @@ public sealed partial class ReleasedSampleTests(Installation installation) : IDi
             async () => await RunAsync("lookup", "www.example.co.uk") == "www.example.co.uk -> example.co.uk", "the domain", Stop);
     }
 
+    [Fact]
+    public async Task The_edge_proxy_follows_its_table_of_tenants()
+    {
+        using var project = await PublishAsync("EdgeProxy");
+        var origin = $"http://127.0.0.1:{Ports.Free()}";
+        await using var proxy = await StartAsync(
+            project, "EdgeProxy", $"--DemoOrigin={origin}", $"--ConnectionStrings:quicksilver={installation.Http}");
+
+        await installation.PutAsync("edge-tenants/127.0.0.1", $$"""{"origin":"{{origin}}/local"}""");
+
+        await ShowsAsync("/tea", "The origin got /local/tea");
+    }
+
     public void Dispose() => _http.Dispose();
 
     /// <summary>The project file gets packages in place of projects, and the settings that it had from the repository.</summary>

@@ -15,6 +15,7 @@ internal sealed class Machines : IAsyncDisposable
     private readonly Dictionary<string, string> _commands = [];
     private readonly Dictionary<string, ChildProcess> _nodes = [];
     private readonly int _network;
+    private bool _hasOtherPrograms;
 
     /// <param name="network">The second byte of the addresses. Each test has its own, because the nodes use their default ports.</param>
     public Machines(int network)
@@ -31,6 +32,15 @@ internal sealed class Machines : IAsyncDisposable
             "artifacts", "bin", "Quicksilver.Silo", new DirectoryInfo(AppContext.BaseDirectory).Name, "Quicksilver.Orleans.Silo");
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    /// <summary>Replaces the two programs on all machines. A running node keeps its program until its next start.</summary>
+    public void Install(string node, string qs)
+    {
+        Array.ForEach(Directory.GetFiles(_directory.Sub("bin")), File.Delete);
+        File.CreateSymbolicLink(_directory.Sub("bin/quicksilver"), node);
+        File.CreateSymbolicLink(_directory.Sub("bin/qs"), qs);
+        _hasOtherPrograms = true;
+    }
 
     /// <summary>Puts the real addresses into a text of the guide.</summary>
     public string Localize(string text) => text.Replace("10.0.0.", $"127.{_network}.0.").Replace("10.1.0.", $"127.{_network}.1.");
@@ -75,7 +85,7 @@ internal sealed class Machines : IAsyncDisposable
 
     public Task StartAsync(params string[] machines)
     {
-        Array.ForEach(machines, machine => _nodes[machine] = Start(machine, $"exec {_commands[machine]}"));
+        Array.ForEach(machines, machine => _nodes[machine] = Start(machine, $"exec {CommandOf(machine)}"));
         return Task.WhenAll(machines.Select(machine => _nodes[machine].WaitForOutputAsync("is ready", Stop)));
     }
 
@@ -95,6 +105,10 @@ internal sealed class Machines : IAsyncDisposable
         await KillAsync(machines);
         Array.ForEach(machines, machine => Directory.Delete(PathOf(machine), recursive: true));
     }
+
+    /// <summary>The printed command names the program that printed it, which may have been replaced.</summary>
+    private string CommandOf(string machine) =>
+        _hasOtherPrograms ? $"quicksilver --config {_commands[machine].Split(" --config ")[1]}" : _commands[machine];
 
     private ChildProcess Start(string machine, string line)
     {
