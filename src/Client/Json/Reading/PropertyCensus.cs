@@ -1,0 +1,39 @@
+namespace Quicksilver.Client;
+
+/// <summary>
+/// Finds the properties that no row of a table fills. It keeps nothing for each row: a property counts as unfilled once
+/// as many rows in succession have lacked it as the table has, and the last row that filled it is gone. So it also
+/// notices a column that a later import renames. For one thread at a time.
+/// </summary>
+internal sealed class PropertyCensus
+{
+    private readonly Dictionary<ObjectShape, PropertyTally> _tallies = [];
+    private PropertyTally? _last;
+    private (long Number, string Key) _row = (0, "");
+
+    /// <param name="key">The instance that the table keeps for this put.</param>
+    public void BeginRow(string key) => _row = (_row.Number + 1, key);
+
+    /// <summary>Returns the tally that gets the names of one stored object.</summary>
+    public PropertyTally Visit(ObjectShape shape)
+    {
+        if (_last?.Shape != shape && !_tallies.TryGetValue(shape, out _last))
+        {
+            _tallies[shape] = _last = new(shape);
+        }
+
+        _last.Row = _row;
+        return _last;
+    }
+
+    /// <summary>Reports each finding once, as the properties and the stored names that nothing reads.</summary>
+    /// <param name="rows">How many rows the table has.</param>
+    /// <param name="isCurrent">True if the table still has the put of that instance of a key.</param>
+    public void Report(int rows, Func<string, bool> isCurrent, Action<string, string> report)
+    {
+        foreach (var tally in _tallies.Values)
+        {
+            tally.Report(_row.Number - rows, rows, isCurrent, report);
+        }
+    }
+}

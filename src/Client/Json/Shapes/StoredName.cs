@@ -1,0 +1,23 @@
+namespace Quicksilver.Client;
+
+/// <summary>How well a stored name fits a property. The best fit wins.</summary>
+internal enum NameFit
+{
+    None,
+    Loose,
+    OtherCase,
+    Exact,
+}
+
+/// <summary>A name in a stored object, and the property that it stands for.</summary>
+/// <param name="Property">Null if no property reads the name.</param>
+internal sealed record StoredName(string Text, PropertyShape? Property = null, NameFit Fit = NameFit.None)
+{
+    /// <summary>The form in which names are compared: in upper case, and without underscores, hyphens and spaces.</summary>
+    public static string Loosen(string name) =>
+        string.Concat(name.Where(letter => letter is not ('_' or '-') && !char.IsWhiteSpace(letter))).ToUpperInvariant();
+
+    /// <summary>The name for a message, which must stay one short line.</summary>
+    public override string ToString() =>
+        $"'{string.Concat(Text.Take(60).Select(letter => char.IsControl(letter) ? ' ' : letter))}'";
+}
