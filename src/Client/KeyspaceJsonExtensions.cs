@@ -13,8 +13,9 @@ namespace Quicksilver.Client;
 public sealed record JsonEntry<T>([property: Id(0)] T? Value, [property: Id(1)] Revision Revision);
 
 /// <summary>
-/// Reads and writes values as JSON. The overloads without a <see cref="JsonTypeInfo{T}"/> use <see cref="JsonSerializerOptions.Web"/>: names in camel case, read
-/// in any case. A stored value that is not JSON of the type is a <see cref="JsonException"/> that names the key and the revision, but not the value.
+/// Reads and writes values as JSON. The overloads without a <see cref="JsonTypeInfo{T}"/> use <see cref="JsonSerializerOptions.Web"/>: names in camel case.
+/// All overloads read names whatever their case, underscores, hyphens and spaces, and cells as databases export them. A stored value
+/// that is not JSON of the type is a <see cref="JsonException"/> that names the key and the property, but not the value.
 /// </summary>
 public static class KeyspaceJsonExtensions
 {
@@ -86,8 +87,9 @@ public static class KeyspaceJsonExtensions
 
     /// <summary>
     /// Changes only what a function changes. The key keeps its expiry and its metadata, unless the options set them, and the JSON
-    /// properties that <typeparamref name="T"/> does not have. If it is not clear to which item of a list those belong, it throws
-    /// <see cref="InvalidOperationException"/>. Conflicts and unknown outcomes are handled as by <c>UpdateJsonAsync</c>.
+    /// properties that <typeparamref name="T"/> does not have. If it is not clear to which item of a list those belong, or if the
+    /// result would not read back as the edited value, it throws <see cref="InvalidOperationException"/> and writes nothing.
+    /// Conflicts and unknown outcomes are handled as by <c>UpdateJsonAsync</c>.
     /// </summary>
     /// <param name="edit">
     /// Gets the value, or the default of <typeparamref name="T"/> if the key does not exist. It declines by returning null, or a value
@@ -113,45 +115,29 @@ public static class KeyspaceJsonExtensions
             var before = entry is null ? null : JsonSerializer.SerializeToUtf8Bytes(value!, type);
             if (edit(value) is not { } edited)
             {
+                value = entry is null ? default : Parse(key, entry, type);
                 return null;
             }
 
             value = edited;
             if (entry is null)
             {
-                return JsonSerializer.SerializeToUtf8Bytes(edited, type);
+                return new CheckedEdit<T>(type).Create(edited);
             }
 
-            var merged = JsonMerge.Apply(JsonOf(entry), before, JsonSerializer.SerializeToUtf8Bytes(edited, type), type.Options);
+            var merged = new CheckedEdit<T>(type).Change(entry.Value.Span, before, edited);
             var setsMore = options is { TimeToLive: not null } or { Metadata.IsEmpty: false };
             return merged is null && setsMore ? entry.Value.ToArray() : merged;
         }
     }
 
-    /// <summary>Editors on Windows start a file with a byte order mark.</summary>
-    private static ReadOnlySpan<byte> JsonOf(Entry entry) => entry.Value.Span.StartsWith("\uFEFF"u8) ? entry.Value.Span[3..] : entry.Value.Span;
-
     [RequiresUnreferencedCode(Reflection), RequiresDynamicCode(Reflection)]
     internal static JsonTypeInfo<T> Web<T>() => (JsonTypeInfo<T>)DefaultJson.Options.GetTypeInfo(typeof(T));
 
-    internal static T? Parse<T>(Key key, Entry entry, JsonTypeInfo<T> type)
-    {
-        try
-        {
-            return JsonSerializer.Deserialize(JsonOf(entry), type);
-        }
-        catch (JsonException e)
-        {
-            // Without the cause: its message quotes from the value, which may be a secret.
-            throw new JsonException(
-                $"The value of key '{key}' at revision {entry.Revision} is not JSON of type {typeof(T).Name}: see line {e.LineNumber + 1}, byte {e.BytePositionInLine + 1}.",
-                e.Path, e.LineNumber, e.BytePositionInLine);
-        }
-        catch (NotSupportedException) when (type.PolymorphismOptions is { } derived)
-        {
-            throw new JsonException(
-                $"The value of key '{key}' at revision {entry.Revision} does not say in '{derived.TypeDiscriminatorPropertyName}' which "
-                + $"{typeof(T).Name} it is, or that type cannot be created. Write the value with PutJsonAsync<{typeof(T).Name}>.");
-        }
-    }
+    internal static T? Parse<T>(Key key, Entry entry, JsonTypeInfo<T> type) =>
+        TypedJson<T>.For(type).TryRead(entry.Value.Span, out var value) is not { } error
+            ? value
+            : throw new JsonException(
+                $"The value of key '{key}' at revision {entry.Revision} {error.Message}",
+                error.Path, error.LineNumber, error.BytePositionInLine);
 }

@@ -1,57 +1,43 @@
-using System.Buffers;
-using System.Text.Encodings.Web;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
 namespace Quicksilver.Client;
 
 /// <summary>Applies the difference between two JSON forms of a typed value to the stored JSON, which may have more than the type.</summary>
-internal static class JsonMerge
+/// <param name="trustsPositions">True to assume that a converter of the application keeps the order of a list.</param>
+internal sealed class JsonMerge(bool trustsPositions)
 {
-    /// <summary>Returns the new stored JSON, or null if the two forms are equal.</summary>
-    public static byte[]? Apply(ReadOnlySpan<byte> stored, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, JsonSerializerOptions options)
+    private static readonly StringComparer s_names = StringComparer.OrdinalIgnoreCase;
+
+    /// <summary>Throws <see cref="InvalidOperationException"/> if stored properties could be kept only by a guess.</summary>
+    public JsonNode? Merge(JsonNode? stored, JsonNode? before, JsonNode? after, JsonShape shape)
     {
-        if (before.SequenceEqual(after))
+        if (after is not null && JsonText.Unpack(stored, shape) is { } unpacked)
         {
-            return null;
+            // A cell that holds JSON as text stays text, because other types may read it as a string.
+            var merged = Merge(unpacked, before, after, shape);
+            return stored!.Parent is null ? merged : JsonValue.Create(Encoding.UTF8.GetString(JsonText.Of(merged)));
         }
 
-        var reading = new JsonDocumentOptions { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip, MaxDepth = options.MaxDepth };
-        var names = options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
-        JsonNode? Parse(ReadOnlySpan<byte> json) => JsonNode.Parse(json, documentOptions: reading);
-        if (Merge(Parse(stored), Parse(before), Parse(after), names) is not { } merged)
+        return (stored, before, after) switch
         {
-            return "null"u8.ToArray();
-        }
+            (JsonObject all, JsonObject old, JsonObject wanted) when JsonNode.DeepEquals(old["$type"], wanted["$type"]) =>
+                MergeObject(all, old, wanted, shape),
 
-        // JSON that a person has written stays readable.
-        var writing = new JsonWriterOptions
-        {
-            Encoder = options.Encoder ?? JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-            Indented = stored.TrimEnd("\r\n"u8).Contains((byte)'\n'),
-            NewLine = "\n",
+            // Only objects can have more than the type.
+            (JsonArray all, JsonArray old, JsonArray wanted) when old.Any(item => item is JsonObject or JsonArray) =>
+                MergeArray(all, old, wanted, shape.Items ?? JsonShape.Unknown),
+            _ => StoredSpelling.Apply(after, [stored], shape),
         };
-        var bytes = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(bytes, writing))
-        {
-            merged.WriteTo(writer);
-        }
-
-        return bytes.WrittenSpan.ToArray();
     }
 
-    private static JsonNode? Merge(JsonNode? stored, JsonNode? before, JsonNode? after, StringComparer names) => (stored, before, after) switch
-    {
-        (JsonObject all, JsonObject old, JsonObject wanted) when JsonNode.DeepEquals(old["$type"], wanted["$type"]) =>
-            MergeObject(all, old, wanted, names),
-        (JsonArray all, JsonArray old, JsonArray wanted) when all.Count == old.Count => MergeArray(all, old, wanted, names),
-        _ => after?.DeepClone(),
-    };
-
-    private static JsonObject MergeObject(JsonObject stored, JsonObject before, JsonObject after, StringComparer names)
+    private JsonObject MergeObject(JsonObject stored, JsonObject before, JsonObject after, JsonShape shape)
     {
         var merged = stored.DeepClone().AsObject();
-        var spellings = stored.ToLookup(field => field.Key, field => field.Key, names);
+        var spellings = stored.ToLookup(field => field.Key, field => field.Key, s_names);
+        var members = shape.Members?.ActualOf(stored);
+        var chosen = members?.Choose(stored.Select(field => members.Match(field.Key)));
         foreach (var (name, _) in before.Where(field => !after.ContainsKey(field.Key)))
         {
             merged.Remove(StoredName(name));
@@ -59,50 +45,92 @@ internal static class JsonMerge
 
         foreach (var (name, value) in after)
         {
-            if (name == after.GetAt(0).Key && !before.ContainsKey(name) && !stored.ContainsKey(StoredName(name)))
+            var storedName = StoredName(name);
+            if (before.TryGetPropertyValue(name, out var old) && JsonNode.DeepEquals(old, value))
+            {
+                continue;
+            }
+
+            var json = shape.Values is { } values && !stored.ContainsKey(storedName)
+                ? StoredSpelling.Apply(value, stored.Select(field => field.Value), values)
+                : Merge(stored[storedName], old, value, members?.Find(name)?.Shape ?? shape.Values ?? JsonShape.Unknown);
+            if (name == after.GetAt(0).Key && !before.ContainsKey(name) && !stored.ContainsKey(storedName))
             {
                 // It may name a derived type, which must come first.
-                merged.Insert(0, name, value?.DeepClone());
+                merged.Insert(0, name, json);
             }
-            else if (!before.TryGetPropertyValue(name, out var old) || !JsonNode.DeepEquals(old, value))
+            else
             {
-                merged[StoredName(name)] = Merge(stored[StoredName(name)], old, value, names);
+                merged[storedName] = json;
             }
         }
 
         return merged;
 
-        // A stored property may have another case. The keys of a dictionary are read as they are, so they are all in the old form.
-        // Of several spellings, a reader takes the last.
-        string StoredName(string name) => spellings[name].LastOrDefault(other => other == name || !before.ContainsKey(other)) ?? name;
+        string StoredName(string name)
+        {
+            if (members?.Find(name) is { IsRead: true } property)
+            {
+                return chosen![property.Offset]?.Text ?? name;
+            }
+
+            // A converter, also that of a dictionary's keys, may have read the name in another case. The old form then
+            // lacks the stored name. Of several spellings, a reader takes the last.
+            return spellings[name].LastOrDefault(other => other == name || !before.ContainsKey(other)) ?? name;
+        }
     }
 
-    private static JsonArray MergeArray(JsonArray stored, JsonArray before, JsonArray after, StringComparer names)
+    private JsonArray MergeArray(JsonArray stored, JsonArray before, JsonArray after, JsonShape shape)
     {
-        // Only objects can have more than the type. Other items may be those of a set, whose order is not the stored one.
-        if (!before.Any(item => item is JsonObject or JsonArray))
+        // A set or a constructor can reorder the items, so each stored item is read by itself.
+        var items = stored.Select((item, i) => ReadItem(item, shape, before[Math.Min(i, before.Count - 1)])).ToArray();
+        var typed = new JsonArray([.. items.Select(item => item.Typed)]);
+        var isPaired = shape.Contract is not null || (trustsPositions && stored.Count == before.Count);
+        var origins = isPaired ? ListOrigins.Of(typed, after) : new int?[after.Count];
+        var kept = origins.OfType<int>().ToLookup(i => typed[i]?.ToJsonString());
+        foreach (var gone in Enumerable.Range(0, stored.Count).Except(origins.OfType<int>()))
         {
-            return after.DeepClone().AsArray();
+            // Of two items that the type cannot tell apart, the function may have removed either.
+            var twins = kept[typed[gone]?.ToJsonString()].Where(i => !JsonNode.DeepEquals(stored[i], stored[gone])).ToList();
+            var isUnclear = origins.Contains(null) || stored.Count != before.Count || twins.Count > 0;
+            if (isUnclear && twins.Append(gone).Any(i => items[i].HasMore))
+            {
+                throw new InvalidOperationException(
+                    "Nothing was changed. The stored items of a list have properties that the type lacks, and the edit does not show which "
+                    + "new item stands for which old one. Give the type of the items a property with [JsonExtensionData].");
+            }
         }
 
-        var origins = ListOrigins.Of(before, after);
-        var gone = Enumerable.Range(0, before.Count).Except(origins.OfType<int>());
-        if (origins.Contains(null) && gone.Any(i => HasMore(stored[i], before[i], names)))
+        return new([.. after.Zip(origins, (item, origin) => origin switch
         {
-            throw new InvalidOperationException(
-                "Nothing was changed. The stored items of a list have properties that the type lacks, and the edit does not show which "
-                + "new item stands for which old one. Give the type of the items a property with [JsonExtensionData].");
+            null => StoredSpelling.Apply(item, stored, shape),
+            { } i when JsonNode.DeepEquals(typed[i], item) => stored[i]?.DeepClone(),
+            { } i => Merge(stored[i], typed[i], item, shape),
+        })]);
+    }
+
+    /// <summary>Returns what the serializer writes for a stored item, and whether the item has more than that.</summary>
+    /// <param name="atPosition">Stands for an item of a list that a converter of the application has read.</param>
+    private static (JsonNode? Typed, bool HasMore) ReadItem(JsonNode? stored, JsonShape shape, JsonNode? atPosition)
+    {
+        if (shape.Contract is not { } contract)
+        {
+            return (atPosition?.DeepClone(), HasMore(stored, atPosition));
         }
 
-        return new([.. after.Zip(origins, (item, origin) => origin is { } i ? Merge(stored[i], before[i], item, names) : item?.DeepClone())]);
+        using var normalizer = new JsonNormalizer(JsonText.Of(stored), contract.Options, census: null);
+        var json = normalizer.Run(shape);
+        var depth = new JsonDocumentOptions { MaxDepth = contract.Options.MaxDepth };
+        var typed = JsonNode.Parse(JsonSerializer.Serialize(JsonSerializer.Deserialize(json, contract), contract), null, depth);
+        return (typed, HasMore(JsonNode.Parse(json, null, depth), typed));
     }
 
     /// <summary>True if the stored JSON has a property that its typed form lacks.</summary>
-    private static bool HasMore(JsonNode? stored, JsonNode? typed, StringComparer names) => (stored, typed) switch
+    private static bool HasMore(JsonNode? stored, JsonNode? typed) => (stored, typed) switch
     {
-        (JsonObject all, JsonObject known) when known.ToLookup(field => field.Key, field => field.Value, names) is var values =>
-            all.Any(field => values[field.Key].All(value => HasMore(field.Value, value, names))),
-        (JsonArray all, JsonArray known) => all.Zip(known).Any(pair => HasMore(pair.First, pair.Second, names)),
+        (JsonObject all, JsonObject known) when known.ToLookup(field => field.Key, field => field.Value, s_names) is var values =>
+            all.Any(field => values[field.Key].All(value => HasMore(field.Value, value))),
+        (JsonArray all, JsonArray known) => all.Count > known.Count || all.Zip(known).Any(pair => HasMore(pair.First, pair.Second)),
         _ => false,
     };
 }

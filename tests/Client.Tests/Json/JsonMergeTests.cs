@@ -1,5 +1,4 @@
-using System.Text;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Quicksilver.Client.Tests;
 
@@ -26,7 +25,7 @@ public sealed class JsonMergeTests
         Assert.Throws<InvalidOperationException>(() => Apply(Stored, Typed, after));
 
     private static string Apply(string stored, string before, string after) =>
-        Encoding.UTF8.GetString(JsonMerge.Apply(Json(stored), Json(before), Json(after), JsonSerializerOptions.Web)!).Replace('"', '\'');
+        new JsonMerge(trustsPositions: true).Merge(Json(stored), Json(before), Json(after), JsonShape.Unknown)!.ToJsonString().Replace('"', '\'');
 
-    private static byte[] Json(string text) => Encoding.UTF8.GetBytes(text.Replace('\'', '"'));
+    private static JsonNode? Json(string text) => JsonNode.Parse(text.Replace('\'', '"'));
 }
