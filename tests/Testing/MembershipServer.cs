@@ -16,6 +16,8 @@ public sealed class MembershipServer : IAsyncDisposable
 
     private MembershipServer(string kind, string directory) => (_kind, _directory) = (kind, directory);
 
+    public int Port => _port;
+
     private bool IsPostgres => _kind == "PostgreSql";
 
     /// <summary>What is missing to run one, or null.</summary>
