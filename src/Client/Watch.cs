@@ -104,6 +104,9 @@ public abstract record WatchEvent([property: Id(0)] WatchCursor Cursor)
     [JsonConverter(typeof(ClientJsonConverter))]
     public sealed record Loading([property: Id(0)] IReadOnlyList<Change> Changes) : WatchEvent(default(WatchCursor))
     {
+        /// <summary>For a table, the keyspace and position at which a page of rows was read. Otherwise the default.</summary>
+        [field: NonSerialized] internal WatchCursor ReadAt { get; init; }
+
         /// <inheritdoc/>
         public override string ToString() => $"Loading {{ Changes = {ListText.Of(Changes)} }}";
     }

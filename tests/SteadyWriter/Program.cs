@@ -10,6 +10,12 @@ if (args is ["--fragile", var node, var settings])
     return;
 }
 
+if (args is ["--table", var address, var table])
+{
+    await TableApplication.RunAsync(address, table);
+    return;
+}
+
 // KEYSPACE NAME CERTIFICATE GATEWAY...: puts a new key and gets it, up to ten times a second, as an application with the defaults of the SDK. Says of
 // each call when it ended, which it was, how many milliseconds it took and whether it was right. Ends with its input.
 // With --scan as NAME it prints all keys and values instead, and with --fill=N it writes N MiB of random values.

@@ -135,7 +135,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
         // A table fetches large values itself, so that it can check its size and note its progress after each.
         var end = options is { WithLargeValues: true, IsOfTable: false } ? await LoadValuesAsync(rows, at, cancellation).ConfigureAwait(false) : null;
-        return (end ?? new WatchEvent.Loading(rows), at, answer.Cursor);
+        return (end ?? new WatchEvent.Loading(rows) { ReadAt = options.IsOfTable ? at : default }, at, answer.Cursor);
     }
 
     /// <summary>Not a scan of the keyspace client: that continues in a restored hub, and in a new keyspace of the same name.</summary>

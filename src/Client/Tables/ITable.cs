@@ -25,7 +25,8 @@ public interface ITable<T>
 
     /// <summary>
     /// Calls a listener after each later change, on the thread pool, and one call at a time. Changes that arrive during a call are
-    /// combined into the next one. An exception is logged. Dispose of the result to end the calls.
+    /// combined into the next one. If a call throws, that is logged, and its keys come again: with the next change, or
+    /// after a growing pause. Dispose of the result to end the calls.
     /// </summary>
     IDisposable OnChange(Action<TableChange<T>> listener);
 

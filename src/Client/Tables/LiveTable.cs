@@ -72,8 +72,8 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, ID
     public IDisposable OnChange(Func<TableChange<T>, Task> listener)
     {
         ArgumentNullException.ThrowIfNull(listener);
-        var (subscription, seen) = (new Subscription(), _state);
-        _ = RunDetached(() => NotifyAsync(listener, seen, subscription.Ended));
+        var (subscription, progress) = (new Subscription(), new TableListener<T>(_state));
+        _ = RunDetached(() => NotifyAsync(listener, progress, subscription.Ended));
         return subscription;
     }
 
@@ -107,7 +107,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, ID
             return;
         }
 
-        Task ended = Task.WhenAny(Volatile.Read(ref _nextState).Task, _follower.TooLarge);
+        Task ended = Task.WhenAny(Volatile.Read(ref _nextState).Task, _follower.Refused);
         for (var left = _options.StartTimeout; !IsLoaded && !ended.IsCompleted && left > TimeSpan.Zero;)
         {
             await ended.WaitAsync(left, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -141,7 +141,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, ID
         _state = state;
         if (isChange)
         {
-            _ = ObserveAsync(Interlocked.Exchange(ref _nextChange, new()).CancelAsync);
+            _ = SignalAsync(Interlocked.Exchange(ref _nextChange, new()));
         }
 
         Interlocked.Exchange(ref _nextState, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
@@ -163,16 +163,15 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, ID
         }
     }
 
-    private async Task NotifyAsync(Func<TableChange<T>, Task> listener, TableState<T>? seen, CancellationToken ended)
+    private async Task NotifyAsync(Func<TableChange<T>, Task> listener, TableListener<T> progress, CancellationToken ended)
     {
         try
         {
             while (true)
             {
-                var state = await WaitUntilAsync(next => next.Segments != seen?.Segments, ended).ConfigureAwait(false);
+                await WaitForCallAsync(progress, ended).ConfigureAwait(false);
                 ended.ThrowIfCancellationRequested();
-                await ObserveAsync(() => listener(new(seen, state))).ConfigureAwait(false);
-                seen = state;
+                await CallAsync(listener, progress).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
@@ -181,15 +180,45 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, ID
         }
     }
 
-    private async Task ObserveAsync(Func<Task> call)
+    /// <summary>Waits for a change, or until a failed call is due again.</summary>
+    private async ValueTask WaitForCallAsync(TableListener<T> progress, CancellationToken ended)
+    {
+        using var due = progress.RetryAfter is { } pause ? new CancellationTokenSource(Backoff.Jittered(pause), _time) : null;
+        using var either = due is null ? null : CancellationTokenSource.CreateLinkedTokenSource(due.Token, ended);
+        try
+        {
+            await WaitUntilAsync(next => next.Segments != progress.Seen?.Segments, either?.Token ?? ended).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!ended.IsCancellationRequested)
+        {
+            // The pause is over.
+        }
+    }
+
+    private async Task CallAsync(Func<TableChange<T>, Task> listener, TableListener<T> progress)
+    {
+        var change = progress.ChangeTo(Current);
+        try
+        {
+            await listener(change).ConfigureAwait(false);
+            progress.OnSucceeded(change);
+        }
+        catch (Exception e)
+        {
+            progress.OnFailed(change);
+            _logger.ListenerFailed(_follower.Name, e);
+        }
+    }
+
+    private async Task SignalAsync(CancellationTokenSource change)
     {
         try
         {
-            await call().ConfigureAwait(false);
+            await change.CancelAsync().ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            _logger.ListenerFailed(_follower.Name, e);
+            _logger.CallbackFailed(_follower.Name, e);
         }
     }
 

@@ -1,6 +1,6 @@
 namespace Quicksilver.Client;
 
-/// <summary>What has happened to a table since the last call of a listener.</summary>
+/// <summary>What has happened to a table since the last successful call of a listener.</summary>
 /// <param name="previous">Null for the first load.</param>
 [Newtonsoft.Json.JsonObject(IsReference = false)]
 public sealed class TableChange<T>(TableState<T>? previous, TableState<T> current)

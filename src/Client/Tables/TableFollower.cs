@@ -15,13 +15,16 @@ internal sealed class TableFollower<T>(
     private static readonly TimeSpan s_longestPause = TimeSpan.FromSeconds(2);
 
     private readonly TableParser<T> _parser = new(options);
+    private readonly ProcessHeap _heap = new();
     private readonly KeyspaceReports? _reports = (keyspace as KeyspaceClient)?.Reports;
-    private readonly TaskCompletionSource _tooLarge = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _problem = "No node has answered yet.";
     private long _progressAt = time.GetTimestamp();
 
     // Of the loop.
     private TableState<T>? _served;
+    private WatchCursor _servedAt;
+    private string? _mismatch;
     private string? _staleness;
     private string? _logged;
     private bool _isFollowing;
@@ -37,8 +40,8 @@ internal sealed class TableFollower<T>(
     /// <summary>The time since a load has last received keys.</summary>
     public TimeSpan SinceProgress => time.GetElapsedTime(Volatile.Read(ref _progressAt));
 
-    /// <summary>Completes when the keys first exceed the limit, against which waiting does not help.</summary>
-    public Task TooLarge => _tooLarge.Task;
+    /// <summary>Completes when the keys first turn out not to fit the memory or the type, against which waiting does not help.</summary>
+    public Task Refused => _refused.Task;
 
     /// <summary>Ends when it is stopped, or when the client is disposed. Never throws.</summary>
     public async Task RunAsync(CancellationToken stop)
@@ -51,12 +54,17 @@ internal sealed class TableFollower<T>(
             try
             {
                 await FollowAsync(stop).ConfigureAwait(false);
-                SetProblem($"Its keys need more than {options.MaxBytes} bytes. Raise MaxBytes, set a Prefix, or read them from an embedded replica.");
-                _tooLarge.TrySetResult();
+                Refuse($"Its keys need more than {options.MaxBytes} bytes. Raise MaxBytes, set a Prefix, or read them from an embedded replica.");
             }
             catch (Exception e) when (stop.IsCancellationRequested || e is ObjectDisposedException)
             {
                 break;
+            }
+            catch (Exception e) when (e.GetBaseException() is OutOfMemoryException)
+            {
+                Refuse(
+                    $"Its keys do not fit into the memory of this process, whose heap is limited to {_heap.LimitBytes >> 20} MiB. "
+                    + "Restart the application with more memory, set a Prefix, or read the keys from an embedded replica.");
             }
             catch (Exception e)
             {
@@ -74,8 +82,9 @@ internal sealed class TableFollower<T>(
     /// <summary>Runs one watch. Returns if the keys exceed the limit, and throws for any other end.</summary>
     private async Task FollowAsync(CancellationToken stop)
     {
-        (_isFollowing, _loaded) = (false, 0);
-        var rows = new TableRows<T>(_parser, _served, OnInvalid);
+        (_isFollowing, _loaded, _mismatch) = (false, 0, null);
+        var heap = new HeapGuard(_heap, time);
+        var rows = new TableRows<T>(_parser, _served, heap, OnInvalid);
         var watch = new WatchOptions
         {
             PrefixText = options.Prefix, WithInitialState = true, IsOfTable = true, Trouble = e => SetProblem(e.Message), Stale = OnAnswered,
@@ -85,7 +94,7 @@ internal sealed class TableFollower<T>(
             happened.ThrowIfLast(keyspace.Name);
             if (happened is WatchEvent.Loading loading)
             {
-                await LoadAsync(rows, loading.Changes, stop).ConfigureAwait(false);
+                await LoadAsync(rows, heap, loading, stop).ConfigureAwait(false);
             }
             else
             {
@@ -106,24 +115,28 @@ internal sealed class TableFollower<T>(
         throw new IOException("The watch has ended.");
     }
 
-    private async ValueTask LoadAsync(TableRows<T> rows, IReadOnlyList<Change> changes, CancellationToken stop)
+    private async ValueTask LoadAsync(TableRows<T> rows, HeapGuard heap, WatchEvent.Loading loading, CancellationToken stop)
     {
+        var (changes, at) = (loading.Changes, loading.ReadAt);
         if (!changes.Any(change => change is Change.Put { Entry.IsLeftOut: true }))
         {
-            Load(rows, changes);
+            Load(rows, changes, at);
             return;
         }
 
         foreach (var change in changes.TakeWhile(_ => rows.Bytes <= options.MaxBytes))
         {
-            Load(rows, [change is Change.Put put ? put with { Entry = await put.Entry.LoadAsync(stop).ConfigureAwait(false) } : change]);
+            heap.BeforeValue((change as Change.Put)?.Entry.Length ?? 0);
+            Load(rows, [change is Change.Put put ? put with { Entry = await put.Entry.LoadAsync(stop).ConfigureAwait(false) } : change], at);
         }
     }
 
     /// <summary>Only a load that gets further than all earlier ones makes progress, or repeated failures would hold up a start for ever.</summary>
-    private void Load(TableRows<T> rows, IReadOnlyList<Change> changes)
+    private void Load(TableRows<T> rows, IReadOnlyList<Change> changes, WatchCursor at)
     {
-        rows.Apply(changes);
+        var continuesServed = at != default && (at.Cluster, at.Keyspace) == (_servedAt.Cluster, _servedAt.Keyspace)
+            && at.Position.History == _servedAt.Position.History && at.Position.Revision >= _servedAt.Position.Revision;
+        rows.Apply(changes, continuesServed);
         _loaded += changes.Count;
         if (_loaded > _mostLoaded)
         {
@@ -141,20 +154,42 @@ internal sealed class TableFollower<T>(
             return;
         }
 
+        // The watch continues, so that the table loads as soon as the data is corrected. A rollout gets the rejected keys.
+        _mismatch = _served is null ? rows.Mismatch : null;
+        if (_mismatch is not null)
+        {
+            _reports?.OnWatched(this, cursor, isChange: true);
+            Refuse(_mismatch);
+            return;
+        }
+
         var state = rows.StateAt(cursor.Position);
         var isChange = state.Segments != _served?.Segments;
-        (_served, _isFollowing, _failures, _loggedKeys) = (state, true, 0, 0);
+        (_served, _servedAt, _isFollowing, _failures, _loggedKeys) = (state, cursor, true, 0, 0);
+        if (isChange && state.Count > 0)
+        {
+            _parser.Census.Report(state.Count, IsServed, (properties, names) => logger.NotFilled(Name, properties, names));
+        }
+
         SetProblem(_staleness);
         publish(state);
         _reports?.OnWatched(this, cursor, isChange);
     }
 
+    private bool IsServed(string key) => ReferenceEquals(key, TableMap.Find(_served!.Segments, key).Key);
+
+    private void Refuse(string problem)
+    {
+        SetProblem(problem);
+        _refused.TrySetResult();
+    }
+
     private void OnAnswered(string? staleness)
     {
         _staleness = staleness is null ? null : $"It may lack changes: {staleness}.";
-        if (_isFollowing)
+        if (_isFollowing || _mismatch is not null)
         {
-            SetProblem(_staleness);
+            SetProblem(_mismatch ?? _staleness);
         }
     }
 

@@ -1,10 +1,13 @@
+using System.Runtime.CompilerServices;
+
 namespace Quicksilver.Client;
 
 /// <summary>
 /// Changes the <see cref="TableMap"/> of a table. Invariant: a segment that a snapshot has is never changed; the first change after
 /// a snapshot copies it. For one thread at a time.
 /// </summary>
-internal sealed class TableMapBuilder<T>
+/// <param name="permits">Says whether the heap has space for so many more bytes. Null if it always has.</param>
+internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
 {
     /// <summary>The copy of a changed segment survives, so its size decides how long garbage collections pause.</summary>
     private const int SegmentRows = 64;
@@ -27,9 +30,17 @@ internal sealed class TableMapBuilder<T>
     /// </summary>
     private List<TableSlot<T>>? _scanned = [];
 
+    /// <summary>Up to this count, the segments grow instead of being split, because the heap had no space for a second map.</summary>
+    private long _unsplitRows;
+
     public int Count { get; private set; }
 
     public long Bytes { get; private set; }
+
+    /// <summary>The memory that the segments of the rows will take, if those are not placed yet.</summary>
+    public long OwedBytes => _scanned is null ? 0 : SegmentBytes;
+
+    private long SegmentBytes => 3L * Count * Unsafe.SizeOf<TableSlot<T>>();
 
     public TableSlot<T> Find(string key)
     {
@@ -65,9 +76,9 @@ internal sealed class TableMapBuilder<T>
         }
 
         PlaceScanned();
-        if (AreTooFew(_segments.Length))
+        if (AreTooFew(_segments.Length) && Count > _unsplitRows)
         {
-            Rebuild(TableMap.RowsOf(_segments));
+            Split();
         }
 
         var number = (int)hash & (_segments.Length - 1);
@@ -135,6 +146,17 @@ internal sealed class TableMapBuilder<T>
         _isOwn[number] = true;
         _groups[number / TableMap.GroupSize] = null;
         return _segments[number];
+    }
+
+    private void Split()
+    {
+        if (permits?.Invoke(SegmentBytes) == false)
+        {
+            _unsplitRows = 2L * Count;
+            return;
+        }
+
+        Rebuild(TableMap.RowsOf(_segments));
     }
 
     private void PlaceScanned()

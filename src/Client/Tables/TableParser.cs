@@ -1,9 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
-using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
@@ -12,61 +10,72 @@ internal sealed class TableParser<T>(TableOptions<T> options)
 {
     private const string Guarded = "Runs only if the application permits reflection for JSON.";
 
-    private readonly Func<Key, Entry, T?> _parse = Choose(options);
+    private readonly Func<Entry, T?>? _parse = ChooseFunction(options);
+    private readonly TypedJson<T>? _json = ChooseFunction(options) is null ? TypedJson<T>.For(options.JsonType ?? Reflected()) : null;
     private readonly Func<T, bool>? _validate = options.Validate;
 
+    public PropertyCensus Census { get; } = new();
+
     /// <summary>Returns why the entry is invalid, or null.</summary>
-    public string? TryParse(Key key, Entry entry, out T? value)
+    /// <param name="key">Null if the key is not UTF-8.</param>
+    public RowProblem? TryParse(string? key, Entry entry, out T? value)
     {
         value = default;
-        if (!Utf8.IsValid(key.Span))
+        if (key is null)
         {
-            return "The key is not UTF-8.";
+            return new("The key is not UTF-8.", IsParsed: false);
         }
 
+        var isParsed = false;
         try
         {
-            value = _parse(key, entry);
-            if (value is null)
+            if (Read(key, entry, out value) is { } reason)
             {
-                return $"The value is not a valid {typeof(T).Name}.";
+                return new(reason, isParsed);
             }
 
-            return _validate?.Invoke(value) == false ? "The value fails the table's validation." : null;
+            isParsed = true;
+            return _validate?.Invoke(value!) == false ? new("The value fails the table's validation.", isParsed) : null;
         }
         catch (JsonException e)
         {
-            return $"The value is not JSON of type {typeof(T).Name}: see line {e.LineNumber + 1}, byte {e.BytePositionInLine + 1}.";
+            return new($"The value is not JSON of type {typeof(T).Name}: {JsonMismatch.PositionOf(e)}.", isParsed);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return $"Reading the value as {typeof(T).Name} threw {e.GetType().Name}.";
+            return new($"Reading the value as {typeof(T).Name} threw {e.GetType().Name}.", isParsed);
         }
     }
 
-    private static Func<Key, Entry, T?> Choose(TableOptions<T> options) => options switch
+    private string? Read(string key, Entry entry, out T? value)
     {
-        { Parse: { } parse } => (_, entry) => parse(entry),
-        { JsonType: { } type } => Json(IgnoringCase(type)),
-        _ when typeof(T) == typeof(string) => (_, entry) => Utf8.IsValid(entry.Value.Span) ? (T)(object)entry.Text : default,
-        _ when typeof(T) == typeof(byte[]) => (_, entry) => (T)(object)entry.Value.ToArray(),
-        _ when typeof(T) == typeof(ReadOnlyMemory<byte>) => (_, entry) => (T)(object)entry.Value,
-        _ when typeof(T) == typeof(Entry) => (_, entry) => (T)(object)entry,
-        _ => Json(Reflected()),
-    };
-
-    private static Func<Key, Entry, T?> Json(JsonTypeInfo<T> type) => (key, entry) => KeyspaceJsonExtensions.Parse(key, entry, type);
-
-    /// <summary>A generated context is case-sensitive by default, and would leave the properties of camel-case JSON empty without an error.</summary>
-    private static JsonTypeInfo<T> IgnoringCase(JsonTypeInfo<T> type)
-    {
-        if (type.Options.PropertyNameCaseInsensitive || type.OriginatingResolver is not JsonSerializerContext)
+        if (_json is null)
         {
-            return type;
+            value = _parse!(entry);
+        }
+        else
+        {
+            Census.BeginRow(key);
+            if (_json.TryRead(entry.Value.Span, out value, Census) is { } error)
+            {
+                return $"The value {error.Message}";
+            }
         }
 
-        return (JsonTypeInfo<T>)new JsonSerializerOptions(type.Options) { PropertyNameCaseInsensitive = true }.GetTypeInfo(typeof(T));
+        return value is null ? $"The value is not a valid {JsonShape.NameOf(typeof(T))}." : null;
     }
+
+    /// <summary>Returns null if the values are JSON.</summary>
+    private static Func<Entry, T?>? ChooseFunction(TableOptions<T> options) => options switch
+    {
+        { Parse: { } parse } => parse,
+        { JsonType: not null } => null,
+        _ when typeof(T) == typeof(string) => entry => Utf8.IsValid(entry.Value.Span) ? (T)(object)entry.Text : default,
+        _ when typeof(T) == typeof(byte[]) => entry => (T)(object)entry.Value.ToArray(),
+        _ when typeof(T) == typeof(ReadOnlyMemory<byte>) => entry => (T)(object)entry.Value,
+        _ when typeof(T) == typeof(Entry) => entry => (T)(object)entry,
+        _ => null,
+    };
 
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Guarded)]
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = Guarded)]
@@ -74,3 +83,7 @@ internal sealed class TableParser<T>(TableOptions<T> options)
         ? KeyspaceJsonExtensions.Web<T>()
         : throw new NotSupportedException($"This application cannot read JSON by reflection. Set JsonType for the table of {typeof(T).Name}.");
 }
+
+/// <summary>Why a table ignores a value.</summary>
+/// <param name="IsParsed">True if the value fits the type, and only the application's validation rejects it.</param>
+internal sealed record RowProblem(string Reason, bool IsParsed);

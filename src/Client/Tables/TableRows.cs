@@ -8,32 +8,51 @@ namespace Quicksilver.Client;
 /// <summary>Builds the states of a table from the changes of one watch. It waits for nothing. For one thread at a time.</summary>
 /// <param name="served">The state of an earlier watch, from which invalid keys keep their values during the load; null for none.</param>
 /// <param name="onInvalid">Gets each invalid put, with the reason.</param>
-internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served, Action<Change.Put, string> onInvalid)
+internal sealed class TableRows<T>(
+    TableParser<T> parser, TableState<T>? served, HeapGuard heap, Action<Change.Put, string> onInvalid)
 {
     private const int BytesOfRow = 64;
 
-    private readonly TableMapBuilder<T> _map = new();
+    /// <summary>If so many rows fail and none parses, the cause is not a typo.</summary>
+    private const int ManyRows = 10;
+
+    private readonly TableMapBuilder<T> _map = new(heap.Permits);
     private readonly ImmutableDictionary<Key, string>.Builder _invalid = ImmutableDictionary.CreateBuilder<Key, string>();
     private TableState<T>? _served = served;
 
     /// <summary>Null while there are changes that no state has.</summary>
     private TableSlot<T>[][][]? _snapshot;
     private long _invalidBytes;
+    private string _lastReason = "";
+    private bool _hasParsed;
 
     public long Bytes => _map.Bytes + _invalidBytes;
 
-    /// <summary>Applies the changes of one revision, or one part of a load.</summary>
-    public void Apply(IReadOnlyList<Change> changes)
+    /// <summary>Says why the type does not fit the data at all; null if it may fit.</summary>
+    public string? Mismatch => !_hasParsed && _invalid.Count >= ManyRows && _invalid.First() is var (key, reason)
+        ? $"None of its {_invalid.Count} values can be read as {JsonShape.NameOf(typeof(T))}. For example, key '{key}': "
+            + $"{reason} Correct the type or the data, or set a Prefix that selects the right keys."
+        : null;
+
+    /// <summary>
+    /// Applies the changes of one revision, or one part of a load. Throws <see cref="OutOfMemoryException"/> if they do
+    /// not fit into the heap. This object is of no use afterwards.
+    /// </summary>
+    /// <param name="continuesServed">True if the changes are rows of the served state's keyspace, at its revision or a later one.</param>
+    public void Apply(IReadOnlyList<Change> changes, bool continuesServed = false)
     {
         // A transaction that replaces a prefix must not take the last valid value from a key that it puts again.
         var before = changes.Any(change => change is Change.PrefixDeleted) ? _map.Snapshot() : null;
+        var allocated = GC.GetAllocatedBytesForCurrentThread();
         foreach (var change in changes)
         {
+            var (bytes, owed, received) = (Bytes, _map.OwedBytes, 0);
             _snapshot = null;
             switch (change)
             {
                 case Change.Put put:
-                    Put(put, before);
+                    received = put.Entry.Length;
+                    Put(put, before, continuesServed);
                     break;
                 case Change.Deleted(var key):
                     Delete(key);
@@ -42,6 +61,11 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
                     DeletePrefix(prefix);
                     break;
             }
+
+            // A value may keep the bytes that were received for it.
+            var now = GC.GetAllocatedBytesForCurrentThread();
+            heap.AfterChange(now - allocated + received + _map.OwedBytes - owed, Bytes - bytes, _map.OwedBytes);
+            allocated = now;
         }
     }
 
@@ -49,23 +73,38 @@ internal sealed class TableRows<T>(TableParser<T> parser, TableState<T>? served,
     public TableState<T> StateAt(LogPosition position)
     {
         _served = null;
+        heap.OnPublished();
         return new(_snapshot ??= _map.Snapshot(), _map.Count) { Position = position, InvalidKeys = _invalid.ToImmutable() };
     }
 
-    private void Put(Change.Put put, TableSlot<T>[][][]? before)
+    private void Put(Change.Put put, TableSlot<T>[][][]? before, bool continuesServed)
     {
         var (key, entry) = put;
+        var text = TextOf(key);
         ForgetInvalid(key);
-        if (parser.TryParse(key, entry, out var value) is not { } reason)
+
+        // An unchanged value is shared with the served state, so that a second load does not need its memory again.
+        if (continuesServed && entry.Revision <= _served?.Revision && text is not null
+            && !_served.Invalid.ContainsKey(key) && _served.TryGetValue(text, out var unchanged))
         {
-            _map.Set(Encoding.UTF8.GetString(key.Span), value!, BytesOf(key) + entry.Length);
+            _map.Set(text, unchanged, BytesOf(key) + entry.Length);
             return;
         }
 
-        _invalid[key] = reason;
+        heap.BeforeValue(entry.Length);
+        var problem = parser.TryParse(text, entry, out var value);
+        _hasParsed |= problem?.IsParsed != false;
+        if (problem is not { Reason: var reason })
+        {
+            _map.Set(text!, value!, BytesOf(key) + entry.Length);
+            return;
+        }
+
+        // Most invalid rows have the same reason, and share its text.
+        _invalid[key] = _lastReason = reason == _lastReason ? _lastReason : reason;
         _invalidBytes += BytesOf(key);
         onInvalid(put, reason);
-        if (TextOf(key) is { } text && _map.Find(text).Key is null && (_served?.Segments ?? before) is { } earlier
+        if (text is not null && (_served?.Segments ?? before) is { } earlier && _map.Find(text).Key is null
             && TableMap.Find(earlier, text) is { Key: not null } last)
         {
             _map.Set(last.Key, last.Value, last.Bytes);

@@ -8,14 +8,14 @@ namespace Quicksilver.Client.Tests;
 /// <summary>Goal: the states of a table are exact and never change. Method: random changes beside a dictionary, and invalid values.</summary>
 public sealed class TableRowsTests
 {
-    private static readonly TableParser<int> s_parser = new(new());
+    private static HeapGuard NewGuard() => new(new ProcessHeap(), TimeProvider.System);
 
     [Fact]
     public void Each_state_equals_a_dictionary_and_knows_its_changed_keys() => Gen.Int.Sample(
         seed =>
         {
             var random = new Random(seed);
-            var rows = new TableRows<int>(s_parser, null, (_, reason) => Assert.Fail(reason));
+            var rows = new TableRows<int>(new(new()), null, NewGuard(), (_, reason) => Assert.Fail(reason));
             var (model, counter) = (new Dictionary<Key, Entry>(), 0);
             List<(TableState<int> State, Dictionary<string, int> Expected)> states = [(rows.StateAt(default), [])];
             for (var step = 0; step < 30; step++)
@@ -41,13 +41,13 @@ public sealed class TableRowsTests
     public void An_invalid_value_costs_only_its_key()
     {
         List<string> reasons = [];
-        var rows = new TableRows<int>(s_parser, null, (_, reason) => reasons.Add(reason));
+        var rows = new TableRows<int>(new(new()), null, NewGuard(), (_, reason) => reasons.Add(reason));
         rows.Apply([Put("kept", "1"), Put("p/replaced", "2"), Put("deleted", "3")]);
         rows.Apply([new Change.Deleted("deleted")]);
         Change[] bad = [Put("kept", "secret"), Put("p/replaced", "secret"), Put("deleted", "secret"), Put(Key.From([0x80]), "4"), Put("good", "5")];
         rows.Apply([new Change.PrefixDeleted("p/"), .. bad]);
         var state = rows.StateAt(default);
-        var reloaded = new TableRows<int>(s_parser, state, (_, _) => { });
+        var reloaded = new TableRows<int>(new(new()), state, NewGuard(), (_, _) => { });
         reloaded.Apply(bad);
 
         Assert.All([state, reloaded.StateAt(default)], one => Assert.Equal([1, 2, 5], one.Values.Order()));

@@ -94,7 +94,7 @@ public sealed class LiveTableTests(SharedCluster shared)
 
         Assert.Equal(1_000, (await table.WaitForAsync(puts.Max(put => put.Revision), Stop)).Count);
         release.SetResult();
-        await Eventually.TrueAsync(() => heard.Count == 1_000 && token.HasChanged, "each key once", Stop);
+        await Eventually.TrueAsync(() => heard.Distinct().Count() == 1_000 && token.HasChanged, "each key", Stop);
         var waiting = table.WaitForAsync(new(long.MaxValue), Stop).AsTask();
         await table.DisposeAsync();
         await Assert.ThrowsAsync<ObjectDisposedException>(() => waiting);

@@ -1,0 +1,39 @@
+using System.Text;
+using CsCheck;
+
+namespace Quicksilver.Client.Tests;
+
+/// <summary>Goal: a listener that fails misses no key. Method: random changes, and a listener that stops within its calls.</summary>
+public sealed class TableListenerTests
+{
+    [Fact]
+    public void The_copy_of_a_listener_equals_the_table_after_each_successful_call() => Gen.Int.Sample(seed =>
+    {
+        var random = new Random(seed);
+        var rows = new TableRows<int>(new(new()), null, new(new ProcessHeap(), TimeProvider.System), (_, reason) => Assert.Fail(reason));
+        var (listener, copy) = (new TableListener<int>(null), new Dictionary<string, int>());
+        TableState<int>? handled = null;
+        for (var step = 1; step < 50; step++)
+        {
+            var (key, value) = ($"{random.Next(6)}", Encoding.UTF8.GetBytes($"{step}"));
+            rows.Apply([random.Next(2) == 0 ? new Change.Deleted(key) : new Change.Put(key, new(value, default, default))]);
+            var (change, fails) = (listener.ChangeTo(rows.StateAt(default)), random.Next(3) > 0);
+            Assert.Same(handled, change.Previous);
+            Assert.Distinct(change.Keys);
+            foreach (var changed in change.Keys.Take(fails ? random.Next(3) : int.MaxValue))
+            {
+                copy[changed] = change.Current.GetValueOrDefault(changed);
+            }
+
+            if (fails)
+            {
+                listener.OnFailed(change);
+                continue;
+            }
+
+            listener.OnSucceeded(change);
+            handled = change.Current;
+            Assert.Equal(handled.ToDictionary(), copy.Where(row => row.Value != 0).ToDictionary());
+        }
+    });
+}
