@@ -14,6 +14,7 @@ public sealed class TrimmedClientTests(Installation installation) : IDisposable
         scan a=1 b=2
         watch c=3
         json 2
+        table True
         large True
         setting 80 after abc
         setting 81 after 81

@@ -56,6 +56,12 @@ await keys.PutJsonAsync("json", new Shop { Port = 1 }, Json.Default.Shop);
 await keys.UpdateJsonAsync("json", shop => new Shop { Port = shop!.Port + 1 }, Json.Default.Shop);
 Console.WriteLine($"json {(await keys.GetJsonAsync("json", Json.Default.Shop))!.Value!.Port}");
 
+await keys.PutAsync("row", """{"unit_price":"4.50","is_sold":"t","day":"friday","sizes":"{1,2}","stock":"NULL"}""");
+var edit = await keys.EditJsonAsync("row", old => old! with { UnitPrice = old.UnitPrice + 1 }, Json.Default.Product);
+await using var table = await keys.OpenTableAsync<Product>(new() { Prefix = "row", JsonType = Json.Default.Product, StartTimeout = patience });
+var product = (await table.WaitForAsync(edit.Revision))["row"];
+Console.WriteLine($"table {product is { UnitPrice: 5.5m, IsSold: true, Day: DayOfWeek.Friday, Sizes: [1, 2], Stock: null }}");
+
 var large = RandomNumberGenerator.GetBytes(3 << 20);
 await keys.PutAsync("large", large);
 Console.WriteLine($"large {(await keys.GetAsync("large"))!.Value.Span.SequenceEqual(large)}");
@@ -93,5 +99,10 @@ internal sealed class Shop
     public int Port { get; set; }
 }
 
+internal sealed record Product(
+    decimal UnitPrice, bool IsSold, int[] Sizes, int? Stock,
+    [property: JsonConverter(typeof(JsonStringEnumConverter<DayOfWeek>))] DayOfWeek Day);
+
+[JsonSerializable(typeof(Product))]
 [JsonSerializable(typeof(Shop))]
 internal sealed partial class Json : JsonSerializerContext;
