@@ -72,13 +72,22 @@ public sealed class CheckedEditTests
     }
 
     [Fact]
+    public void Derived_and_salted_values_do_not_prevent_an_edit() => Assert.Matches(
+        """^{"count":3,"secret":"[0-9]+:a"}$""", Edit<Line>("""{"count":1,"secret":"0:a"}""", old => old with { Count = 3 }));
+
+    [Fact]
+    public void Items_do_not_get_what_their_parent_derives_for_them() => Assert.Equal(
+        """{"port":80,"servers":[{"hostName":"b"}]}""",
+        Edit<Site>("""{"port":80,"servers":[{"hostName":"a"},{"hostName":"b"}]}""", old => new(old.Port, old.Servers[1..])));
+
+    [Fact]
     public void An_edit_that_would_not_read_back_is_refused()
     {
         var unset = Assert.Throws<InvalidOperationException>(() => Edit<Lossy>("{}", old => old.Raise()));
         var omitted = Assert.Throws<InvalidOperationException>(() => Edit<Lossy>("{}", old => old with { Note = null }));
 
-        Assert.Contains("Lossy.Level", unset.Message, StringComparison.Ordinal);
-        Assert.Contains("Lossy.Note", omitted.Message, StringComparison.Ordinal);
+        Assert.Contains("property Level", unset.Message, StringComparison.Ordinal);
+        Assert.Contains("property Note", omitted.Message, StringComparison.Ordinal);
         Assert.Throws<InvalidOperationException>(() => new CheckedEdit<Lossy>(KeyspaceJsonExtensions.Web<Lossy>()).Create(new Lossy().Raise()));
     }
 
@@ -160,6 +169,29 @@ public sealed class CheckedEditTests
         public int Number { get; init; } = ++s_last;
 
         public int Age => ++s_last - Number;
+    }
+
+    private sealed record Site(int Port, Server[] Servers)
+    {
+        public Server[] Servers { get; } = [.. Servers.Select(server => server with { Port = Port })];
+    }
+
+    private sealed record Line(int Count, [property: JsonConverter(typeof(Salted))] string Secret)
+    {
+        public int Total { get; } = 2 * Count;
+
+        public int[] Cache { get; } = [Count];
+
+        public int ReadAt { get; } = new Ticket(0).Number;
+    }
+
+    private sealed class Salted : JsonConverter<string>
+    {
+        private int _salt;
+
+        public override string Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => reader.GetString()!.Split(':')[1];
+
+        public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) => writer.WriteStringValue($"{++_salt}:{value}");
     }
 
     private sealed record Lossy

@@ -21,11 +21,12 @@ public sealed class JsonMergeTests
     [Theory]
     [InlineData("[{'port':2,'id':'a'},{'port':1,'id':'b'}]")]
     [InlineData("[{'port':7,'id':'c'},{'port':2,'id':'b'}]")]
+    [InlineData("[{'port':1,'id':'c'},{'port':2,'id':'b'}]")]
     public void An_edit_that_would_need_a_guess_is_refused(string after) =>
         Assert.Throws<InvalidOperationException>(() => Apply(Stored, Typed, after));
 
     private static string Apply(string stored, string before, string after) =>
-        new JsonMerge(trustsPositions: true).Merge(Json(stored), Json(before), Json(after), JsonShape.Unknown)!.ToJsonString().Replace('"', '\'');
+        JsonMerge.Merge(Json(stored), Json(before), Json(after), JsonShape.Unknown)!.ToJsonString().Replace('"', '\'');
 
     private static JsonNode? Json(string text) => JsonNode.Parse(text.Replace('\'', '"'));
 }

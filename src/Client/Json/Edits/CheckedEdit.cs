@@ -17,8 +17,7 @@ internal sealed class CheckedEdit<T>(JsonTypeInfo<T> type)
     public byte[] Create(T value)
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(value, type);
-        ThrowIfDifferent(ReadBack(json), Parse(json));
-        return json;
+        return FindLost(json, before: null, Parse(json), value) is { } lost ? throw Refuse(lost) : json;
     }
 
     /// <summary>Returns the new stored JSON, or null if the edit has changed nothing.</summary>
@@ -33,34 +32,56 @@ internal sealed class CheckedEdit<T>(JsonTypeInfo<T> type)
 
         // JSON that a person has written stays readable.
         var isIndented = stored.TrimEnd("\r\n"u8).Contains((byte)'\n');
-        var wanted = Parse(after);
-        var merged = new JsonMerge(trustsPositions: true).Merge(ParseStored(stored), Parse(before), wanted, _reader.Shape);
+        var (old, wanted) = (Parse(before), Parse(after));
+        var merged = JsonMerge.Merge(ParseStored(stored), old, wanted, _reader.Shape);
         var json = Write(merged, isIndented);
-        var found = ReadBack(json);
-        if (JsonDifference.Find(found, wanted, _reader.Shape) is null)
+        if (FindLost(json, old, wanted, edited) is not { } lost)
         {
             return json;
         }
 
-        // A property that is not stored can have a new default at each read, such as the time. It must be written too.
-        json = Write(new JsonMerge(trustsPositions: false).Merge(merged, found, wanted, _reader.Shape), isIndented);
-        ThrowIfDifferent(ReadBack(json), wanted);
-        return json;
+        // A property that is not stored can have another default at the next read, such as the time.
+        JsonMerge.AddMissing(merged, wanted, _reader.Shape, lost);
+        json = Write(merged, isIndented);
+        return FindLost(json, old, wanted, edited) is { } still ? throw Refuse(still) : json;
+    }
+
+    /// <summary>Returns null if the JSON reads back as the edited value, and else the properties that differ, if any.</summary>
+    private List<PropertyShape>? FindLost(byte[] json, JsonNode? before, JsonNode? wanted, T edited)
+    {
+        var found = ReadBack(json);
+        if (JsonNode.DeepEquals(found, wanted))
+        {
+            return null;
+        }
+
+        // What is written differently each time, such as an encrypted text, cannot be compared.
+        var (difference, again) = (new JsonDifference(_reader.Shape), Serialize(edited));
+        if (JsonDifference.IsLeaf(_reader.Shape) && !difference.AreEqual(wanted, again))
+        {
+            return null;
+        }
+
+        difference.Ignore(difference.FindNew(wanted, again).Where(property => JsonDifference.IsLeaf(property.Shape)));
+
+        // The type derives a property that it does not read. Only a change that the function has made to it can be lost.
+        var changed = difference.FindNew(wanted, before).Except(difference.FindNew(found, ReadBack(json)));
+        difference.Ignore(difference.FindNew(found, null).Except(changed).Where(property => !property.IsRead));
+        return difference.AreEqual(found, wanted) ? null : [.. difference.FindNew(wanted, found), .. difference.FindNew(found, wanted)];
     }
 
     private JsonNode? ReadBack(byte[] json) => _reader.TryRead(json, out var value) is { } error
         ? throw new InvalidOperationException($"Nothing was changed. The edited value {error.Message}")
-        : Parse(JsonSerializer.SerializeToUtf8Bytes(value!, type));
+        : Serialize(value!);
 
-    private void ThrowIfDifferent(JsonNode? found, JsonNode? wanted)
+    private JsonNode? Serialize(T value) => Parse(JsonSerializer.SerializeToUtf8Bytes(value, type));
+
+    private InvalidOperationException Refuse(List<PropertyShape> lost)
     {
-        if (JsonDifference.Find(found, wanted, _reader.Shape) is { } place)
-        {
-            throw new InvalidOperationException(
-                $"Nothing was changed, because {place} would not read back as the function has returned it. Check that "
-                + "its properties have public setters, and that no constructor or collection changes what is read. "
-                + "UpdateJsonAsync replaces a value without this check.");
-        }
+        var place = lost is [var first, ..] ? $"property {first.MemberName}" : $"the {_reader.Shape.TypeName}";
+        return new(
+            $"Nothing was changed, because {place} would not read back as the function has returned it. Give each changed "
+            + "property a public setter, and check that no constructor, default value or collection changes what is read.");
     }
 
     private JsonNode? ParseStored(ReadOnlySpan<byte> stored)

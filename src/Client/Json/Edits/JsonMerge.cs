@@ -5,13 +5,12 @@ using System.Text.Json.Nodes;
 namespace Quicksilver.Client;
 
 /// <summary>Applies the difference between two JSON forms of a typed value to the stored JSON, which may have more than the type.</summary>
-/// <param name="trustsPositions">True to assume that a converter of the application keeps the order of a list.</param>
-internal sealed class JsonMerge(bool trustsPositions)
+internal static class JsonMerge
 {
     private static readonly StringComparer s_names = StringComparer.OrdinalIgnoreCase;
 
     /// <summary>Throws <see cref="InvalidOperationException"/> if stored properties could be kept only by a guess.</summary>
-    public JsonNode? Merge(JsonNode? stored, JsonNode? before, JsonNode? after, JsonShape shape)
+    public static JsonNode? Merge(JsonNode? stored, JsonNode? before, JsonNode? after, JsonShape shape)
     {
         if (after is not null && JsonText.Unpack(stored, shape) is { } unpacked)
         {
@@ -27,12 +26,41 @@ internal sealed class JsonMerge(bool trustsPositions)
 
             // Only objects can have more than the type.
             (JsonArray all, JsonArray old, JsonArray wanted) when old.Any(item => item is JsonObject or JsonArray) =>
-                MergeArray(all, old, wanted, shape.Items ?? JsonShape.Unknown),
+                MergeArray(all, old, wanted, shape),
             _ => StoredSpelling.Apply(after, [stored], shape),
         };
     }
 
-    private JsonObject MergeObject(JsonObject stored, JsonObject before, JsonObject after, JsonShape shape)
+    /// <summary>Adds some properties of the edited form to the result of a merge, in each object that lacks them.</summary>
+    public static void AddMissing(JsonNode? merged, JsonNode? after, JsonShape shape, List<PropertyShape> properties)
+    {
+        if (merged is JsonArray items && after is JsonArray edited && shape.Items is not null)
+        {
+            items.Zip(edited).ToList().ForEach(pair => AddMissing(pair.First, pair.Second, shape.Items, properties));
+        }
+        else if (merged is JsonObject map && after is JsonObject wanted)
+        {
+            var members = shape.Members?.ActualOf(map);
+            var chosen = members?.Choose(map.Select(field => members.Match(field.Key)));
+            foreach (var (name, value) in wanted)
+            {
+                if (members?.Find(name) is not { IsRead: true } property)
+                {
+                    AddMissing(map[name], value, shape.Values ?? JsonShape.Unknown, properties);
+                }
+                else if (chosen![property.Offset] is { } storedName)
+                {
+                    AddMissing(map[storedName.Text], value, property.Shape, properties);
+                }
+                else if (properties.Contains(property))
+                {
+                    map[name] = value?.DeepClone();
+                }
+            }
+        }
+    }
+
+    private static JsonObject MergeObject(JsonObject stored, JsonObject before, JsonObject after, JsonShape shape)
     {
         var merged = stored.DeepClone().AsObject();
         var spellings = stored.ToLookup(field => field.Key, field => field.Key, s_names);
@@ -80,12 +108,17 @@ internal sealed class JsonMerge(bool trustsPositions)
         }
     }
 
-    private JsonArray MergeArray(JsonArray stored, JsonArray before, JsonArray after, JsonShape shape)
+    private static JsonArray MergeArray(JsonArray stored, JsonArray before, JsonArray after, JsonShape list)
     {
-        // A set or a constructor can reorder the items, so each stored item is read by itself.
+        // A set or a constructor can reorder the items, which shows if each stored item is read by itself. Otherwise the
+        // old form is better, because it has what the items got from their parent.
+        var shape = list.Items ?? JsonShape.Unknown;
         var items = stored.Select((item, i) => ReadItem(item, shape, before[Math.Min(i, before.Count - 1)])).ToArray();
-        var typed = new JsonArray([.. items.Select(item => item.Typed)]);
-        var isPaired = shape.Contract is not null || (trustsPositions && stored.Count == before.Count);
+        var known = before.Select(item => item?.ToJsonString()).ToHashSet();
+        var isInOrder = !list.IsSet && stored.Count == before.Count && items.Zip(before).All(pair =>
+            JsonNode.DeepEquals(pair.First.Typed, pair.Second) || !known.Contains(pair.First.Typed?.ToJsonString()));
+        var typed = isInOrder ? before : new JsonArray([.. items.Select(item => item.Typed)]);
+        var isPaired = isInOrder || shape.Contract is not null;
         var origins = isPaired ? ListOrigins.Of(typed, after) : new int?[after.Count];
         var kept = origins.OfType<int>().ToLookup(i => typed[i]?.ToJsonString());
         foreach (var gone in Enumerable.Range(0, stored.Count).Except(origins.OfType<int>()))

@@ -15,15 +15,32 @@ internal static class ListOrigins
         // A changed item is recognised by the values that only one old item has, if they all point to the same item.
         var taken = unchanged.ToHashSet();
         var owners = offsets.SelectMany(i => ValuesOf(before[i]), (i, value) => (i, value)).ToLookup(one => one.value, one => one.i);
+
+        // An item with another identity is a new one, even if it has such a value of a removed item.
+        var identity = IdentityOf(before, owners);
         int? Recognise(JsonNode? item)
         {
             var candidates = ValuesOf(item).Select(value => owners[value]).Where(all => all.Count() == 1).Select(all => all.First());
-            return candidates.Where(i => !taken.Contains(i)).Distinct().ToArray() is [var only] ? only : null;
+            return candidates.Where(i => !taken.Contains(i)).Distinct().ToArray() is [var only]
+                && (identity is null || JsonNode.DeepEquals(before[only]![identity], item![identity])) ? only : null;
         }
 
         var origins = after.Zip(unchanged, (item, origin) => origin ?? Recognise(item)).ToArray();
         var claims = origins.ToLookup(origin => origin);
         return Array.ConvertAll(origins, origin => claims[origin].Count() == 1 ? origin : null);
+    }
+
+    /// <summary>Of the properties that tell all old items apart: Id or Key, else the first text or other ID, else the first one.</summary>
+    private static string? IdentityOf(JsonArray before, ILookup<(string Name, string Value), int> owners)
+    {
+        var distinct = owners.Select(owner => owner.Key).GroupBy(value => value.Name).Where(values => values.Count() == before.Count);
+        return distinct.MinBy(values => StoredName.Loosen(values.Key) switch
+        {
+            "ID" or "KEY" => 0,
+            _ when values.Key.EndsWith("Id", StringComparison.Ordinal) || values.Key.EndsWith("_id", StringComparison.Ordinal) => 1,
+            _ when values.First().Value.StartsWith('"') => 1,
+            _ => 2,
+        })?.Key;
     }
 
     /// <summary>Booleans and nulls are too common to identify an item.</summary>
