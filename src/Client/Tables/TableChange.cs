@@ -5,7 +5,7 @@ namespace Quicksilver.Client;
 [Newtonsoft.Json.JsonObject(IsReference = false)]
 public sealed class TableChange<T>(TableState<T>? previous, TableState<T> current)
 {
-    /// <summary>Null for the first load.</summary>
+    /// <summary>Null for the first load. After failed calls, it has each of the keys as it was before its last change.</summary>
     public TableState<T>? Previous => previous;
 
     public TableState<T> Current => current;

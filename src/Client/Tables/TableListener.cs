@@ -4,13 +4,14 @@ namespace Quicksilver.Client;
 /// <param name="first">The state at the subscription; null before the first load.</param>
 internal sealed class TableListener<T>(TableState<T>? first)
 {
-    /// <summary>Limits the keys that have come and gone while all calls failed. No state bounds their number.</summary>
+    /// <summary>Limits the keys that have come and gone while all calls failed, because no state bounds their number.</summary>
     private const int MaxTransientKeys = 100_000;
 
     private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan s_longestPause = TimeSpan.FromSeconds(30);
 
     private TableChange<T>? _failed;
+    private int _handledRows = first?.Count ?? 0;
 
     /// <summary>The state of the last call.</summary>
     public TableState<T>? Seen { get; private set; } = first;
@@ -27,17 +28,40 @@ internal sealed class TableListener<T>(TableState<T>? first)
         }
 
         // New keys come first, so that a key at which the listener always throws does not hold them up.
-        var transient = 0;
-        var keys = change.Keys.Union(_failed.Keys)
-            .Where(key => state.ContainsKey(key) || previous?.ContainsKey(key) == true || transient++ < MaxTransientKeys);
+        var changedAgain = _failed.Keys.Intersect(change.Keys).ToList();
+        previous = changedAgain is [] ? previous : WithSeenRows(previous ?? new([]), changedAgain, state);
+        var keys = change.Keys.Union(_failed.Keys).Where(key => state.ContainsKey(key) || previous?.ContainsKey(key) == true);
         return new(previous, state) { Keys = keys.ToArray() };
     }
 
-    public void OnSucceeded(TableChange<T> change) => (Seen, _failed, RetryAfter) = (change.Current, null, null);
+    public void OnSucceeded(TableChange<T> change) =>
+        (Seen, _handledRows, _failed, RetryAfter) = (change.Current, change.Current.Count, null, null);
 
     public void OnFailed(TableChange<T> change)
     {
         var pause = RetryAfter * 2 ?? s_firstPause;
         (Seen, _failed, RetryAfter) = (change.Current, change, pause < s_longestPause ? pause : s_longestPause);
+    }
+
+    /// <summary>
+    /// A failed call may have handled a key. If that key is then deleted or set back, the listener must see this as a
+    /// difference. So each key gets the row that it had before its last change.
+    /// </summary>
+    private TableState<T> WithSeenRows(TableState<T> previous, List<string> keys, TableState<T> current)
+    {
+        var map = TableMapBuilder<T>.From(previous);
+        foreach (var key in keys)
+        {
+            if (TableMap.Find(Seen!.Segments, key) is not { Key: not null } row)
+            {
+                map.Remove(key);
+            }
+            else if (current.ContainsKey(key) || map.Count < _handledRows + Seen.Count + MaxTransientKeys)
+            {
+                map.Set(row.Key, row.Value, row.Bytes);
+            }
+        }
+
+        return new(map.Snapshot(), map.Count) { Position = previous.Position, InvalidKeys = previous.Invalid };
     }
 }

@@ -42,6 +42,21 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
 
     private long SegmentBytes => 3L * Count * Unsafe.SizeOf<TableSlot<T>>();
 
+    /// <summary>Starts from the segments of a state, and shares those that it does not change. It does not count bytes.</summary>
+    public static TableMapBuilder<T> From(TableState<T> state)
+    {
+        TableSlot<T>[][] segments = [.. state.Segments.SelectMany(group => group)];
+        return new(permits: _ => false)
+        {
+            _segments = segments,
+            _counts = Array.ConvertAll(segments, segment => segment.Count(slot => slot.Key is not null)),
+            _isOwn = new bool[segments.Length],
+            _groups = [.. state.Segments],
+            _scanned = null,
+            Count = state.Count,
+        };
+    }
+
     public TableSlot<T> Find(string key)
     {
         PlaceScanned();

@@ -12,13 +12,14 @@ public sealed class TableListenerTests
         var random = new Random(seed);
         var rows = new TableRows<int>(new(new()), null, new(new ProcessHeap(), TimeProvider.System), (_, reason) => Assert.Fail(reason));
         var (listener, copy) = (new TableListener<int>(null), new Dictionary<string, int>());
-        TableState<int>? handled = null;
         for (var step = 1; step < 50; step++)
         {
-            var (key, value) = ($"{random.Next(6)}", Encoding.UTF8.GetBytes($"{step}"));
+            // A key often returns to an earlier value.
+            var key = $"{random.Next(6)}";
+            var value = Encoding.UTF8.GetBytes($"{(rows.StateAt(default).GetValueOrDefault(key) % 2) + 1}");
             rows.Apply([random.Next(2) == 0 ? new Change.Deleted(key) : new Change.Put(key, new(value, default, default))]);
             var (change, fails) = (listener.ChangeTo(rows.StateAt(default)), random.Next(3) > 0);
-            Assert.Same(handled, change.Previous);
+            Assert.All(change.Keys, one => Assert.NotEqual(change.Previous?.GetValueOrDefault(one) ?? 0, change.Current.GetValueOrDefault(one)));
             Assert.Distinct(change.Keys);
             foreach (var changed in change.Keys.Take(fails ? random.Next(3) : int.MaxValue))
             {
@@ -32,8 +33,7 @@ public sealed class TableListenerTests
             }
 
             listener.OnSucceeded(change);
-            handled = change.Current;
-            Assert.Equal(handled.ToDictionary(), copy.Where(row => row.Value != 0).ToDictionary());
+            Assert.Equal(change.Current.ToDictionary(), copy.Where(row => row.Value != 0).ToDictionary());
         }
     });
 }
