@@ -64,7 +64,7 @@ public sealed partial class CellTests
         { "Day", ["2026-07-05 08:30:00", "2026-07-05 00:00:00+02"] },
         { "Clock", ["25:00:00", "08:31:00+02"] },
         { "Span", ["1 mon", "1 year 2 days"] },
-        { "State", ["Sold", "Retired", "Active,SoldOut"] },
+        { "State", ["Sold", "Active-", "-Active", "Retired", "Active,SoldOut"] },
         { "Numbers", ["1,2", "{{1},{2}}", """{"a":1}""", "[1],\"flag\":true"] },
     };
 

@@ -4,11 +4,12 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using System.Text.RegularExpressions;
 
 namespace Quicksilver.Client;
 
 /// <summary>Reads a member of an enum by its name or number. Names match as those of properties do.</summary>
-internal sealed class EnumCell : CellType
+internal sealed partial class EnumCell : CellType
 {
     private readonly JsonTypeInfo _contract;
     private readonly bool _isFlags;
@@ -26,7 +27,7 @@ internal sealed class EnumCell : CellType
     {
         (_contract, _members, _isFlags) = (contract, members, contract.Type.IsDefined(typeof(FlagsAttribute)));
         _byName = members.ToLookup(member => member.Name);
-        _byLooseName = members.ToLookup(member => StoredName.Loosen(member.Name));
+        _byLooseName = members.ToLookup(member => Loosen(member.Name));
     }
 
     public override string? ToJson(string text)
@@ -61,10 +62,15 @@ internal sealed class EnumCell : CellType
             return exact;
         }
 
-        // The hyphen of a negative number is not a separator.
-        var loose = text.Any(char.IsLetter) ? _byLooseName[StoredName.Loosen(text)] : [];
+        var loose = text.Any(char.IsLetter) ? _byLooseName[Loosen(text)] : [];
         return loose.DistinctBy(member => member.Number).ToArray() is [var only] ? only : null;
     }
+
+    private static string Loosen(string name) => StoredName.Loosen(MeaningfulSeparator().Replace(name, "."));
+
+    /// <summary>The rating AA- is not AA, and version 1-10 is not 11-0.</summary>
+    [GeneratedRegex(@"^-|-\z|(?<=[0-9])[-_ ](?=[0-9])")]
+    private static partial Regex MeaningfulSeparator();
 
     [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "The trimmer keeps all fields of an enum.")]
     private static Member[] MembersOf(JsonTypeInfo contract)
