@@ -168,7 +168,7 @@ internal sealed class TableFollower<T>(
         (_served, _servedAt, _isFollowing, _failures, _loggedKeys) = (state, cursor, true, 0, 0);
         if (isChange && state.Count > 0)
         {
-            _parser.Census.Report(state.Count, IsServed, (properties, names) => logger.NotFilled(Name, properties, names));
+            _parser.Census.Report(state.Count, IsServed, finding => logger.TypeMayNotFit(Name, finding));
         }
 
         SetProblem(_staleness);

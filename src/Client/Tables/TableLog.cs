@@ -19,8 +19,8 @@ internal static partial class TableLog
     [LoggerMessage(4, LogLevel.Error, "A listener of table '{Table}' has thrown, and will get the same keys again. If this repeats, correct the listener")]
     public static partial void ListenerFailed(this ILogger logger, string table, Exception exception);
 
-    [LoggerMessage(5, LogLevel.Warning, "No row of table '{Table}' fills {Properties}, so the application reads the default value. Stored names that no property reads: {Names}. Rename the property or the column. If it is the key column, import with --keep-key-column")]
-    public static partial void NotFilled(this ILogger logger, string table, string properties, string names);
+    [LoggerMessage(5, LogLevel.Warning, "Check that the type of table '{Table}' fits its data. {Finding}")]
+    public static partial void TypeMayNotFit(this ILogger logger, string table, string finding);
 
     [LoggerMessage(6, LogLevel.Error, "A callback of a change token of table '{Table}' has thrown, and is not repeated. Correct the callback, or use OnChange")]
     public static partial void CallbackFailed(this ILogger logger, string table, Exception exception);

@@ -23,7 +23,7 @@ public sealed class TableFitTests : IDisposable
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    private IEnumerable<string> Warnings => _log.Lines.Where(line => line.StartsWith("No row", StringComparison.Ordinal));
+    private IEnumerable<string> Warnings => _log.Lines.Where(line => line.StartsWith("Check that the type", StringComparison.Ordinal));
 
     [Fact]
     public async Task A_host_does_not_start_if_no_row_fits_and_an_optional_table_waits_for_the_correction()
@@ -66,7 +66,10 @@ public sealed class TableFitTests : IDisposable
         await using var table = await OpenAsync<Product>(keys);
         await FillAsync(keys, table, 20, """{"note":"secret","cost":"5","stock":"1"}""");
 
-        Assert.Matches(@"fills Product.UnitPrice, Product.Stock \(.*setter\),.*: 'cost', 'stock'\.", Assert.Single(Warnings));
+        Assert.Collection(
+            Warnings,
+            warning => Assert.Matches("'stock' cannot fill Product.Stock", warning),
+            warning => Assert.Matches(@"No row fills Product.UnitPrice, so .*: 'cost', 'stock'\.", warning));
         Assert.False(_log.Has("secret"));
     }
 
@@ -80,9 +83,26 @@ public sealed class TableFitTests : IDisposable
         await FillAsync(keys, table, 19, """{"unit_price":"3"}""");
         Assert.Empty(Warnings);
 
-        await FillAsync(keys, table, 20, """{"price":"3","note":""}""");
+        await FillAsync(keys, table, 19, """{"price":"3"}""");
+        Assert.Matches("Some rows do not fill Product.UnitPrice, .* 'price'", Assert.Single(Warnings));
 
-        Assert.Matches(@"fills Product.UnitPrice, so .*: 'price'\.", Assert.Single(Warnings));
+        for (var night = 0; night < 2; night++)
+        {
+            _log.Lines.Clear();
+            await FillAsync(keys, table, 20, """{"price":"3","note":""}""");
+            await FillAsync(keys, table, 20, """{"unit_price":"3","note":""}""");
+            Assert.Matches(@"No row fills Product.UnitPrice, so .*: 'price'\.", Assert.Single(Warnings));
+        }
+    }
+
+    [Fact]
+    public async Task A_time_that_gets_the_zone_of_the_machine_gets_a_warning()
+    {
+        var keys = await CreateAsync("fit-zone", 3, """{"item1":"2026-07-04T08:30:00Z","item2":"2026-07-04T08:30:00"}""");
+
+        await using var table = await OpenAsync<Tuple<DateTimeOffset, DateTimeOffset>>(keys);
+
+        Assert.Matches("Item2 is stored without a time zone", Assert.Single(Warnings));
     }
 
     [Fact]

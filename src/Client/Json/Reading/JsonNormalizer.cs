@@ -180,6 +180,11 @@ internal ref struct JsonNormalizer(ReadOnlySpan<byte> stored, JsonSerializerOpti
         }
 
         reader.Read();
+        if (tally is not null && property.Shape.Cell is DateCell date && date.GetsLocalZone(ref reader))
+        {
+            tally.AddTimeWithoutZone(property);
+        }
+
         VisitValue(ref reader, property.Shape);
     }
 

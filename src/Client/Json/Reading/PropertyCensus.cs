@@ -22,18 +22,18 @@ internal sealed class PropertyCensus
             _tallies[shape] = _last = new(shape);
         }
 
-        _last.Row = _row;
+        _last.BeginObject(_row);
         return _last;
     }
 
-    /// <summary>Reports each finding once, as the properties and the stored names that nothing reads.</summary>
+    /// <summary>Reports each finding once, in sentences that quote no value.</summary>
     /// <param name="rows">How many rows the table has.</param>
     /// <param name="isCurrent">True if the table still has the put of that instance of a key.</param>
-    public void Report(int rows, Func<string, bool> isCurrent, Action<string, string> report)
+    public void Report(int rows, Func<string, bool> isCurrent, Action<string> report)
     {
         foreach (var tally in _tallies.Values)
         {
-            tally.Report(_row.Number - rows, rows, isCurrent, report);
+            tally.Report(_row.Number - rows, isCurrent, report);
         }
     }
 }

@@ -9,77 +9,112 @@ internal sealed class PropertyTally(ObjectShape shape)
 {
     private const int MaxUnreadNames = 40;
 
-    /// <summary>In a smaller table, a few writes that omit an optional property would look like a dropped column.</summary>
-    private const int ManyRows = 10;
+    /// <summary>Fewer objects can have one name in place of another by chance.</summary>
+    private const int ManyObjects = 10;
 
-    private readonly (long Number, string? Key)[] _filledAt = new (long, string?)[shape.Properties.Length];
-    private readonly bool[] _isReported = new bool[shape.Properties.Length];
-    private readonly Dictionary<string, long> _unreadAt = [];
+    private readonly Use[] _filled = Array.ConvertAll(shape.Properties, _ => new Use());
+    private readonly Dictionary<string, Use> _unread = [];
     private readonly List<(string Name, string LooseName)> _withoutSetter = [.. FindWithoutSetter(shape)];
-    private long _newNameAt;
-    private bool _hasNewName;
+    private readonly HashSet<PropertyShape> _withoutZone = [];
+    private readonly List<string> _findings = [];
+    private (long Number, string Key) _row;
+    private long _objects;
 
     public ObjectShape Shape => shape;
 
-    /// <summary>The last row that has had an object of this type.</summary>
-    public (long Number, string Key) Row { get; set; }
+    public void BeginObject((long Number, string Key) row) => (_row, _objects) = (row, _objects + 1);
 
     public void Add(StoredName name)
     {
-        if (name.Property is { } property)
+        var use = name.Property is { } property ? _filled[property.Offset] : FindUnread(name);
+        if (use is not null)
         {
-            _filledAt[property.Offset] = Row;
+            (use.Last, use.Count) = (_row, use.Count + 1);
+
+            // A property that is filled again can be lost again.
+            use.IsReported &= name.Property is null;
         }
-        else if (_unreadAt.ContainsKey(name.Text))
+    }
+
+    public void AddTimeWithoutZone(PropertyShape property)
+    {
+        if (_withoutZone.Add(property))
         {
-            _unreadAt[name.Text] = Row.Number;
-        }
-        else if (_unreadAt.Count < MaxUnreadNames && name.Text != shape.Discriminator)
-        {
-            // A new name may explain a property, so that is worth another report.
-            (_unreadAt[name.Text], _newNameAt, _hasNewName) = (Row.Number, Row.Number, true);
-            Array.Clear(_isReported);
+            _findings.Add(
+                $"{NameOf(property.MemberName)} is stored without a time zone, so each machine assumes its own. "
+                + "Export the time with its offset, or read it as a DateTime or DateOnly.");
         }
     }
 
     /// <param name="replaced">The table is assumed to have only rows with a higher number.</param>
-    public void Report(long replaced, int rows, Func<string, bool> isCurrent, Action<string, string> report)
+    public void Report(long replaced, Func<string, bool> isCurrent, Action<string> report)
     {
-        if (Row.Number <= replaced)
-        {
-            return;
-        }
-
         List<string>? unfilled = null;
         foreach (var property in shape.Properties)
         {
-            var (last, key) = _filledAt[property.Offset];
-            var isLacking = last <= replaced && (rows >= ManyRows || _newNameAt > last);
-            if (property.IsRead && !_isReported[property.Offset] && (key is null || (isLacking && !isCurrent(key))))
+            var use = _filled[property.Offset];
+            if (!property.IsRead || use.IsReported || use.Count == _objects || _row.Number <= replaced)
             {
-                _isReported[property.Offset] = true;
-                (unfilled ??= []).Add(property.MemberName);
+                continue;
+            }
+
+            use.IsReported = use.Count == 0 || (use.Last.Number <= replaced && !isCurrent(use.Last.Key));
+            if (use.IsReported)
+            {
+                (unfilled ??= []).Add(NameOf(property.MemberName));
+            }
+            else
+            {
+                FindOtherName(property, lacking: _objects - use.Count);
             }
         }
 
-        if (unfilled is not null || _hasNewName)
+        if (unfilled is not null)
         {
-            _hasNewName = false;
-            Report(unfilled ?? [], replaced, report);
+            _findings.Add(DescribeUnfilled(unfilled, replaced));
+        }
+
+        _findings.ForEach(report);
+        _findings.Clear();
+    }
+
+    private string DescribeUnfilled(List<string> properties, long replaced)
+    {
+        var unread = _unread.Where(name => name.Value.Last.Number > replaced).Select(name => $"{new StoredName(name.Key)}");
+        return $"No row fills {string.Join(", ", properties)}, so the application reads the default value. "
+            + $"Stored names that no property reads: {string.Join(", ", unread.DefaultIfEmpty("none"))}. "
+            + "Rename the property or the column. If it is the key column, import with --keep-key-column.";
+    }
+
+    /// <summary>Finds a renamed column beside rows of an earlier import, which still fill the property.</summary>
+    private void FindOtherName(PropertyShape property, long lacking)
+    {
+        foreach (var (name, use) in _unread)
+        {
+            if (lacking >= ManyObjects && use.Count == lacking && !use.IsReported)
+            {
+                use.IsReported = true;
+                _findings.Add(
+                    $"Some rows do not fill {NameOf(property.MemberName)}, and as many have the name {new StoredName(name)}, "
+                    + "which no property reads. If the column was renamed, give it its old name again.");
+            }
         }
     }
 
-    private void Report(List<string> unfilled, long replaced, Action<string, string> report)
+    private Use? FindUnread(StoredName name) =>
+        _unread.TryGetValue(name.Text, out var use) || _unread.Count == MaxUnreadNames || name.Text == shape.Discriminator
+            ? use
+            : AddUnread(name);
+
+    private Use AddUnread(StoredName name)
     {
-        var unread = _unreadAt.Where(name => name.Value > replaced).Select(name => new StoredName(name.Key)).ToList();
-        var stored = _withoutSetter.Where(member => unread.Exists(name => StoredName.Loosen(name.Text) == member.LooseName));
-        unfilled.AddRange(stored.Select(member => $"{member.Name} (it needs to be a property with a public setter)"));
-        if (unfilled.Count > 0)
-        {
-            var type = JsonShape.NameOf(shape.Type);
-            report(string.Join(", ", unfilled.Select(name => $"{type}.{name}")), unread is [] ? "none" : string.Join(", ", unread));
-        }
+        var members = _withoutSetter.Where(member => member.LooseName == StoredName.Loosen(name.Text));
+        _findings.AddRange(members.Select(member =>
+            $"The stored name {name} cannot fill {NameOf(member.Name)}. Make that a property with a public setter."));
+        return _unread[name.Text] = new();
     }
+
+    private string NameOf(string member) => $"{JsonShape.NameOf(shape.Type)}.{member}";
 
     [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A field that was trimmed needs no warning.")]
     private static IEnumerable<(string, string)> FindWithoutSetter(ObjectShape shape)
@@ -90,5 +125,15 @@ internal sealed class PropertyTally(ObjectShape shape)
         return shape.Properties.Where(property => property.LacksSetter)
             .Select(property => (property.MemberName, property.LooseName))
             .Concat(fields.Select(field => (field.Name, StoredName.Loosen(field.Name))));
+    }
+
+    /// <summary>The objects that have had one property or name.</summary>
+    private sealed class Use
+    {
+        public (long Number, string Key) Last { get; set; }
+
+        public long Count { get; set; }
+
+        public bool IsReported { get; set; }
     }
 }
