@@ -154,6 +154,12 @@ public enum ScanFlags : byte
 
     /// <summary>In place of rows, the number and the bytes of the keys with the prefix that the caller may read. Not with other flags.</summary>
     Size = 8,
+
+    /// <summary>In place of rows, the limits of the keyspace's guard on deletes. Only for its writers, and linearizable.</summary>
+    DeleteLimits = 16,
+
+    /// <summary>With <see cref="DeleteLimits"/>: also the number of keys to which a limit in per cent refers.</summary>
+    WithKeyCount = 32,
 }
 
 /// <summary>One page of the rows of a keyspace in key order or against it, all from one View.</summary>

@@ -1,6 +1,7 @@
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Policies;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Grains;
@@ -258,6 +259,12 @@ internal sealed class AccessGate(NodeContext node)
     /// <summary>Whether a principal may read all that a scan is about, or that <see cref="ShownByScan"/> leaves of it. A size is of what it may read.</summary>
     public static bool MayScan(Principal who, RightsTarget keyspace, ScanRequest request)
     {
+        if (DeleteLimitsReader.IsAskedBy(request))
+        {
+            // A writer can also learn the limits from the refusals of its transactions.
+            return !who.For(AccessRight.Write, keyspace).IsEmpty;
+        }
+
         var prefix = request.Prefix.Span;
         if (keyspace.States is not null || request.Flags == ScanFlags.Size)
         {

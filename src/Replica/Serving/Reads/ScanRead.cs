@@ -24,6 +24,12 @@ internal sealed class ScanRead(NodeContext node, AccessGate access, KeyspaceId k
             return $"The page limit is {request.Limit}; it must be 1 to {Limits.MaxScanRows}.";
         }
 
+        if (DeleteLimitsReader.IsAskedBy(request))
+        {
+            // A region may lack the guards, and would report that there are none.
+            return request.Requirement.Consistency == ReadConsistency.Linearizable ? null : "Delete limits need a linearizable read.";
+        }
+
         if (request.Flags != ScanFlags.Size && (request.Flags & ~(ScanFlags.KeysOnly | ScanFlags.WithMetadata | ScanFlags.Reverse)) != 0)
         {
             // The caller would believe that the answer follows the unknown flag.
@@ -45,6 +51,11 @@ internal sealed class ScanRead(NodeContext node, AccessGate access, KeyspaceId k
         if (request.Flags == ScanFlags.Size)
         {
             return StateReader.Measure(node, view, keyspace, request, access.ReadableIn(view, Requirement.OnBehalf, keyspace));
+        }
+
+        if (DeleteLimitsReader.IsAskedBy(request))
+        {
+            return DeleteLimitsReader.Read(node, access, view, keyspace, request);
         }
 
         var shown = access.ShownByScan(view, Requirement.OnBehalf, keyspace);
