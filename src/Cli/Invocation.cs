@@ -58,6 +58,9 @@ internal sealed class Invocation : IAsyncDisposable
 
     public bool IsOfPrincipal => Credentials is not null || Token is not null;
 
+    /// <summary>True for a cluster without security. The rights of a certificate may be limited.</summary>
+    public bool HasAllRights => !IsOfPrincipal && Certificate is null;
+
     /// <summary>One JSON object per line on standard output, and nothing else there.</summary>
     public bool Json { get; }
 

@@ -43,6 +43,10 @@ public sealed class UndoTests : IAsyncDisposable
         public override async ValueTask<CommitManyAnswer> CommitAsync(ShardId shard, CommitManyRequest request, CancellationToken cancellation) =>
             new([await Outcomes[Math.Min(_commits++, Outcomes.Length - 1)]()], s_now);
 
+        /// <summary>The keyspace has no limits on deletes.</summary>
+        public override ValueTask<ScanAnswer> ScanAsync(KeyspaceId keyspace, ScanRequest request, CancellationToken cancellation) =>
+            new(new ScanAnswer(ReadStatus.Ok, s_now, new(default(DeleteAllowance).ToBytes()), default, null));
+
         public async ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation)
         {
             await Task.Yield();

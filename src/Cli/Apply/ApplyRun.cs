@@ -208,9 +208,10 @@ internal sealed class ApplyRun(Invocation run, ApplyRequest request)
                 "Review the new plan.");
         }
 
-        if (!request.OverridesGuard && await PlanGuards.CheckAsync(run, keyspace, plan) is [_, ..] violations)
+        if (await PlanGuards.CheckAsync(run, keyspace, plan, request.OverridesGuard) is [_, ..] violations)
         {
-            return new(ExitCodes.Guarded, "refused", violations, "If it is meant, add --override-guard.");
+            var advice = request.OverridesGuard ? DeleteGuard.OverrideNeedsRight : "If it is meant, add --override-guard.";
+            return new(ExitCodes.Guarded, "refused", violations, advice);
         }
 
         if (transactions > 1 && !request.AllowsParts)

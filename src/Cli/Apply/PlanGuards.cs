@@ -6,13 +6,30 @@ using Quicksilver.Policies;
 namespace Quicksilver.Cli.Apply;
 
 /// <summary>
-/// Checks a plan against the guards that the caller may read. The hub decides, but only for one transaction at a time, and only after
+/// Checks a plan against the guards that the caller may learn. The hub decides, but only for one transaction at a time, and only after
 /// the pull request is merged.
 /// </summary>
 internal static class PlanGuards
 {
     /// <summary>One sentence for each violation.</summary>
-    public static async Task<List<string>> CheckAsync(Invocation run, IKeyspace keyspace, ApplyPlan plan)
+    public static async Task<List<string>> CheckAsync(Invocation run, IKeyspace keyspace, ApplyPlan plan, bool overrides)
+    {
+        var violations = overrides ? [] : await CheckValuesAsync(run, keyspace, plan);
+        var deletes = plan.Count(ApplyAction.Delete);
+        var verdict = await new DeleteGuard(keyspace, overrides, run.HasAllRights, run.Cancellation).JudgeAsync(new(deletes));
+        if (verdict is GuardVerdict.Refused or GuardVerdict.OverrideRefused)
+        {
+            violations.Add($"the guard 'deletes' rejects the deletion of {deletes} keys.");
+        }
+        else if (verdict == GuardVerdict.Uncounted)
+        {
+            run.Warn("these credentials cannot count all keys, so only the hub checks the share of deleted keys, for each transaction.");
+        }
+
+        return violations;
+    }
+
+    private static async Task<List<string>> CheckValuesAsync(Invocation run, IKeyspace keyspace, ApplyPlan plan)
     {
         const string IfHidden = "only the hub checks them, for each transaction";
         if (!plan.Writes.Any() || GuardRule.OfStored((await StoredGuards.ReadAsync(run, keyspace.Name, IfHidden)).Span) is not { } rule)
@@ -27,21 +44,6 @@ internal static class PlanGuards
             {
                 violations.Add($"the guard '{GuardRule.WordOf(breach.Kind)}' rejects '{step.Key}': its value {breach.Text}.");
             }
-        }
-
-        var deletes = plan.Count(ApplyAction.Delete);
-        try
-        {
-            if (deletes > rule.Deletes
-                || (deletes > 1 && rule.DeletedPercent is not null
-                    && rule.IsTooLargeShare(deletes, await DeleteGuard.CountKeysAsync(keyspace, run.Cancellation))))
-            {
-                violations.Add($"the guard 'deletes' rejects the deletion of {deletes} keys.");
-            }
-        }
-        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
-        {
-            run.Warn("these credentials cannot count all keys, so only the hub checks the share of deleted keys, for each transaction.");
         }
 
         return violations;

@@ -25,6 +25,12 @@ internal static class ImportCommand
         {
             Description = "Also delete the keys that the file lacks; only shows the changes without --yes. A file that was exported with --prefix needs the same --prefix",
         };
+        var maxDelete = new Option<string[]>(MaxDelete.Option)
+        {
+            Description = "Delete nothing if the file lacks more keys: a number, or a share of the keys below the prefix such as 5%; "
+                + "repeat it for both",
+            HelpName = "N|N%",
+        };
         var yes = new Option<bool>("--yes") { Description = "Confirm --delete-missing" };
         var from = new Option<long>("--from") { Description = "Resume an import at this line or record, as the interrupted one has said", HelpName = "NUMBER" };
         var inOrder = new Option<bool>("--in-order") { Description = "Write one transaction at a time, in the order of the file. Slower, above all from afar" };
@@ -35,9 +41,9 @@ internal static class ImportCommand
             new Verb(
                 "import", Needs.Write, "Sets the keys of a file, and writes only those that differ. Safe to repeat",
                 "qs import flags flags.ndjson", "qs import flags shop.ndjson --prefix shop/ --delete-missing",
-                "qs import redirects redirects.csv --key-column from --value-column to --delete-missing --yes")
+                "qs import redirects redirects.csv --key-column from --value-column to --delete-missing --max-delete 10% --yes")
             {
-                keyspace, file, format, batch, rate, prefix, into, from, inOrder, deleteMissing, yes, dryRun, overrideGuard,
+                keyspace, file, format, batch, rate, prefix, into, from, inOrder, deleteMissing, maxDelete, yes, dryRun, overrideGuard,
                 table.Key, table.Values, table.Json, table.Columns, table.Separator, table.Encoding,
             },
             async (parsed, run) =>
@@ -56,6 +62,7 @@ internal static class ImportCommand
                     Into = Encoding.UTF8.GetBytes(parsed.GetRequiredValue(into)), From = parsed.GetValue(from), IsInOrder = parsed.GetValue(inOrder),
                     IsDryRun = parsed.GetValue(dryRun), HasOwnBatch = parsed.GetResult(batch) is { Implicit: false },
                     Columns = table.ReadColumns(parsed, asked), Encoding = table.ReadEncoding(parsed),
+                    MaxDelete = MaxDelete.Parse(parsed.GetValue(maxDelete) ?? []),
                 };
                 if (plan.From < 0 || (plan.From > 0 && !plan.IsResumable))
                 {
@@ -67,6 +74,11 @@ internal static class ImportCommand
                 if (plan.IsSure && !plan.DeletesMissing)
                 {
                     throw new ArgumentException("--yes is only for --delete-missing.");
+                }
+
+                if (plan.MaxDelete != default && !plan.DeletesMissing)
+                {
+                    throw new ArgumentException($"{MaxDelete.Option} is only for --delete-missing.");
                 }
 
                 await using var input = plan.Path == "-" ? InputStream.Wrap(run.Around.Input()) : await InputStream.OpenAsync(plan.Path, run.Cancellation);

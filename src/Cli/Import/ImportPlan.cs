@@ -21,6 +21,8 @@ internal sealed record ImportPlan(
 
     public bool IsDryRun { get; init; }
 
+    public MaxDelete MaxDelete { get; init; }
+
     /// <summary>True if the user has limited the size of a transaction.</summary>
     public bool HasOwnBatch { get; init; }
 
@@ -46,6 +48,8 @@ internal sealed record ImportPlan(
         Prefix = Prefix, IsReplacement = DeletesMissing, IsDryRun = !Writes, OverridesGuard = OverridesGuard, IsInOrder = IsInOrder,
         BatchRows = Batch, DeletionRows = Batch, AtomicRows = HasOwnBatch || Rate > 0 ? Batch : Limits.MaxMutations, Rate = Rate,
         PutsDespiteRefusedDeletes = true, OverrideOption = "--override-guard", InputName = "file",
+        MaxDeletes = MaxDelete.Keys, MaxDeletePercent = MaxDelete.Percent,
+        MaxDeletesOption = MaxDelete.Option, MaxDeletePercentOption = MaxDelete.Option,
     };
 
     public bool IsTable => Format is ImportFormat.Csv or ImportFormat.List;

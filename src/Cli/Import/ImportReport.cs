@@ -14,6 +14,9 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
     /// <summary>Null unless the import has ended early.</summary>
     public long? ResumeAt { get; set; }
 
+    /// <summary>Why the deletions of a preview would be refused; null if they would not.</summary>
+    public string? ForeseenRefusal { get; set; }
+
     public long Expired { get; set; }
 
     public long Outside { get; set; }
@@ -136,6 +139,11 @@ internal sealed class ImportReport(Invocation run, ImportPlan plan, Importer imp
         if (_tally.Unknown > 0)
         {
             json.WriteNumber("unknown", _tally.Unknown);
+        }
+
+        if (ForeseenRefusal is { } refusal)
+        {
+            json.WriteString("refusal", refusal);
         }
 
         if (ResumeAt is { } from)

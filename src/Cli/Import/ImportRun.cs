@@ -28,7 +28,6 @@ internal sealed class ImportRun
     private readonly ImportReport _report;
     private readonly SegmentCheck _segments = new();
     private readonly bool _mayBeStaged;
-    private string? _foreseenRefusal;
     private long _last;
     private long _lastAdded;
     private long _done;
@@ -36,7 +35,8 @@ internal sealed class ImportRun
     private ImportRun(Invocation run, IKeyspace keyspace, ImportPlan plan, Stream input, ProgressLine progress)
     {
         (_run, _keyspace, _plan, _input, _progress) = (run, keyspace.Name, plan, input, progress);
-        _importer = new(keyspace, plan.ToSettings() with { IsLive = !input.CanSeek, OnRow = OnRow }, run.Cancellation);
+        var settings = plan.ToSettings() with { IsLive = !input.CanSeek, OnRow = OnRow, HasAllRights = run.HasAllRights };
+        _importer = new(keyspace, settings, run.Cancellation);
         _complaints = new(run, plan.Unit, progress);
         _report = new(run, plan, _importer, _complaints);
         _mayBeStaged = RolloutNames.AsNext(keyspace.Name.Value) is not null;
@@ -104,14 +104,20 @@ internal sealed class ImportRun
         }
 
         await _segments.WarnAsync(_run, _keyspace.Value);
-        if (_foreseenRefusal is not null)
+        if (_report.ForeseenRefusal is { } refusal)
         {
-            _run.Warn(_foreseenRefusal);
+            _run.Warn(refusal);
         }
 
         if (!_plan.Writes && !_plan.IsDryRun)
         {
             return ExitCodes.Usage;
+        }
+
+        // Scripts rely on a dry run that only warns of a guard.
+        if (_importer.Deletions.ExceedsOwnLimit)
+        {
+            return ExitCodes.Guarded;
         }
 
         return _complaints.Count == 0 && isComplete ? ExitCodes.Ok : ExitCodes.Error;
@@ -224,9 +230,14 @@ internal sealed class ImportRun
                 + "No key was deleted. If it is meant, add --override-guard, or import it without --delete-missing first.");
         }
 
-        const string IfHidden = "a guard on deletes counts each transaction, not the whole import";
-        var guards = _plan.OverridesGuard || !(_plan.Writes || _plan.IsDryRun) ? default : await StoredGuards.ReadAsync(_run, _keyspace, IfHidden);
-        await _importer.DeleteMissingAsync(DeleteLimits.Read(guards.Span), _plan.Writes ? null : refusal => _foreseenRefusal = refusal);
+        await _importer.DeleteMissingAsync(_plan.Writes ? null : refusal => _report.ForeseenRefusal = refusal);
+        if (_importer.Deletions.IsLeftToHub && _run.IsOfPrincipal && !_plan.OverridesGuard)
+        {
+            _progress.Clear();
+            _run.Warn("a guard on deletes cannot be checked in advance, so it counts each transaction, not the whole import. "
+                + $"To check it, these credentials need --read {DeleteLimits.GuardsKeyspace} and --read {_keyspace}.");
+        }
+
         return true;
     }
 

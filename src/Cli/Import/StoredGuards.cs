@@ -10,7 +10,7 @@ internal static class StoredGuards
     /// <param name="ifHidden">What follows from the latter, for the message.</param>
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(Invocation run, KeyspaceName keyspace, string ifHidden)
     {
-        var row = await DeleteGuard.ReadAsync(run.Client, keyspace, run.IsOfPrincipal, run.Cancellation);
+        var row = await GuardReads.ReadRowAsync(run.Client, keyspace, run.IsOfPrincipal, run.Cancellation);
         if (row is null && run.IsOfPrincipal)
         {
             await run.Errors.WriteLineAsync(

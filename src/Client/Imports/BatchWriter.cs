@@ -39,6 +39,8 @@ internal sealed class BatchWriter(IKeyspace keyspace, ImportSettings settings, I
     private long _recentBytes;
     private long _sent;
     private long? _firstFailed;
+    private int _batchBytes = MaxBatchBytes;
+    private bool _isInOrder = settings.IsInOrder;
 
     public int BatchRows { get; set; } = settings.BatchRows;
 
@@ -47,6 +49,13 @@ internal sealed class BatchWriter(IKeyspace keyspace, ImportSettings settings, I
 
     /// <summary>The first line that was added and is not known to be written; null if there is none.</summary>
     public long? FirstOpen => _firstFailed ?? (_inFlight.TryPeek(out var oldest) ? oldest.Batch : _batch).FirstLine;
+
+    /// <summary>From now on each transaction is as large as the hub takes it, and none is sent after one that has failed.</summary>
+    public void UseLargestBatches()
+    {
+        (BatchRows, _isInOrder) = (Limits.MaxMutations, true);
+        _batchBytes = Limits.MaxTransactionBytes - HeldRows.HeadBytes - (Limits.MaxMutations * HeldRows.RowOverheadBytes);
+    }
 
     /// <summary>True if a batch that is not forgotten has the key.</summary>
     public bool Has(Key key) => _batchOf.Count > 0 && _batchOf.ContainsKey(key);
@@ -70,12 +79,12 @@ internal sealed class BatchWriter(IKeyspace keyspace, ImportSettings settings, I
     {
         // A transaction has one mutation for each key, so a key that comes again belongs to the next one.
         var earlier = _batchOf.GetValueOrDefault(row.Key);
-        if (_batch.Rows.Count > 0 && (_batch.Rows.Count >= BatchRows || earlier == _batch.Number || _batch.Bytes + row.Bytes > MaxBatchBytes))
+        if (_batch.Rows.Count > 0 && (_batch.Rows.Count >= BatchRows || earlier == _batch.Number || _batch.Bytes + row.Bytes > _batchBytes))
         {
             await SendAsync().ConfigureAwait(false);
         }
 
-        _batch.After = settings.IsInOrder || row.IsOrdered ? _batch.Number - 1 : Math.Max(_batch.After, earlier);
+        _batch.After = _isInOrder || row.IsOrdered ? _batch.Number - 1 : Math.Max(_batch.After, earlier);
         _batch.Add(row, _time);
         _batchOf[row.Key] = _batch.Number;
     }

@@ -3,93 +3,104 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// The hub judges each transaction, and an import may delete in many. So the guard of the keyspace is compared with all missing keys
-/// before the first one is deleted.
+/// The hub judges each transaction, and a job may delete in many. So the job compares the guard of the keyspace with all its deletions
+/// before it makes the first one.
 /// </summary>
-internal static class DeleteGuard
+/// <param name="overrides">True if the job's transactions override guards.</param>
+/// <param name="hasAllRights">True if the caller is known to have no limits on its rights.</param>
+internal sealed class DeleteGuard(IKeyspace keyspace, bool overrides, bool hasAllRights, CancellationToken cancellation)
 {
-    /// <param name="Stored">The keys below the prefix of the import.</param>
-    /// <param name="Added">The keys that the import will still add.</param>
-    public readonly record struct Counts(long Missing, long Stored, long Added);
+    public const string OverrideNeedsRight = "To override the guard, the caller needs the right to manage the keyspace.";
 
-    /// <summary>Throws <see cref="QuicksilverException"/> if an import would delete too many keys.</summary>
-    public static async Task CheckAsync(
-        IKeyspace keyspace, ImportSettings settings, DeleteLimits limits, Counts counts, CancellationToken cancellation)
+    /// <param name="Before">The keyspace had at least so many keys before the job.</param>
+    /// <param name="Added">The keys that the job has added so far. They do not count towards a share.</param>
+    public readonly record struct Counts(long Deleted, long Before = 0, long Added = 0);
+
+    /// <summary>The last sentence of a refusal.</summary>
+    /// <param name="option">How the caller overrides a guard.</param>
+    public static string Advise(GuardVerdict verdict, string option) =>
+        verdict == GuardVerdict.OverrideRefused ? OverrideNeedsRight : $"If it is meant, repeat it with {option}.";
+
+    public async Task<GuardVerdict> JudgeAsync(Counts counts)
     {
-        var (missing, stored, added) = counts;
-        var isTooLargeShare = limits.IsTooLargeShare(missing, stored + added);
-        if (isTooLargeShare && !settings.Prefix.IsEmpty)
+        if (counts.Deleted <= 1 || (overrides && hasAllRights))
         {
-            isTooLargeShare = limits.IsTooLargeShare(missing, await CountKeysAsync(keyspace, cancellation).ConfigureAwait(false) + added);
+            return GuardVerdict.Permitted;
         }
 
-        if (missing > limits.Keys || isTooLargeShare)
+        if (FindOwnKeyspace() is not { } own)
         {
-            throw new QuicksilverException(
-                QuicksilverErrorCode.GuardRefused,
-                $"The {settings.InputName} lacks {missing} of {stored + added} keys, and the guard 'deletes' of keyspace '{keyspace.Name}' "
-                + $"refuses to delete so many. No key was deleted. If it is meant, repeat it with {settings.OverrideOption}.",
-                WriteOutcome.NotCommitted);
+            return GuardVerdict.Unknown;
         }
+
+        if (await GuardReads.AskHubAsync(own, countsKeys: false, cancellation).ConfigureAwait(false) is not { } told)
+        {
+            return await JudgeByRowAsync(own, counts).ConfigureAwait(false);
+        }
+
+        if (overrides && told.MayOverride)
+        {
+            return GuardVerdict.Permitted;
+        }
+
+        var verdict = await CompareAsync(own, told.Limits, counts).ConfigureAwait(false);
+        return overrides && verdict == GuardVerdict.Refused ? GuardVerdict.OverrideRefused : verdict;
     }
 
-    /// <summary>True if a replacement continues in batches after the hub has refused its one transaction.</summary>
-    public static bool MayPassInBatches(QuicksilverException refusal, ImportSettings settings) => refusal.Code switch
+    /// <summary>A decorator of the application usually passes our history on. Null for a fake.</summary>
+    private KeyspaceClient? FindOwnKeyspace()
     {
-        QuicksilverErrorCode.GuardRefused when refusal.Message.Contains(DeleteLimits.TooMuchWork, StringComparison.Ordinal) => true,
-        QuicksilverErrorCode.GuardRefused when refusal.Message.Contains($"The guard '{DeleteLimits.Word}'", StringComparison.Ordinal) =>
-            settings.PutsDespiteRefusedDeletes,
-        QuicksilverErrorCode.AccessDenied => settings.PutsDespiteRefusedDeletes,
-        _ => false,
-    };
-
-    /// <summary>The keys of a whole keyspace, up to as many as a guard counts.</summary>
-    public static async Task<long> CountKeysAsync(IKeyspace keyspace, CancellationToken cancellation)
-    {
-        var keys = keyspace.ScanKeysAsync(new() { PageSize = Limits.MaxScanRows, Read = ReadOptions.Linearizable }, cancellation);
-        return await keys.Take(DeleteLimits.MaxCountedKeys).CountAsync(cancellation).ConfigureAwait(false);
-    }
-
-    /// <summary>The row of guards that applies to a keyspace, which is empty if it has none. Null if the caller sees no guards at all.</summary>
-    /// <param name="isPrincipal">True if the caller's rights may hide that the keyspace is staged.</param>
-    public static async Task<ReadOnlyMemory<byte>?> ReadAsync(
-        IQuicksilverClient client, KeyspaceName keyspace, bool isPrincipal, CancellationToken cancellation)
-    {
-        var (isVisible, row) = await FindAsync(DeleteLimits.GuardsKeyspace, keyspace.Value).ConfigureAwait(false);
-        if (!isVisible)
+        try
+        {
+            return (keyspace.History as KeyspaceHistory)?.Keyspace;
+        }
+        catch (Exception e) when (e is NotSupportedException or NotImplementedException)
         {
             return null;
         }
+    }
 
-        // The guards of a staged keyspace apply to the one that is written in its place, unless that has its own.
-        if (row is null && RolloutNames.AsNext(keyspace.Value) is { } staged && await MayBeStagedAsync(staged).ConfigureAwait(false))
+    /// <summary>If the hub does not tell the limits, the caller may still have the right to read the guards.</summary>
+    private async Task<GuardVerdict> JudgeByRowAsync(KeyspaceClient own, Counts counts)
+    {
+        if (await GuardReads.ReadRowAsync(own.Client, own.Name, !hasAllRights, cancellation).ConfigureAwait(false) is not { } row)
         {
-            (_, row) = await FindAsync(DeleteLimits.GuardsKeyspace, staged).ConfigureAwait(false);
+            return hasAllRights ? GuardVerdict.Permitted : GuardVerdict.Unknown;
         }
 
-        return row?.Value ?? ReadOnlyMemory<byte>.Empty;
+        var verdict = await CompareAsync(own, DeleteLimits.Read(row.Span), counts).ConfigureAwait(false);
+        return overrides && verdict != GuardVerdict.Permitted ? GuardVerdict.Unknown : verdict;
+    }
 
-        async Task<bool> MayBeStagedAsync(string name)
+    /// <summary>For a share it tries the cheapest count first: the job's, then the hub's, then a scan.</summary>
+    private async Task<GuardVerdict> CompareAsync(KeyspaceClient own, DeleteLimits limits, Counts counts)
+    {
+        var (deleted, before, added) = counts;
+        if (deleted > limits.Keys || limits.IsTooLargeShare(deleted, DeleteLimits.MaxCountedKeys))
         {
-            var (seesRollouts, state) = await FindAsync(RolloutNames.Keyspace.Value, name + RolloutNames.StateSuffix).ConfigureAwait(false);
-            return seesRollouts ? state is not null && RolloutState.Read(state.Value.Span)?.Phase != RolloutPhase.Off : isPrincipal;
+            return GuardVerdict.Refused;
         }
 
-        async Task<(bool IsVisible, Entry? Row)> FindAsync(string name, string key)
+        if (!limits.IsTooLargeShare(deleted, before))
         {
-            try
+            return GuardVerdict.Permitted;
+        }
+
+        var told = (await GuardReads.AskHubAsync(own, countsKeys: true, cancellation).ConfigureAwait(false)).GetValueOrDefault();
+        var keys = told.CountedKeys;
+        try
+        {
+            if (!told.IsCountComplete && limits.IsTooLargeShare(deleted, keys - added))
             {
-                if (await client.Catalog.FindAsync(name, ReadOptions.Linearizable, cancellation).ConfigureAwait(false) is not null)
-                {
-                    return (true, await client.Keyspace(name).GetAsync(key, ReadOptions.Linearizable, cancellation).ConfigureAwait(false));
-                }
+                keys = await own.ScanKeysAsync(new() { PageSize = Limits.MaxScanRows, Read = ReadOptions.Linearizable }, cancellation)
+                    .Take(DeleteLimits.MaxCountedKeys + (int)added).CountAsync(cancellation).ConfigureAwait(false);
             }
-            catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
-            {
-                // The same as if the keyspace were hidden.
-            }
-
-            return (false, null);
         }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.AccessDenied)
+        {
+            return GuardVerdict.Uncounted;
+        }
+
+        return limits.IsTooLargeShare(deleted, keys - added) ? GuardVerdict.Refused : GuardVerdict.Permitted;
     }
 }

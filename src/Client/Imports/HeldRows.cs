@@ -6,7 +6,7 @@ namespace Quicksilver.Client;
 internal sealed class HeldRows(int maxRows)
 {
     /// <summary>What the format adds at most to a mutation, and to a transaction.</summary>
-    private const int RowOverheadBytes = 16, HeadBytes = 4_096;
+    public const int RowOverheadBytes = 16, HeadBytes = 4_096;
 
     private readonly Dictionary<Key, ImportRow> _rows = [];
     private long _bytes = HeadBytes;
@@ -14,8 +14,6 @@ internal sealed class HeldRows(int maxRows)
 
     /// <summary>True if all rows fit into one transaction, including those that were taken.</summary>
     public bool Fits => _count <= maxRows && _bytes <= Limits.MaxTransactionBytes;
-
-    public int CountAdded() => _rows.Values.Count(row => row.Outcome == RowOutcome.Added);
 
     public HashSet<Key> CopyKeys() => [.. _rows.Keys];
 

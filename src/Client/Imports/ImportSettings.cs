@@ -20,13 +20,22 @@ internal sealed record ImportSettings
 
     public bool OverridesGuard { get; init; }
 
+    /// <summary>True if the caller is known to have no limits on its rights, so that no guard is hidden from it.</summary>
+    public bool HasAllRights { get; init; }
+
+    /// <inheritdoc cref="ReplaceOptions.MaxDeletes"/>
+    public long? MaxDeletes { get; init; }
+
+    /// <inheritdoc cref="ReplaceOptions.MaxDeletePercent"/>
+    public double? MaxDeletePercent { get; init; }
+
     /// <summary>The most differences that a replacement writes as its one transaction.</summary>
     public int AtomicRows { get; init; } = Limits.MaxMutations;
 
     /// <summary>Rows of each transaction if there are several.</summary>
     public int BatchRows { get; init; } = DefaultBatchRows;
 
-    /// <summary>The same for missing keys. The larger it is, the more the hub's guard on deletes sees at once.</summary>
+    /// <summary>The same for missing keys, if their total is known to pass the guard.</summary>
     public int DeletionRows { get; init; } = Limits.MaxMutations;
 
     /// <summary>The most rows that are written in a second; 0 for no limit.</summary>
@@ -44,7 +53,13 @@ internal sealed record ImportSettings
     /// <summary>How the caller overrides a guard, for the message of a refusal.</summary>
     public string OverrideOption { get; init; } = "OverrideGuard = true";
 
-    /// <summary>What the caller calls its input, for the same message.</summary>
+    /// <summary>What the caller calls <see cref="MaxDeletes"/>.</summary>
+    public string MaxDeletesOption { get; init; } = nameof(ReplaceOptions.MaxDeletes);
+
+    /// <summary>What the caller calls <see cref="MaxDeletePercent"/>.</summary>
+    public string MaxDeletePercentOption { get; init; } = nameof(ReplaceOptions.MaxDeletePercent);
+
+    /// <summary>What the caller calls its input.</summary>
     public string InputName { get; init; } = "input";
 
     /// <summary>Gets each row when its outcome is final.</summary>

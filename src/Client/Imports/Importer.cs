@@ -31,9 +31,12 @@ internal sealed class Importer
         _comparer = new(_stored, _writer, settings, OnComparedAsync);
         _held = settings.IsReplacement || settings.IsDryRun ? new(settings.AtomicRows) : null;
         Keys = new(keyspace, _stored, settings.Prefix);
+        Deletions = new(keyspace, settings, Tally, cancellation);
     }
 
     public ImportTally Tally { get; }
+
+    public DeletionCheck Deletions { get; }
 
     /// <summary>The caller of a replacement adds each key of its input.</summary>
     public InputKeys Keys { get; }
@@ -86,17 +89,15 @@ internal sealed class Importer
     }
 
     /// <summary>Adds the deletions of the keys that the input lacks. Call it only for an input that is complete.</summary>
-    /// <param name="limits">Of the keyspace's guard, which the hub applies only to each transaction.</param>
-    /// <param name="warn">In a dry run, it gets the refusal of the guard in place of an exception.</param>
-    public async Task DeleteMissingAsync(DeleteLimits limits, Action<string>? warn = null)
+    /// <param name="warn">In a dry run, it gets the refusal of a guard or limit in place of an exception.</param>
+    public async Task DeleteMissingAsync(Action<string>? warn = null)
     {
         await FlushAsync().ConfigureAwait(false);
         var keys = AsyncEnumerable.Empty<Key>();
         try
         {
             (var stored, var missing, keys) = await Keys.FindMissingAsync(_cancellation).ConfigureAwait(false);
-            var added = _held?.CountAdded() ?? 0;
-            await DeleteGuard.CheckAsync(_keyspace, _settings, limits, new(missing, stored, added), _cancellation).ConfigureAwait(false);
+            await Deletions.AddAsync(missing, stored - Deletions.Added).ConfigureAwait(false);
         }
         catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.GuardRefused && _settings.IsDryRun && warn is not null)
         {
@@ -220,6 +221,10 @@ internal sealed class Importer
         {
             await _writer.FlushAsync().ConfigureAwait(false);
             (_isDeleting, _writer.BatchRows) = (true, _settings.DeletionRows);
+            if (Deletions.IsLeftToHub)
+            {
+                _writer.UseLargestBatches();
+            }
         }
 
         _writer.Forget(_writer.Acknowledged);
@@ -277,6 +282,17 @@ internal sealed class Importer
                 WriteOutcome.NotCommitted, e);
         }
 
+        try
+        {
+            var addedByOthers = rows.Count(row => !row.IsPut);
+            await Deletions.AddAsync(addedByOthers, addedByOthers).ConfigureAwait(false);
+        }
+        catch (QuicksilverException e) when (_settings.PutsDespiteRefusedDeletes && e.Code == QuicksilverErrorCode.GuardRefused)
+        {
+            await WritePutsAsync(_held?.Take() ?? []).ConfigureAwait(false);
+            throw;
+        }
+
         foreach (var row in rows.Where(row => row.Expires is null || row.Expires > _settings.Time.GetUtcNow()))
         {
             if (row.IsPut)
@@ -307,12 +323,32 @@ internal sealed class Importer
                 await _writer.CommitAloneAsync(rows).ConfigureAwait(false);
             }
         }
-        catch (QuicksilverException e) when (DeleteGuard.MayPassInBatches(e, _settings))
+        catch (QuicksilverException e) when (IsGuardRefusal(e, DeleteLimits.TooMuchWork))
         {
             await WriteInBatchesAsync(rows).ConfigureAwait(false);
             await _writer.FlushAsync().ConfigureAwait(false);
         }
+        catch (QuicksilverException e) when (_settings.PutsDespiteRefusedDeletes
+            && (e.Code == QuicksilverErrorCode.AccessDenied || IsGuardRefusal(e, $"The guard '{DeleteLimits.Word}'")))
+        {
+            // Invariant: deletions that the hub has refused together are not sent again, because smaller batches could pass.
+            await WritePutsAsync(rows).ConfigureAwait(false);
+            if (rows.Exists(row => !row.IsPut))
+            {
+                var text = e.Message.Replace("Nothing was changed by this call", "No key was deleted", StringComparison.Ordinal);
+                throw new QuicksilverException(e.Code, text, e.Outcome, e);
+            }
+        }
     }
+
+    private async Task WritePutsAsync(List<ImportRow> rows)
+    {
+        await WriteInBatchesAsync(rows.FindAll(row => row.IsPut)).ConfigureAwait(false);
+        await _writer.FlushAsync().ConfigureAwait(false);
+    }
+
+    private static bool IsGuardRefusal(QuicksilverException e, string text) =>
+        e.Code == QuicksilverErrorCode.GuardRefused && e.Message.Contains(text, StringComparison.Ordinal);
 
     private Task ConfirmAsync(ImportRow skipped)
     {

@@ -12,13 +12,19 @@ internal sealed class InputKeys(IKeyspace keyspace, StoredRows stored, ReadOnlyM
 
     // False for a key that the input has, but whose value the import leaves as it is.
     private readonly KeyDigests<bool> _isImported = new();
+    private readonly PrefixNeighbours _neighbours = new(prefix);
 
     public int Count => _isImported.Count;
 
     /// <summary>Returns false if the input has had the key before.</summary>
-    public bool Add(Key key, bool isImported) => _isImported.TryAdd(key.Span, isImported, out _);
+    public bool Add(Key key, bool isImported)
+    {
+        _neighbours.AddInput(key);
+        return _isImported.TryAdd(key.Span, isImported, out _);
+    }
 
     /// <summary>Counts the stored keys and those of them that the input lacks, and returns the latter.</summary>
+    /// <exception cref="ArgumentException">A missing key is one of the <see cref="PrefixNeighbours"/>.</exception>
     public async Task<(long Stored, long Missing, IAsyncEnumerable<Key> Keys)> FindMissingAsync(CancellationToken cancellation)
     {
         var (all, missing, kept) = (0L, 0L, new List<Key>());
@@ -27,6 +33,7 @@ internal sealed class InputKeys(IKeyspace keyspace, StoredRows stored, ReadOnlyM
             all += page.Count;
             foreach (var key in MissingOf(page))
             {
+                _neighbours.ThrowIfIncluded(key);
                 if (missing++ < MaxKept)
                 {
                     kept.Add(key);
@@ -34,7 +41,8 @@ internal sealed class InputKeys(IKeyspace keyspace, StoredRows stored, ReadOnlyM
             }
         }
 
-        return (all, missing, missing <= MaxKept ? kept.ToAsyncEnumerable() : stored.ListAsync(prefix, cancellation).SelectMany(MissingOf));
+        var listedAgain = stored.ListAsync(prefix, cancellation).SelectMany(MissingOf).Where(key => !_neighbours.Include(key));
+        return (all, missing, missing <= MaxKept ? kept.ToAsyncEnumerable() : listedAgain);
     }
 
     /// <summary>
@@ -56,7 +64,7 @@ internal sealed class InputKeys(IKeyspace keyspace, StoredRows stored, ReadOnlyM
         foreach (var step in steps.Where(step => step.ChangedAt < before && !isWritten(step.Key)))
         {
             var isKnown = _isImported.TryGet(step.Key.Span, out var isImported);
-            if (!isKnown && step.IsThere)
+            if (!isKnown && step.IsThere && !_neighbours.Include(step.Key))
             {
                 yield return ImportRow.DeletionOf(step.Key);
             }

@@ -12,6 +12,7 @@ namespace Quicksilver.Client;
 /// The rows are enumerated once, in any order, and are not kept in memory. Nothing is deleted if the enumeration throws. No rows at all,
 /// a repeated key and a key outside of the prefix are an <see cref="ArgumentException"/>, and delete nothing either. After any failure
 /// the call can be repeated. A <see cref="QuicksilverException"/> has the outcome Committed if some batches were written.
+/// A call that would delete a neighbour of its prefix, such as <c>tenant/10/a</c> for <c>tenant/1</c>, is an <see cref="ArgumentException"/> too.
 /// </remarks>
 public static class KeyspaceReplaceExtensions
 {

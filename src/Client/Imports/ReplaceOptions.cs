@@ -10,9 +10,18 @@ public sealed record ReplaceOptions
     /// <summary>Keeps the keys that the rows lack. The call then needs only the right to write. Default false.</summary>
     [Id(1)] public bool KeepMissing { get; init; }
 
-    /// <summary>Reports the differences, and writes nothing. Default false.</summary>
+    /// <summary>Reports the differences, and writes nothing. Throws if the deletions would be refused. Default false.</summary>
     [Id(2)] public bool DryRun { get; init; }
 
     /// <summary>As <see cref="WriteOptions.OverrideGuard"/>. Default false.</summary>
     [Id(3)] public bool OverrideGuard { get; init; }
+
+    /// <summary>
+    /// If the rows lack more keys than this, the call deletes none and fails with GuardRefused, even with <see cref="OverrideGuard"/>.
+    /// Null for no limit.
+    /// </summary>
+    [Id(4)] public long? MaxDeletes { get; init; }
+
+    /// <summary>As <see cref="MaxDeletes"/>, in per cent of the keys that <see cref="Prefix"/> had before the call: 0 to 100.</summary>
+    [Id(5)] public double? MaxDeletePercent { get; init; }
 }

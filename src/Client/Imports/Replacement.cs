@@ -11,9 +11,15 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
 
     public async Task<ReplaceResult> RunAsync(IAsyncEnumerable<Mutation> rows)
     {
+        if (options is { MaxDeletes: < 0 } or { MaxDeletePercent: not (null or (>= 0 and <= 100)) })
+        {
+            throw new ArgumentException("MaxDeletes must not be negative, and MaxDeletePercent must be 0 to 100. For no limit, use null.");
+        }
+
         var settings = new ImportSettings
         {
             Prefix = _prefix, IsReplacement = true, IsDryRun = options.DryRun, OverridesGuard = options.OverrideGuard, OnRow = Remember,
+            MaxDeletes = options.MaxDeletes, MaxDeletePercent = options.MaxDeletePercent,
         };
         var importer = new Importer(keyspace, settings, cancellation);
         var tally = importer.Tally;
@@ -62,7 +68,7 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
                     "There are no rows, so no key was deleted. To delete all keys on purpose, delete the prefix or the keyspace.", nameof(rows));
             }
 
-            await importer.DeleteMissingAsync(await ReadLimitsAsync().ConfigureAwait(false)).ConfigureAwait(false);
+            await importer.DeleteMissingAsync().ConfigureAwait(false);
         }
 
         await importer.FinishAsync().ConfigureAwait(false);
@@ -98,17 +104,6 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
         }
 
         return keys.Add(row.Key, isImported: true) ? null : $"repeats the key '{row.Key}'";
-    }
-
-    private async Task<DeleteLimits> ReadLimitsAsync()
-    {
-        if (options.OverrideGuard || options.DryRun || keyspace is not IClientKeyspace { Client: var client })
-        {
-            return default;
-        }
-
-        var guards = await DeleteGuard.ReadAsync(client, keyspace.Name, isPrincipal: true, cancellation).ConfigureAwait(false);
-        return DeleteLimits.Read(guards.GetValueOrDefault().Span);
     }
 
     private void Remember(ImportRow row)

@@ -85,6 +85,7 @@ internal sealed partial class KeyspaceHistory
         var part = new List<Prepared>();
         var bytes = StepBytes;
         long large = 0;
+        var isFirstPart = true;
         foreach (var steps in plan.Steps.Chunk(ReadsAtOnce))
         {
             foreach (var next in await Task.WhenAll(steps.Select(step => PrepareAsync(step, cancellation).AsTask())).ConfigureAwait(false))
@@ -105,6 +106,12 @@ internal sealed partial class KeyspaceHistory
                             WriteOutcome.NotCommitted);
                     }
 
+                    if (isFirstPart)
+                    {
+                        await ThrowIfTooManyDeletesAsync(plan, cancellation).ConfigureAwait(false);
+                        isFirstPart = false;
+                    }
+
                     yield return part;
                     part = [];
                     (bytes, large) = (StepBytes, 0);
@@ -119,6 +126,22 @@ internal sealed partial class KeyspaceHistory
         if (part.Count > 0)
         {
             yield return part;
+        }
+    }
+
+    /// <summary>The hub sees only one part at a time.</summary>
+    private async Task ThrowIfTooManyDeletesAsync(UndoPlan plan, CancellationToken cancellation)
+    {
+        var deleted = plan.Steps.Count(step => step is { IsThere: true, Version: null });
+        var guard = new DeleteGuard(keyspace, plan.OverrideGuard, hasAllRights: false, cancellation);
+        var verdict = await guard.JudgeAsync(new(deleted)).ConfigureAwait(false);
+        if (verdict is GuardVerdict.Refused or GuardVerdict.OverrideRefused)
+        {
+            throw new QuicksilverException(
+                QuicksilverErrorCode.GuardRefused,
+                $"The undo deletes {deleted} keys, and the guard '{DeleteLimits.Word}' of keyspace '{Name}' refuses to delete so many. "
+                + $"Nothing was changed. {DeleteGuard.Advise(verdict, "--override-guard (.NET: OverrideGuard = true)")}",
+                WriteOutcome.NotCommitted);
         }
     }
 

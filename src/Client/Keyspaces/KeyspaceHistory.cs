@@ -12,6 +12,8 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
 
     public KeyspaceName Name => keyspace.Name;
 
+    public KeyspaceClient Keyspace => keyspace;
+
     /// <inheritdoc/>
     public async IAsyncEnumerable<KeyVersion> ListAsync(Key key, [EnumeratorCancellation] CancellationToken cancellation)
     {

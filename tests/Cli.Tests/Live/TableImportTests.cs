@@ -85,7 +85,11 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
     [InlineData("Forbidden", "--format list", ExitCodes.Error)]
     [InlineData("Sorry, try again later", "--columns key,value", ExitCodes.Error)]
     [InlineData("/a", "--format list --into t9", ExitCodes.Usage)]
-    public async Task An_error_page_or_an_open_prefix_replaces_nothing(string text, string options, int code)
+    [InlineData("t9/a", "--format list --prefix t9", ExitCodes.Usage)]
+    [InlineData("t9/a", "--format list --max-delete 0", ExitCodes.Guarded)]
+    [InlineData("t9/a", "--format list --max-delete 1 --max-delete 49.9% --override-guard", ExitCodes.Guarded)]
+    [InlineData("t9/a", "--format list --max-delete 0,5%", ExitCodes.Usage)]
+    public async Task An_error_page_an_open_prefix_or_an_exceeded_limit_replaces_nothing(string text, string options, int code)
     {
         Write("rows", "t9/a\nt99/a");
         await QsAsync("import KS ~/rows --format list");
@@ -150,7 +154,7 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
     }
 
     [Fact]
-    public async Task A_guard_on_deletes_lets_the_puts_through_and_counts_them_towards_its_share()
+    public async Task A_guard_on_deletes_lets_the_puts_through_and_does_not_count_them_towards_its_share()
     {
         Write("rows", "a\nb\nc\nd");
         await QsAsync("import KS ~/rows --format list");
@@ -160,6 +164,10 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
         Assert.Equal("a= b= c= d= e=", await KeysAsync());
 
         Write("rows", "a\nb\ne\nf\ng");
+        await QsAsync("import KS ~/rows --format list --delete-missing --yes", ExitCodes.Guarded);
+        Assert.Equal("a= b= c= d= e= f= g=", await KeysAsync());
+
+        // For the next run they are stored keys.
         await QsAsync("import KS ~/rows --format list --delete-missing --yes");
         Assert.Equal("a= b= e= f= g=", await KeysAsync());
     }

@@ -148,7 +148,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
             await importer.AddAsync(new(Mutation.Put(key, value), line));
         }
 
-        await importer.DeleteMissingAsync(default);
+        await importer.DeleteMissingAsync();
         await importer.FinishAsync();
         await AssertHasAsync(Keys, rows);
         Assert.Equal(3, importer.Tally.Written);
@@ -181,6 +181,57 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
         await AssertHasAsync(Keys, Rows(12_000));
 
         Assert.Equal(11_999, (await Keys.ReplaceAsync(Rows(1, "new"), new() { OverrideGuard = true }, Stop)).Deleted);
+    }
+
+    [Fact]
+    public async Task A_dry_run_fails_as_the_real_run_does_also_through_a_decorator()
+    {
+        await Keys.ReplaceAsync(Rows(10), cancellation: Stop);
+        await shared.Cluster.RunAsync($"guard set {_name} --deletes 2 --yes");
+        var real = await Assert.ThrowsAsync<QuicksilverException>(() => Keys.ReplaceAsync(Rows(7), cancellation: Stop));
+        foreach (var keys in new[] { Keys, InterceptedKeyspace.Of(Keys, commit => commit()) })
+        {
+            var dry = await Assert.ThrowsAsync<QuicksilverException>(() => keys.ReplaceAsync(Rows(7), new() { DryRun = true }, Stop));
+            Assert.Equal((real.Code, real.Message), (dry.Code, dry.Message));
+        }
+    }
+
+    [Fact]
+    public async Task The_limit_of_a_job_includes_keys_that_another_writer_adds_at_the_last_moment()
+    {
+        await Keys.ReplaceAsync(Rows(3), cancellation: Stop);
+        var raced = InterceptedKeyspace.Of(Keys, async commit =>
+        {
+            await Keys.PutAsync("late", "v", cancellation: Stop);
+            return await commit();
+        });
+        var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => raced.ReplaceAsync(Rows(2), new() { MaxDeletes = 1 }, Stop));
+        Assert.Equal((QuicksilverErrorCode.GuardRefused, WriteOutcome.Committed), (refusal.Code, refusal.Outcome));
+        await AssertHasAsync(Keys, new(Rows(2)) { ["late"] = "v" });
+    }
+
+    [Theory]
+    [InlineData("tenant/1", "tenant/1/sale", "tenant/10/sale", true)]
+    [InlineData("tenant/1", "tenant/1", "tenant/11", true)]
+    [InlineData("shop", "shop:a", "shop-eu:a", true)]
+    [InlineData("café", "café/a", "cafés/a", true)]
+    [InlineData("tenant/1", "tenant/1/sale", "tenant/1/jobs", false)]
+    [InlineData("tenant/1", "tenant/1/sale", "tenant/1", false)]
+    [InlineData("tenant/", "tenant/1/sale", "tenant/10/sale", false)]
+    [InlineData("shop", "shop/a", "shop.json", false)]
+    [InlineData("sku", "sku17", "sku28", false)]
+    public async Task A_replacement_is_refused_only_if_it_would_delete_a_neighbour(string prefix, string key, string other, bool isNeighbour)
+    {
+        await Keys.PutAsync(other, "v", cancellation: Stop);
+        Mutation[] rows = [Mutation.Put(key, "v")];
+        foreach (var isDry in new[] { true, false })
+        {
+            var failure = await Record.ExceptionAsync(() => Keys.ReplaceAsync(rows, new() { Prefix = prefix, DryRun = isDry }, Stop));
+            Assert.Equal(isNeighbour ? typeof(ArgumentException) : null, failure?.GetType());
+        }
+
+        await AssertHasAsync(Keys, new() { [isNeighbour ? other : key] = "v" });
+        await Keys.ReplaceAsync(rows, new() { Prefix = prefix, KeepMissing = true }, Stop);
     }
 
     [Theory]
@@ -236,7 +287,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
 
         // snippet: a replacement
         var rows = database.Redirects.Select(row => Mutation.Put(row.From, row.To));
-        var result = await client.Keyspace("redirects").ReplaceAsync(rows, cancellation: cancellation);
+        var result = await client.Keyspace("redirects").ReplaceAsync(rows, new() { MaxDeletePercent = 10 }, cancellation);
         // end snippet
         Assert.Equal(1, result.Added);
         Assert.Equal("redirects\t1 keys\t10 bytes\n", (await shared.Cluster.QsAsync("hub", "keyspace", "size", "redirects")).Output);
@@ -253,7 +304,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
                 await importer.AddAsync(new(Mutation.Put(key, value), line));
             }
 
-            await importer.DeleteMissingAsync(default);
+            await importer.DeleteMissingAsync();
             await importer.FinishAsync();
         }
         finally

@@ -1,0 +1,34 @@
+using System.Globalization;
+
+namespace Quicksilver.Cli.Import;
+
+/// <summary>The limits of <c>--max-delete</c>; null for none.</summary>
+internal readonly record struct MaxDelete(long? Keys, double? Percent)
+{
+    public const string Option = "--max-delete";
+
+    /// <summary>Of two limits of one kind, the lower one applies. Throws <see cref="ArgumentException"/>.</summary>
+    public static MaxDelete Parse(string[] texts)
+    {
+        MaxDelete most = default;
+        foreach (var text in texts)
+        {
+            if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var keys))
+            {
+                most = most with { Keys = Math.Min(keys, most.Keys ?? keys) };
+            }
+            else if (text is [.. var number, '%']
+                && double.TryParse(number, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var percent)
+                && percent is >= 0 and <= 100)
+            {
+                most = most with { Percent = Math.Min(percent, most.Percent ?? percent) };
+            }
+            else
+            {
+                throw new ArgumentException($"{Option} is '{text}'; it must be a number of keys, such as 100, or 0% to 100%.");
+            }
+        }
+
+        return most;
+    }
+}

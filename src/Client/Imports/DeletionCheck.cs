@@ -1,0 +1,74 @@
+using System.Globalization;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>Compares the total of a replacement's deletions with the job's own limits, and with the guard of the keyspace.</summary>
+internal sealed class DeletionCheck(IKeyspace keyspace, ImportSettings settings, ImportTally tally, CancellationToken cancellation)
+{
+    private readonly DeleteGuard _guard = new(keyspace, settings.OverridesGuard, settings.HasAllRights, cancellation);
+    private long _missing;
+    private long _before;
+
+    /// <summary>True if the guard could not be checked, so the hub must see as many deletions at once as possible.</summary>
+    public bool IsLeftToHub { get; private set; }
+
+    public bool ExceedsOwnLimit { get; private set; }
+
+    /// <summary>Keys that were added to the keyspace. The tally of a dry run counts rows that it does not write.</summary>
+    public long Added => settings.IsDryRun ? 0 : tally[RowOutcome.Added];
+
+    /// <summary>Adds deletions to the total. Throws <see cref="QuicksilverException"/> if that is too many.</summary>
+    /// <param name="before">The keys among which they were found, without those that the import has added.</param>
+    public async Task AddAsync(long missing, long before)
+    {
+        _missing += missing;
+        _before += Math.Max(before, missing);
+        if (missing == 0)
+        {
+            return;
+        }
+
+        if (FindExceededLimit() is { } limit)
+        {
+            ExceedsOwnLimit = true;
+            throw Refuse($"which is more than {limit} permits", $"If the {settings.InputName} is complete, raise that limit.");
+        }
+
+        var growth = Added - tally[RowOutcome.Deleted];
+        var verdict = await _guard.JudgeAsync(new(_missing, _before, growth)).ConfigureAwait(false);
+        var guard = $"the guard '{DeleteLimits.Word}' of keyspace '{keyspace.Name}'";
+        if (verdict is GuardVerdict.Refused or GuardVerdict.OverrideRefused)
+        {
+            throw Refuse($"and {guard} refuses to delete so many", DeleteGuard.Advise(verdict, settings.OverrideOption));
+        }
+
+        if (verdict == GuardVerdict.Uncounted && _missing > Limits.MaxMutations)
+        {
+            throw Refuse(
+                $"and {guard} permits only a share of all its keys, which the caller cannot count",
+                "Give the caller the right to read the whole keyspace.", QuicksilverErrorCode.AccessDenied);
+        }
+
+        IsLeftToHub = verdict != GuardVerdict.Permitted;
+    }
+
+    private string? FindExceededLimit()
+    {
+        if (_missing > settings.MaxDeletes)
+        {
+            return $"{settings.MaxDeletesOption} of {settings.MaxDeletes}";
+        }
+
+        // In binary fractions, 0.57 % of 10,000 keys would be less than 57.
+        return _missing * 100 > (decimal?)settings.MaxDeletePercent * _before
+            ? string.Create(CultureInfo.InvariantCulture, $"{settings.MaxDeletePercentOption} of {settings.MaxDeletePercent}%")
+            : null;
+    }
+
+    private QuicksilverException Refuse(string why, string advice, QuicksilverErrorCode code = QuicksilverErrorCode.GuardRefused)
+    {
+        var done = tally[RowOutcome.Deleted] == 0 ? "No key was deleted" : "The keys that another writer has just added stay";
+        return new(code, $"The {settings.InputName} lacks {_missing} of {_before} keys, {why}. {done}. {advice}", WriteOutcome.NotCommitted);
+    }
+}
