@@ -40,6 +40,14 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
     [InlineData("key,to,status\na,1\nb,2,301", "--value-column to", "a=1 b=2")]
     [InlineData("key\na\n\nkey", "--format csv", "a= key=")]
     [InlineData("# title\r\n a \r\n\r\n; x\r\n// y\r\nb#c ; note\r\n!d\r\n[::1]", "--format list", "!d= [::1]= a= b#c=")]
+    [InlineData("key,value\r\n---,-----\r\na,1\r\n---,---\r\n\r\n(2 rows affected)\r\n", "--format csv", "---=--- a=1")]
+    [InlineData("id   ,to    \n-----,------\n    1,a b   \n\n(1 row affected)\n", "--key-column id --value-column to", "1=a b")]
+    [InlineData("ip\n--\na\n\n(1 row(s) affected)\n\nCompletion time: 2026-12-01T10:00:00.12+01:00\n", "--key-column ip", "a=")]
+    [InlineData("key,value\n---,-----\na,1\nkey,value\n---,-----\nb,2", "--columns key,value", "a=1 b=2")]
+    [InlineData(" key | value \n-----+-------\n a   |     1\n(1 row)\n\n", "--format csv", "a=1")]
+    [InlineData(" key \n-----\n a\n b\n(2 rows)\n\n", "--format csv", "a= b=")]
+    [InlineData("key,value\n-,-\n(2 rows),1", "--format csv", "(2 rows)=1 -=-")]
+    [InlineData("a\nb\n\n(2 rows affected)\n", "--format list", "a= b=")]
     public async Task Options_choose_the_key_and_the_value(string text, string options, string expected)
     {
         Write("rows", text);
@@ -72,6 +80,9 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
     [InlineData("# nothing\n", "list", "no records")]
     [InlineData("<!DOCTYPE html>\n<html>", "list", "line 1 starts as HTML")]
     [InlineData("a\n0.0.0.0 b", "list", "line 2 is left out: it has an address")]
+    [InlineData("ip\n--\na", "list", "line 2 is left out: it underlines a header")]
+    [InlineData("id,to\n--,--\na,1", "csv --columns key,value", "line 2 is left out: it underlines a header")]
+    [InlineData("key,value\n---,-----\n\n(0 rows affected)\n", "csv", "no records")]
     public async Task A_doubtful_file_is_explained_and_deletes_nothing(string text, string format, string message)
     {
         await Node.Client.Keyspace(Name).PutAsync("old", "1", cancellation: Stop);

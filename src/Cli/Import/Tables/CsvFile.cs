@@ -9,6 +9,8 @@ internal sealed class CsvFile(CsvHeader header, ImportContext context)
     private readonly CsvValues _values = new(header, context.Columns);
     private readonly int _key = header.Find(context.Columns.Key);
     private readonly HashSet<int> _reported = [];
+    private string[] _firstCells = [];
+    private bool _isBelowHeader;
 
     public static async IAsyncEnumerable<ReadRecord> ReadAsync(
         Stream text, ImportContext context, [EnumeratorCancellation] CancellationToken cancellation)
@@ -26,11 +28,15 @@ internal sealed class CsvFile(CsvHeader header, ImportContext context)
         }
     }
 
-    /// <summary>Null for a title, the header, an empty row or a comment.</summary>
+    /// <summary>Null for a title, the header and its underline, an empty row, a comment or a footer.</summary>
     private ReadRecord? Read(TextRow row)
     {
         var (width, columns) = (row.Width, header.Names.Length);
-        var isFiller = width == 0 || (row.IsComment && row.Cells.Length < columns) || header.IsRepeatedBy(row);
+        var isHeader = row.Line == header.Line || header.IsRepeatedBy(row);
+        var isOfQuery = (_isBelowHeader && QueryOutput.IsUnderline(row, header.Names)) || QueryOutput.IsFooter(row);
+        var isFiller = width == 0 || (row.IsComment && row.Cells.Length < columns) || isHeader || isOfQuery;
+        _isBelowHeader = isHeader;
+        _firstCells = row.Line == 1 ? row.Cells : _firstCells;
         if (row.Line <= header.Line || (isFiller && row.Problem is null))
         {
             return null;
@@ -39,6 +45,8 @@ internal sealed class CsvFile(CsvHeader header, ImportContext context)
         var problem = row switch
         {
             { Problem: { } own } => own,
+            { Line: 2 } when QueryOutput.IsUnderline(row, _firstCells) =>
+                "it underlines a header, so line 1 is not a row. Use --key-column in place of --columns",
             _ when width > columns => $"it has more cells than the {columns} columns. Put a cell that contains the separator in quotes",
             _ when row.Cells.Length < columns && !HasChosenCells(row) => $"it has fewer cells than the {columns} columns",
             _ when string.IsNullOrWhiteSpace(row.Cells[_key]) => "its key is empty",

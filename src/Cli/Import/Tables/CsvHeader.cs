@@ -45,7 +45,12 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
         var header = found.Row;
         ThrowIfUnusable(header, found.Rows.Where(row => row.Line < header.Line).Reverse().TakeWhile(row => row.Width > 0));
         var isPadded = header.Width > 1 && header.Cells[1..header.Width].All(cell => cell.StartsWith(' '));
-        return new(header.Line, NamesOf(header, columns.Key), found.Separator, isPadded);
+        var names = NamesOf(header, columns.Key);
+
+        // A database client that underlines its header may also fill each cell up to the width of its column.
+        isPadded |= Array.Exists(header.Cells, cell => cell.EndsWith(' '))
+            && found.Rows.Exists(row => row.Line == header.Line + 1 && QueryOutput.IsUnderline(row, names));
+        return new(header.Line, names, found.Separator, isPadded);
     }
 
     /// <summary>True for a copy of the header, as in files that were joined.</summary>

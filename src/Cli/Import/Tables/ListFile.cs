@@ -42,22 +42,28 @@ internal static partial class ListFile
     {
         using var rows = new TextRows(text, separator: null);
         var records = new TableRecords(context);
-        var isFirst = true;
+        (long Line, string Key)? first = null;
         while (await rows.ReadAsync(cancellation) is { } row)
         {
             // Lists that were joined with cat can have a byte order mark on any line.
             var key = Comment().Replace(string.Join('\0', row.Cells).TrimStart('\uFEFF'), "").Trim();
-            if (key.Length == 0)
+            if (key.Length == 0 || QueryOutput.IsFooter(row))
             {
                 continue;
             }
 
-            if (isFirst && Document().IsMatch(key))
+            if (first is null && Document().IsMatch(key))
             {
                 throw new FormatException($"line {row.Line} starts as HTML or JSON, and not as a list. Did its download fail?");
             }
 
-            isFirst = false;
+            first ??= (row.Line, key);
+            if (row.Line == first.Value.Line + 1 && QueryOutput.IsUnderline(row, [first.Value.Key]))
+            {
+                yield return new(row.Line, null, "it underlines a header, so the line above is not a key. Use --format csv with --key-column");
+                continue;
+            }
+
             if (ProblemOf(row, key) is { } problem)
             {
                 yield return new(row.Line, null, problem);

@@ -1,0 +1,25 @@
+using System.Text.RegularExpressions;
+
+namespace Quicksilver.Cli.Import;
+
+/// <summary>Recognises the lines that database clients such as sqlcmd and psql print around the rows of a query.</summary>
+internal static partial class QueryOutput
+{
+    /// <summary>Fewer dashes may be a cell's way to say "none", unless the name of its column is as short.</summary>
+    private const int MinDashes = 3;
+
+    /// <summary>True if a row underlines the names of a header: each by itself, or all at once as in <c>----+----</c>.</summary>
+    public static bool IsUnderline(TextRow row, string[] names)
+    {
+        var cells = row.Cells is [var only] ? only.Split('+') : row.Cells[..row.Width];
+        return row.Width > 0 && cells.Length >= names.Length
+            && Array.TrueForAll(cells, cell => !cell.AsSpan().Trim().ContainsAnyExcept('-'))
+            && cells.Zip(names).All(pair => pair.First.Trim().Length >= Math.Min(pair.Second.Length, MinDashes));
+    }
+
+    /// <summary>True for a line such as <c>(3 rows affected)</c>.</summary>
+    public static bool IsFooter(TextRow row) => row.Cells is [var only] && Footer().IsMatch(only);
+
+    [GeneratedRegex(@"^(\([0-9]+ row(s|\(s\))?( affected)?\)|[0-9]+ rows? selected\.|Completion time: [0-9]{4}-[0-9T:.+-]+)\s*$")]
+    private static partial Regex Footer();
+}
