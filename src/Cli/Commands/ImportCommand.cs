@@ -44,7 +44,7 @@ internal static class ImportCommand
                 "qs import redirects redirects.csv --key-column from --value-column to --delete-missing --max-delete 10% --yes")
             {
                 keyspace, file, format, batch, rate, prefix, into, from, inOrder, deleteMissing, maxDelete, yes, dryRun, overrideGuard,
-                table.Key, table.Values, table.Json, table.Columns, table.Separator, table.Encoding,
+                table.Key, table.KeepKey, table.Values, table.Json, table.Columns, table.Separator, table.Encoding,
             },
             async (parsed, run) =>
             {

@@ -29,6 +29,8 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
 
     [Theory]
     [InlineData("from,to,note\n/a,/b,x", "--key-column from --value-column to", "/a=/b")]
+    [InlineData("id,value,n\na,1,2", "--key-column ID --keep-key-column", """a={"id":"a","value":"1","n":"2"}""")]
+    [InlineData("key,m,n\na,1,2", "--keep-key-column --value-column n", """a={"key":"a","n":"2"}""")]
     [InlineData("key,n,on\na,01,TRUE", "--json-column on", """a={"n":"01","on":true}""")]
     [InlineData("key,value,n,m\na,<ü>,,x", "--value-column value --value-column n --json-column n", """a={"value":"<ü>","n":null}""")]
     [InlineData("1;a.example\n2;b.example", "--columns value,key", "a.example=1 b.example=2")]

@@ -8,6 +8,9 @@ internal sealed record CsvColumns
 {
     public string Key { get; init; } = "key";
 
+    /// <summary>True if each value is a JSON object that has the key's column too.</summary>
+    public bool KeepsKey { get; init; }
+
     /// <summary>Empty for the column <c>value</c>, or else all other columns.</summary>
     public string[] Values { get; init; } = [];
 
@@ -25,6 +28,11 @@ internal sealed record CsvColumns
 internal sealed class CsvOptions
 {
     public Option<string?> Key { get; } = new("--key-column") { Description = "CSV: the column of the keys, if it is not 'key'", HelpName = "NAME" };
+
+    public Option<bool> KeepKey { get; } = new("--keep-key-column")
+    {
+        Description = "CSV: store each row as a JSON object that has the column of the keys too",
+    };
 
     public Option<string[]> Values { get; } = new("--value-column")
     {
@@ -54,7 +62,8 @@ internal sealed class CsvOptions
     /// <summary>Null if no option names a column.</summary>
     public CsvColumns? ReadColumns(ParseResult parsed, ImportFormat? format)
     {
-        if (Array.Find<Option>([Key, Values, Json, Columns, Separator], option => parsed.GetResult(option) is not null) is not { } given)
+        Option[] options = [Key, KeepKey, Values, Json, Columns, Separator];
+        if (Array.Find(options, option => parsed.GetResult(option) is { Implicit: false }) is not { } given)
         {
             return null;
         }
@@ -67,6 +76,7 @@ internal sealed class CsvOptions
         return new()
         {
             Key = parsed.GetValue(Key) ?? "key", Values = parsed.GetValue(Values) ?? [], Json = parsed.GetValue(Json) ?? [],
+            KeepsKey = parsed.GetValue(KeepKey),
             Header = parsed.GetValue(Columns)?.Split(',', StringSplitOptions.TrimEntries) ?? [],
             Separator = parsed.GetValue(Separator) switch
             {

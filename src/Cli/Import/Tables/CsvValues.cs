@@ -24,7 +24,12 @@ internal sealed class CsvValues
         var key = header.Find(columns.Key);
         string[] others = [.. _names.Where((name, i) => i != key && name.Length > 0)];
         var named = columns.Values is [] && others.Contains("value", StringComparer.OrdinalIgnoreCase) ? ["value"] : columns.Values;
-        _isObject = named.Length != 1;
+        if (columns.KeepsKey)
+        {
+            named = [columns.Key, .. columns.Values is [] ? others : columns.Values];
+        }
+
+        _isObject = named.Length != 1 || columns.KeepsKey;
         _stored = [.. (named is [] ? others : named).Select(header.Find).Distinct()];
         _json = Array.ConvertAll(columns.Json, header.Find);
         Ignored = columns.Values is [] ? [.. Enumerable.Range(0, _names.Length).Except([key, .. _stored])] : [];
