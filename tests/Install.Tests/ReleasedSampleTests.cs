@@ -42,13 +42,13 @@ public sealed partial class ReleasedSampleTests(Installation installation) : IDi
         await installation.PutAsync("released-prices");
         await installation.PutAsync("released-prices/fruit/apple", "3");
         await using var silo = await StartAsync(
-            project, "OrleansSilo", "--Keyspace=released-prices", $"--Quicksilver:Gateways:0={installation.Gateway}",
+            project, "OrleansSilo", "--Keyspace=released-prices", $"--ConnectionStrings:quicksilver=Gateway={installation.Gateway}",
             $"--Silo:SiloPort={Ports.Free()}", $"--Silo:GatewayPort={Ports.Free()}");
-        await ShowsAsync("/shelf/fruit", """{"fruit/apple":"3"}""");
+        await ShowsAsync("/shelf/fruit", """{"fruit/apple":3}""");
 
         await installation.PutAsync("released-prices/fruit/apple", "4");
 
-        await ShowsAsync("/shelf/fruit", """{"fruit/apple":"4"}""");
+        await ShowsAsync("/shelf/fruit", """{"fruit/apple":4}""");
         await ShowsAsync("/price/fruit/apple", "4");
         Assert.Equal(0, await silo.SignalAsync(15, Stop));
     }
