@@ -15,6 +15,10 @@ internal sealed class DeletionCheck(IKeyspace keyspace, ImportSettings settings,
 
     public bool ExceedsOwnLimit { get; private set; }
 
+    /// <summary>If so, the puts are refused too. Their keys would count in the next run, which could then pass.</summary>
+    /// <remarks>In binary fractions, 0.57 % of 10,000 keys would be less than 57.</remarks>
+    public bool ExceedsOwnShare => _missing * 100 > (decimal?)settings.MaxDeletePercent * _before;
+
     /// <summary>Keys that were added to the keyspace. The tally of a dry run counts rows that it does not write.</summary>
     public long Added => settings.IsDryRun ? 0 : tally[RowOutcome.Added];
 
@@ -32,7 +36,10 @@ internal sealed class DeletionCheck(IKeyspace keyspace, ImportSettings settings,
         if (FindExceededLimit() is { } limit)
         {
             ExceedsOwnLimit = true;
-            throw Refuse($"which is more than {limit} permits", $"If the {settings.InputName} is complete, raise that limit.");
+            var retry = ExceedsOwnShare && Added > 0
+                ? $" Otherwise do not repeat it: the {Added} keys that it has added would count towards the share."
+                : "";
+            throw Refuse($"which is more than {limit} permits", $"If the {settings.InputName} is complete, raise that limit.{retry}");
         }
 
         var growth = Added - tally[RowOutcome.Deleted];
@@ -60,8 +67,7 @@ internal sealed class DeletionCheck(IKeyspace keyspace, ImportSettings settings,
             return $"{settings.MaxDeletesOption} of {settings.MaxDeletes}";
         }
 
-        // In binary fractions, 0.57 % of 10,000 keys would be less than 57.
-        return _missing * 100 > (decimal?)settings.MaxDeletePercent * _before
+        return ExceedsOwnShare
             ? string.Create(CultureInfo.InvariantCulture, $"{settings.MaxDeletePercentOption} of {settings.MaxDeletePercent}%")
             : null;
     }

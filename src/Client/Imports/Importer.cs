@@ -103,8 +103,8 @@ internal sealed class Importer
         {
             warn(e.Message);
         }
-        catch (QuicksilverException e) when (
-            _settings.PutsDespiteRefusedDeletes && e.Code is QuicksilverErrorCode.GuardRefused or QuicksilverErrorCode.AccessDenied)
+        catch (QuicksilverException e) when (_settings.PutsDespiteRefusedDeletes && !Deletions.ExceedsOwnShare
+            && e.Code is QuicksilverErrorCode.GuardRefused or QuicksilverErrorCode.AccessDenied)
         {
             await FinishAsync().ConfigureAwait(false);
             throw;
@@ -287,7 +287,8 @@ internal sealed class Importer
             var addedByOthers = rows.Count(row => !row.IsPut);
             await Deletions.AddAsync(addedByOthers, addedByOthers).ConfigureAwait(false);
         }
-        catch (QuicksilverException e) when (_settings.PutsDespiteRefusedDeletes && e.Code == QuicksilverErrorCode.GuardRefused)
+        catch (QuicksilverException e) when (_settings.PutsDespiteRefusedDeletes && !Deletions.ExceedsOwnShare
+            && e.Code == QuicksilverErrorCode.GuardRefused)
         {
             await WritePutsAsync(_held?.Take() ?? []).ConfigureAwait(false);
             throw;

@@ -126,8 +126,9 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
     {
         var text = cause.OperationId is { } id ? cause.Message.Replace(CommitRetryPolicy.AskAgainWith(id), "", StringComparison.Ordinal) : cause.Message;
         var unknown = tally.Unknown > 0 ? $", and perhaps {tally.Unknown} more" : "";
+        var advice = cause.Code == QuicksilverErrorCode.GuardRefused ? "" : " It is safe to repeat.";
         return new(
-            cause.Code, $"The replacement has written {tally.Written} keys{unknown}. It is safe to repeat. Its last step failed: {text}",
+            cause.Code, $"The replacement has written {tally.Written} keys{unknown}.{advice} Its last step failed: {text}",
             tally.Unknown > 0 ? WriteOutcome.Unknown : WriteOutcome.Committed, cause);
     }
 }

@@ -287,7 +287,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
 
         // snippet: a replacement
         var rows = database.Redirects.Select(row => Mutation.Put(row.From, row.To));
-        var result = await client.Keyspace("redirects").ReplaceAsync(rows, new() { MaxDeletePercent = 10 }, cancellation);
+        var result = await client.Keyspace("redirects").ReplaceAsync(rows, new() { MaxDeletes = 100 }, cancellation);
         // end snippet
         Assert.Equal(1, result.Added);
         Assert.Equal("redirects\t1 keys\t10 bytes\n", (await shared.Cluster.QsAsync("hub", "keyspace", "size", "redirects")).Output);

@@ -138,7 +138,7 @@ internal sealed class ReplacementRounds(
 
         var canForesee = TellsLimits || round.ExceedsOwnLimit || round is { Caller: "admin" or "informed", Overrides: false };
         Assert.Equal(refused && canForesee, foreseen);
-        if (!refused || round.UsesQs)
+        if (!refused || (round.UsesQs && (!round.ExceedsOwnLimit || round.Batch is not null)))
         {
             Assert.True(stored.IsSupersetOf(input), "A put is missing.");
         }
