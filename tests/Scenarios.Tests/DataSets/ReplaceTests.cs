@@ -218,7 +218,10 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
     [InlineData("tenant/1", "tenant/1/sale", "tenant/1/jobs", false)]
     [InlineData("tenant/1", "tenant/1/sale", "tenant/1", false)]
     [InlineData("tenant/", "tenant/1/sale", "tenant/10/sale", false)]
-    [InlineData("shop", "shop/a", "shop.json", false)]
+    [InlineData("t/acme", "t/acme", "t/acme-eu/a", true)]
+    [InlineData("shop.com", "shop.com/a", "shop.com.au", true)]
+    [InlineData("app", "app__a", "app_eu__a", true)]
+    [InlineData("app", "app.a", "app.b/c", false)]
     [InlineData("sku", "sku17", "sku28", false)]
     public async Task A_replacement_is_refused_only_if_it_would_delete_a_neighbour(string prefix, string key, string other, bool isNeighbour)
     {
