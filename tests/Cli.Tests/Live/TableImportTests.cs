@@ -47,6 +47,7 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
     [InlineData("ip\n--\na\n\n(1 row(s) affected)\n\nCompletion time: 2026-12-01T10:00:00.12+01:00\n", "--key-column ip", "a=")]
     [InlineData("key,value\n---,-----\na,1\nkey,value\n---,-----\nb,2", "--columns key,value", "a=1 b=2")]
     [InlineData(" key | value \n-----+-------\n a   |     1\n(1 row)\n\n", "--format csv", "a=1")]
+    [InlineData("key\n---\na  \nbc \n", "--format csv", "a= bc=")]
     [InlineData(" key \n-----\n a\n b\n(2 rows)\n\n", "--format csv", "a= b=")]
     [InlineData("key,value\n-,-\n(2 rows),1", "--format csv", "(2 rows)=1 -=-")]
     [InlineData("a\nb\n\n(2 rows affected)\n", "--format list", "a= b=")]
@@ -110,6 +111,16 @@ public sealed class TableImportTests(LiveNode node) : KeyspaceStory(node)
 
         await QsAsync($"import KS ~/rows --delete-missing --yes {options}", code);
         Assert.Equal("t9/a= t99/a=", await KeysAsync());
+    }
+
+    [Theory]
+    [InlineData("key\tvalue\na\tone\\ntwo\n")]
+    [InlineData(" key | value \n-----+-------\n a   | \"b\"\n")]
+    public async Task Output_of_a_database_that_is_not_CSV_gets_a_warning_if_a_cell_may_change(string text)
+    {
+        Write("rows", text);
+
+        Assert.Contains("export the table as CSV", (await QsAsync("import KS ~/rows --format csv")).Errors, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -11,6 +11,8 @@ internal sealed class CsvFile(CsvHeader header, ImportContext context)
     private readonly HashSet<int> _reported = [];
     private string[] _firstCells = [];
     private bool _isBelowHeader;
+    private bool _isQueryOutput;
+    private bool _hasEscapes;
 
     public static async IAsyncEnumerable<ReadRecord> ReadAsync(
         Stream text, ImportContext context, [EnumeratorCancellation] CancellationToken cancellation)
@@ -36,6 +38,7 @@ internal sealed class CsvFile(CsvHeader header, ImportContext context)
         var isOfQuery = (_isBelowHeader && QueryOutput.IsUnderline(row, header.Names)) || QueryOutput.IsFooter(row);
         var isFiller = width == 0 || (row.IsComment && row.Cells.Length < columns) || isHeader || isOfQuery;
         _isBelowHeader = isHeader;
+        _isQueryOutput |= isOfQuery;
         _firstCells = row.Line == 1 ? row.Cells : _firstCells;
         if (row.Line <= header.Line || (isFiller && row.Problem is null))
         {
@@ -80,6 +83,17 @@ internal sealed class CsvFile(CsvHeader header, ImportContext context)
         if (row.IsComment)
         {
             return "it starts with # and has all columns, so it is imported as a row";
+        }
+
+        if (_isQueryOutput && row.WasQuoted)
+        {
+            return "the quotes around a cell are removed. If they belong to its text, export the table as CSV, as with psql --csv";
+        }
+
+        if (!_hasEscapes && header.Separator == "\t" && QueryOutput.HasEscape(row))
+        {
+            _hasEscapes = true;
+            return @"escapes such as \n are stored as they are. If a database wrote them, export the table as CSV, as with psql --csv";
         }
 
         if (_reported.Count == _values.Ignored.Length)

@@ -48,8 +48,8 @@ internal sealed record CsvHeader(long Line, string[] Names, string Separator, bo
         var names = NamesOf(header, columns.Key);
 
         // A database client that underlines its header may also fill each cell up to the width of its column.
-        isPadded |= Array.Exists(header.Cells, cell => cell.EndsWith(' '))
-            && found.Rows.Exists(row => row.Line == header.Line + 1 && QueryOutput.IsUnderline(row, names));
+        isPadded |= found.Rows.Exists(row => row.Line == header.Line + 1 && QueryOutput.IsUnderline(row, names))
+            && (Array.Exists(header.Cells, cell => cell.EndsWith(' ')) || QueryOutput.AreAligned(found.Rows, header));
         return new(header.Line, names, found.Separator, isPadded);
     }
 

@@ -17,9 +17,20 @@ internal static partial class QueryOutput
             && cells.Zip(names).All(pair => pair.First.Trim().Length >= Math.Min(pair.Second.Length, MinDashes));
     }
 
+    /// <summary>True if each cell below a header is exactly as wide as the name of its column.</summary>
+    public static bool AreAligned(IEnumerable<TextRow> rows, TextRow header) => rows
+        .Where(row => row.Line > header.Line && row.Width > 0 && !IsFooter(row))
+        .All(row => row.Cells.Select(cell => cell.Length).SequenceEqual(header.Cells.Select(cell => cell.Length)));
+
+    /// <summary>True if a cell has an escape of the tab-separated format of PostgreSQL and MySQL.</summary>
+    public static bool HasEscape(TextRow row) => Array.Exists(row.Cells, cell => Escape().IsMatch(cell));
+
     /// <summary>True for a line such as <c>(3 rows affected)</c>.</summary>
     public static bool IsFooter(TextRow row) => row.Cells is [var only] && Footer().IsMatch(only);
 
     [GeneratedRegex(@"^(\([0-9]+ row(s|\(s\))?( affected)?\)|[0-9]+ rows? selected\.|Completion time: [0-9]{4}-[0-9T:.+-]+)\s*$")]
     private static partial Regex Footer();
+
+    [GeneratedRegex(@"\\[nrt\\]")]
+    private static partial Regex Escape();
 }

@@ -17,6 +17,9 @@ internal readonly record struct TextRow(long Line, string[] Cells, string? Probl
     /// <summary>False for a last row that may have been cut short.</summary>
     public bool HasLineEnd { get; init; }
 
+    /// <summary>True if quotes around a cell were removed.</summary>
+    public bool WasQuoted { get; init; }
+
     public bool IsComment => Cells is [['#', ..], ..];
 }
 
@@ -84,7 +87,11 @@ internal sealed class TextRows : IDisposable
             return new(line, cells, BadQuote);
         }
 
-        return new(line, cells, Array.TrueForAll(cells, IsText) ? null : BadText) { HasLineEnd = raw is [.., '\r' or '\n'] };
+        return new(line, cells, Array.TrueForAll(cells, IsText) ? null : BadText)
+        {
+            HasLineEnd = raw is [.., '\r' or '\n'],
+            WasQuoted = raw.Contains('"') && raw.AsSpan().Count('"') > cells.Sum(cell => cell.AsSpan().Count('"')),
+        };
     }
 
     /// <summary>False if bytes of the cell could not be decoded.</summary>
