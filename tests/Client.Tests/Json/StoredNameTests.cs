@@ -31,6 +31,7 @@ public sealed partial class StoredNameTests
     [Theory]
     [InlineData("{'qty':'2','QTY':'x'}")]
     [InlineData("{'QTY':'x' , 'Qty':[1], 'qty':2,'qTY':3,'qtY':4}")]
+    [InlineData("{'qty':2,'_unit_price':{}}")]
     [InlineData("{'stock':1,'Qty':2}")]
     public void The_exact_name_that_the_application_has_chosen_wins(string json) =>
         Assert.All(s_contracts, contract => Assert.Equal(2, Read(json, contract).Stock));

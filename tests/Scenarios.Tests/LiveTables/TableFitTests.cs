@@ -96,13 +96,18 @@ public sealed class TableFitTests : IDisposable
     }
 
     [Fact]
-    public async Task A_time_that_gets_the_zone_of_the_machine_gets_a_warning()
+    public async Task Each_assumption_of_the_serializer_gets_a_warning()
     {
-        var keys = await CreateAsync("fit-zone", 3, """{"item1":"2026-07-04T08:30:00Z","item2":"2026-07-04T08:30:00"}""");
+        var keys = await CreateAsync(
+            "fit-assumed", 3, """{"item1":"2026-07-04T08:30:00Z","item2":"2026-07-04T08:30:00","item3":"30","item4":"0x01"}""");
 
-        await using var table = await OpenAsync<Tuple<DateTimeOffset, DateTimeOffset>>(keys);
+        await using var table = await OpenAsync<Tuple<DateTimeOffset, DateTimeOffset, TimeSpan, byte[]>>(keys);
 
-        Assert.Matches("Item2 is stored without a time zone", Assert.Single(Warnings));
+        Assert.Collection(
+            Warnings,
+            warning => Assert.Matches("Item2 is stored without a time zone", warning),
+            warning => Assert.Matches("Item3 .* as days", warning),
+            warning => Assert.Matches("Item4 .* as Base64", warning));
     }
 
     [Fact]

@@ -33,6 +33,12 @@ internal abstract class CellType(string example)
     /// <summary>True if the string or number at a reader is left to the serializer. This runs for each cell.</summary>
     public virtual bool Keeps(ref Utf8JsonReader reader) => reader.TokenType == JsonTokenType.Number;
 
+    /// <summary>
+    /// Says what the serializer assumes about the string at a reader, after the name of its property. Returns null if
+    /// the string has only one meaning.
+    /// </summary>
+    public virtual string? FindAssumption(ref Utf8JsonReader reader) => null;
+
     /// <summary>Returns null if the text has no meaning for the type, or more than one.</summary>
     /// <param name="text">Has no spaces around it.</param>
     public abstract string? ToJson(string text);

@@ -10,9 +10,10 @@ internal sealed partial class DateCell(Type type, string example) : CellType(exa
     public override bool Keeps(ref Utf8JsonReader reader) => base.Keeps(ref reader)
         || ((type != typeof(DateOnly) || reader.ValueSpan.Length == "2026-07-04".Length) && reader.TryGetDateTime(out _));
 
-    /// <summary>True if the serializer gives the value at a reader the time zone of this machine.</summary>
-    public bool GetsLocalZone(ref Utf8JsonReader reader) => type == typeof(DateTimeOffset)
-        && reader.TokenType == JsonTokenType.String && reader.TryGetDateTime(out var time) && time.Kind == DateTimeKind.Unspecified;
+    public override string? FindAssumption(ref Utf8JsonReader reader) =>
+        type == typeof(DateTimeOffset) && reader.TryGetDateTime(out var time) && time.Kind == DateTimeKind.Unspecified
+            ? "is stored without a time zone, so each machine assumes its own. Export the time with its offset, or read it as a DateTime."
+            : null;
 
     public override string? ToJson(string text)
     {

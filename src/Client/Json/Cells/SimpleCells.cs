@@ -57,6 +57,11 @@ internal sealed class BytesCell() : CellType(@"\x01ff or Base64")
         return base.Keeps(ref reader) || (!mayBeExported && Base64.IsValid(text));
     }
 
+    public override string? FindAssumption(ref Utf8JsonReader reader) =>
+        reader.ValueSpan.StartsWith("0x"u8) && Keeps(ref reader) && ToJson(CellText.Of(ref reader)) is not null
+            ? @"has a value that is read as Base64, but may be hexadecimal. Start hexadecimal digits with \x."
+            : null;
+
     public override string? ToJson(string text) =>
         text is ['\\' or '0', 'x', .. var digits] && digits.Length % 2 == 0 && digits.All(char.IsAsciiHexDigit)
             ? $"\"{Convert.ToBase64String(Convert.FromHexString(digits))}\""

@@ -32,6 +32,11 @@ internal sealed partial class DurationCell() : CellType("36:30:00 or 1 day 12:30
 
     public override bool Keeps(ref Utf8JsonReader reader) => base.Keeps(ref reader) || IsStandard(reader.ValueSpan);
 
+    public override string? FindAssumption(ref Utf8JsonReader reader) =>
+        !reader.ValueSpan.Contains((byte)':') && IsStandard(reader.ValueSpan)
+            ? "is stored as a number, which is read as days. For another unit, make the property a number."
+            : null;
+
     public override string? ToJson(string text)
     {
         var parts = Pattern().Match(text).Groups;

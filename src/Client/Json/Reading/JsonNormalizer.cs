@@ -180,9 +180,10 @@ internal ref struct JsonNormalizer(ReadOnlySpan<byte> stored, JsonSerializerOpti
         }
 
         reader.Read();
-        if (tally is not null && property.Shape.Cell is DateCell date && date.GetsLocalZone(ref reader))
+        if (tally is not null && reader.TokenType == JsonTokenType.String
+            && property.Shape.Cell?.FindAssumption(ref reader) is { } assumption)
         {
-            tally.AddTimeWithoutZone(property);
+            tally.AddAssumption(property, assumption);
         }
 
         VisitValue(ref reader, property.Shape);

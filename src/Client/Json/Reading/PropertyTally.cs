@@ -15,7 +15,7 @@ internal sealed class PropertyTally(ObjectShape shape)
     private readonly Use[] _filled = Array.ConvertAll(shape.Properties, _ => new Use());
     private readonly Dictionary<string, Use> _unread = [];
     private readonly List<(string Name, string LooseName)> _withoutSetter = [.. FindWithoutSetter(shape)];
-    private readonly HashSet<PropertyShape> _withoutZone = [];
+    private readonly HashSet<PropertyShape> _assumed = [];
     private readonly List<string> _findings = [];
     private (long Number, string Key) _row;
     private long _objects;
@@ -36,13 +36,11 @@ internal sealed class PropertyTally(ObjectShape shape)
         }
     }
 
-    public void AddTimeWithoutZone(PropertyShape property)
+    public void AddAssumption(PropertyShape property, string assumption)
     {
-        if (_withoutZone.Add(property))
+        if (_assumed.Add(property))
         {
-            _findings.Add(
-                $"{NameOf(property.MemberName)} is stored without a time zone, so each machine assumes its own. "
-                + "Export the time with its offset, or read it as a DateTime or DateOnly.");
+            _findings.Add($"{NameOf(property.MemberName)} {assumption}");
         }
     }
 

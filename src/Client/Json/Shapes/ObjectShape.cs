@@ -131,7 +131,9 @@ internal sealed class ObjectShape(Type type)
             return NameFit.OtherCase;
         }
 
-        return property.IsRead && loose.Length > 0 && loose == property.LooseName ? NameFit.Loose : NameFit.None;
+        // Names such as _id and _version are a database's own, and need not mean what Id and Version do.
+        var isMetadata = text.StartsWith('_') && !property.JsonName.StartsWith('_');
+        return property.IsRead && !isMetadata && loose.Length > 0 && loose == property.LooseName ? NameFit.Loose : NameFit.None;
     }
 }
 
