@@ -59,6 +59,7 @@ public sealed class CheckedEditTests
     public void A_single_cell_can_be_edited()
     {
         Assert.Equal("false", Edit<bool>("t", old => !old));
+        Assert.Equal("https://shop.example/b", Edit<Uri>("https://shop.example/a", old => new(old, "b")));
         Assert.Equal("[1,2,3]", Edit<int[]>("{1,2}", old => [.. old, 3]));
     }
 

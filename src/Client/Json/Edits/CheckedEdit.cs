@@ -34,6 +34,11 @@ internal sealed class CheckedEdit<T>(JsonTypeInfo<T> type)
         var isIndented = stored.TrimEnd("\r\n"u8).Contains((byte)'\n');
         var (old, wanted) = (Parse(before), Parse(after));
         var merged = JsonMerge.Merge(ParseStored(stored), old, wanted, _reader.Shape);
+        if (!stored.Contains((byte)'"') && JsonText.StringOf(ParseStored(stored)) is not null && AsBareCell(merged, wanted) is { } cell)
+        {
+            return cell;
+        }
+
         var json = Write(merged, isIndented);
         if (FindLost(json, old, wanted, edited) is not { } lost)
         {
@@ -44,6 +49,13 @@ internal sealed class CheckedEdit<T>(JsonTypeInfo<T> type)
         JsonMerge.AddMissing(merged, wanted, _reader.Shape, lost);
         json = Write(merged, isIndented);
         return FindLost(json, old, wanted, edited) is { } still ? throw Refuse(still) : json;
+    }
+
+    /// <summary>A cell without quotes stays so if it can, because other programs read it as text.</summary>
+    private byte[]? AsBareCell(JsonNode? merged, JsonNode? wanted)
+    {
+        var cell = JsonText.StringOf(merged) is { } text ? Encoding.UTF8.GetBytes(text) : null;
+        return cell is not null && _reader.TryRead(cell, out var value) is null && JsonNode.DeepEquals(Serialize(value!), wanted) ? cell : null;
     }
 
     /// <summary>Returns null if the JSON reads back as the edited value, and else the properties that differ, if any.</summary>
