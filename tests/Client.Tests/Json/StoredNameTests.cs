@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using CsCheck;
 
 namespace Quicksilver.Client.Tests;
 
@@ -66,6 +67,30 @@ public sealed partial class StoredNameTests
     [InlineData("", "it is empty")]
     public void An_error_names_the_property_and_its_type(string json, string expected) => Assert.All(s_contracts, contract =>
         Assert.Equal($"is not JSON of type Product: {expected}.", TypedJson<Product>.For(contract).TryRead(Json(json), out _)?.Message));
+
+    [Fact]
+    public void A_row_that_counts_as_plain_needs_no_rewriting()
+    {
+        string[] values = ["1", "0", "-1.0", "7.0", "1e2", "true", "null", "'t'", "'a,}'", @"'\','", "''", "'{1}'", "['1.0']", " 1"];
+        var contract = KeyspaceJsonExtensions.Web<Tuple<string, int?, decimal, bool, int[]>>();
+        var plain = 0;
+        string[] names = ["item1", "item2", "item3", "item4", "item5", "ITEM1", "item_2", "other"];
+        Gen.Int[0, names.Length - 1].Select(Gen.Int[0, values.Length - 1]).Array[1, 3].Sample(
+            fields =>
+            {
+                var json = Json($"{{{string.Join(',', fields.Select(field => $"'{names[field.Item1]}':{values[field.Item2]}"))}}}");
+                var shape = new ShapeBuilder(contract.Options).Build(contract);
+                using var normalizer = new JsonNormalizer(json, contract.Options, census: null);
+                var normalized = normalizer.Run(shape).ToArray();
+                if (PlainRow.Is(json, shape.Members!, census: null))
+                {
+                    plain++;
+                    Assert.Equal(json, normalized);
+                }
+            },
+            iter: 3_000, threads: 1);
+        Assert.NotEqual(0, plain);
+    }
 
     private static T Read<T>(string json, JsonTypeInfo<T> contract)
     {

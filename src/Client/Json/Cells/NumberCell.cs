@@ -9,6 +9,8 @@ namespace Quicksilver.Client;
 internal sealed partial class NumberCell(Type type, bool isInteger, JsonNumberHandling handling)
     : CellType(isInteger ? "12" : "1234.5")
 {
+    public bool IsInteger => isInteger;
+
     public static NumberCell? Of(Type type, JsonNumberHandling handling) => Type.GetTypeCode(type) switch
     {
         >= TypeCode.SByte and <= TypeCode.UInt64 => new(type, isInteger: true, handling),

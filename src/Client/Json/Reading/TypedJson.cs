@@ -36,7 +36,7 @@ internal sealed class TypedJson<T>
         using var normalizer = new JsonNormalizer(stored, _type.Options, census);
         try
         {
-            json = normalizer.Run(Shape);
+            json = Shape.Members is { } members && PlainRow.Is(stored, members, census) ? stored : normalizer.Run(Shape);
             value = JsonSerializer.Deserialize(json, _type);
             return null;
         }

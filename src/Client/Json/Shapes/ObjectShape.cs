@@ -15,6 +15,8 @@ internal sealed class ObjectShape(Type type)
 
     public Type Type => type;
 
+    public ReadOnlySpan<(byte[] Bytes, StoredName Name)> KnownNames => _known;
+
     public PropertyShape[] Properties { get; set; } = [];
 
     /// <summary>The name whose value selects one of the <see cref="Derived"/> types; null if there are none.</summary>
