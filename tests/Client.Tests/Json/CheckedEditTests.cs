@@ -101,6 +101,20 @@ public sealed class CheckedEditTests
         Assert.Throws<InvalidOperationException>(() => Edit<HashSet<Server>>(Twins, old => [.. old, new("b", 1)]));
     }
 
+    [Fact]
+    public void An_object_does_not_move_without_its_unknown_properties()
+    {
+        const string Pair = """{"x":{"hostName":"a","zone":1},"y":{"hostName":"b","zone":2}}""";
+
+        Assert.Throws<InvalidOperationException>(() => Edit<Dictionary<string, Server>>(Pair, old => new() { ["x"] = old["y"], ["y"] = old["x"] }));
+        Assert.Throws<InvalidOperationException>(() => Edit<Dictionary<string, Server>>(Pair, old => new() { ["z"] = old["x"] }));
+        Assert.Throws<InvalidOperationException>(() => Edit<(Server[], Server[])>(
+            """{"item1":[{"hostName":"a","zone":1}],"item2":[]}""", old => ([], old.Item1)));
+        Assert.Equal(
+            """{"z":{"hostName":"a","port":0}}""",
+            Edit<Dictionary<string, Server>>("""{"x":{"hostName":"a"}}""", old => new() { ["z"] = old["x"] }));
+    }
+
     private static KeyValuePair<string, Action<Random>> Kind<T>(Func<List<Server>, T> create)
         where T : IEnumerable<Server> => new(typeof(T).Name, random => EditAtRandom(random, create, items => items));
 

@@ -16,6 +16,7 @@ public sealed class JsonMergeTests
     [InlineData("{'id':'a','Id':'b'}", "{'id':'b'}", "{'id':'c'}", "{'id':'a','Id':'c'}")]
     [InlineData("{'id':'a'}", "{'id':'a'}", "{'kind':'derived','id':'a'}", "{'kind':'derived','id':'a'}")]
     [InlineData("[{'s':'a','number':1,'w':1}]", "[{'s':'a','number':1}]", "[{'s':'b','number':1}]", "[{'s':'b','number':1,'w':1}]")]
+    [InlineData("[{'s':'a','byId':1,'w':1}]", "[{'s':'a','byId':1}]", "[{'s':'a','byId':2}]", "[{'s':'a','byId':2,'w':1}]")]
     public void Only_the_difference_is_applied(string stored, string before, string after, string expected) =>
         Assert.Equal(expected, Apply(stored, before, after));
 

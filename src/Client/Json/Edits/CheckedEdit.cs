@@ -32,9 +32,10 @@ internal sealed class CheckedEdit<T>(JsonTypeInfo<T> type)
 
         // JSON that a person has written stays readable.
         var isIndented = stored.TrimEnd("\r\n"u8).Contains((byte)'\n');
-        var (old, wanted) = (Parse(before), Parse(after));
-        var merged = JsonMerge.Merge(ParseStored(stored), old, wanted, _reader.Shape);
-        if (!stored.Contains((byte)'"') && JsonText.StringOf(ParseStored(stored)) is not null && AsBareCell(merged, wanted) is { } cell)
+        var (all, old, wanted) = (ParseStored(stored), Parse(before), Parse(after));
+        var merged = JsonMerge.Merge(all, old, wanted, _reader.Shape);
+        MovedObjects.ThrowIfAnyHasMore(all, merged, _reader.Shape);
+        if (!stored.Contains((byte)'"') && JsonText.StringOf(all) is not null && AsBareCell(merged, wanted) is { } cell)
         {
             return cell;
         }

@@ -144,7 +144,7 @@ internal static class JsonMerge
 
     /// <summary>Returns what the serializer writes for a stored item, and whether the item has more than that.</summary>
     /// <param name="atPosition">Stands for an item of a list that a converter of the application has read.</param>
-    private static (JsonNode? Typed, bool HasMore) ReadItem(JsonNode? stored, JsonShape shape, JsonNode? atPosition)
+    public static (JsonNode? Typed, bool HasMore) ReadItem(JsonNode? stored, JsonShape shape, JsonNode? atPosition)
     {
         if (shape.Contract is not { } contract)
         {

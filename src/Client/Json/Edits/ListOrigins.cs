@@ -30,15 +30,15 @@ internal static class ListOrigins
         return Array.ConvertAll(origins, origin => claims[origin].Count() == 1 ? origin : null);
     }
 
-    /// <summary>Of the properties that tell all old items apart: one that is named like an ID, else the first text, else the first one.</summary>
+    /// <summary>Of the properties that tell all old items apart: an ID or name, else the first text or foreign ID, else the first one.</summary>
     private static string? IdentityOf(JsonArray before, ILookup<(string Name, string Value), int> owners)
     {
         var distinct = owners.Select(owner => owner.Key).GroupBy(value => value.Name).Where(values => values.Count() == before.Count);
         return distinct.MinBy(values => StoredName.Loosen(values.Key) switch
         {
             "ID" or "KEY" => 0,
-            _ when values.Key.EndsWith("Id", StringComparison.Ordinal) || values.Key.EndsWith("_id", StringComparison.Ordinal) => 1,
             "NAME" or "NUMBER" or "CODE" or "SKU" => 1,
+            _ when values.Key.EndsWith("Id", StringComparison.Ordinal) || values.Key.EndsWith("_id", StringComparison.Ordinal) => 2,
             _ when values.First().Value.StartsWith('"') => 2,
             _ => 3,
         })?.Key;
