@@ -5,7 +5,7 @@ namespace Quicksilver.Client;
 [Newtonsoft.Json.JsonObject(IsReference = false)]
 public sealed class TableChange<T>(TableState<T>? previous, TableState<T> current)
 {
-    /// <summary>Null for the first load. After failed calls, it has each of the keys as it was before its last change.</summary>
+    /// <summary>Null for the first load. It lacks a key of a failed call that was put again since, so that the key counts as new.</summary>
     public TableState<T>? Previous => previous;
 
     public TableState<T> Current => current;

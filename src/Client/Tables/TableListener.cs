@@ -29,7 +29,7 @@ internal sealed class TableListener<T>(TableState<T>? first)
 
         // New keys come first, so that a key at which the listener always throws does not hold them up.
         var changedAgain = _failed.Keys.Intersect(change.Keys).ToList();
-        previous = changedAgain is [] ? previous : WithSeenRows(previous ?? new([]), changedAgain, state);
+        previous = changedAgain is [] ? previous : PreviousFor(previous ?? new([]), changedAgain, state);
         var keys = change.Keys.Union(_failed.Keys).Where(key => state.ContainsKey(key) || previous?.ContainsKey(key) == true);
         return new(previous, state) { Keys = keys.ToArray() };
     }
@@ -44,19 +44,19 @@ internal sealed class TableListener<T>(TableState<T>? first)
     }
 
     /// <summary>
-    /// A failed call may have handled a key. If that key is then deleted or set back, the listener must see this as a
-    /// difference. So each key gets the row that it had before its last change.
+    /// A failed call may or may not have handled a key. If that key changes again, no old row is sure to differ from
+    /// what the listener has. So the key appears as new, or, if it was deleted, with its last row.
     /// </summary>
-    private TableState<T> WithSeenRows(TableState<T> previous, List<string> keys, TableState<T> current)
+    private TableState<T> PreviousFor(TableState<T> previous, List<string> keys, TableState<T> current)
     {
         var map = TableMapBuilder<T>.From(previous);
         foreach (var key in keys)
         {
-            if (TableMap.Find(Seen!.Segments, key) is not { Key: not null } row)
+            if (current.ContainsKey(key) || TableMap.Find(Seen!.Segments, key) is not { Key: not null } row)
             {
                 map.Remove(key);
             }
-            else if (current.ContainsKey(key) || map.Count < _handledRows + Seen.Count + MaxTransientKeys)
+            else if (map.Count < _handledRows + Seen.Count + MaxTransientKeys)
             {
                 map.Set(row.Key, row.Value, row.Bytes);
             }

@@ -16,12 +16,13 @@ public sealed class TableListenerTests
         {
             // A key often returns to an earlier value.
             var key = $"{random.Next(6)}";
-            var value = Encoding.UTF8.GetBytes($"{(rows.StateAt(default).GetValueOrDefault(key) % 2) + 1}");
+            var value = Encoding.UTF8.GetBytes($"{random.Next(1, 3)}");
             rows.Apply([random.Next(2) == 0 ? new Change.Deleted(key) : new Change.Put(key, new(value, default, default))]);
             var (change, fails) = (listener.ChangeTo(rows.StateAt(default)), random.Next(3) > 0);
-            Assert.All(change.Keys, one => Assert.NotEqual(change.Previous?.GetValueOrDefault(one) ?? 0, change.Current.GetValueOrDefault(one)));
+            Assert.All(change.Keys, one => Assert.True(change.Current.ContainsKey(one) || change.Previous!.ContainsKey(one)));
             Assert.Distinct(change.Keys);
-            foreach (var changed in change.Keys.Take(fails ? random.Next(3) : int.MaxValue))
+            var different = change.Keys.Where(one => change.Previous?.GetValueOrDefault(one) != change.Current.GetValueOrDefault(one));
+            foreach (var changed in different.Take(fails ? random.Next(3) : int.MaxValue))
             {
                 copy[changed] = change.Current.GetValueOrDefault(changed);
             }
