@@ -37,7 +37,8 @@ internal sealed class PrefixNeighbours(ReadOnlyMemory<byte> prefix)
 
         if (!Joiners.Contains(rest[0]))
         {
-            return IsOfWord(rest[0]);
+            // Beside shop.com/a, the key shop.com:8443/a has a longer name. No name continues with a slash.
+            return IsOfWord(rest[0]) || (rest[0] != '/' && _separators.Count > 0 && !IsOfInput(rest[..1]));
         }
 
         // Beside shop.json and shop/a, the key shop.eu/a still has a longer name.

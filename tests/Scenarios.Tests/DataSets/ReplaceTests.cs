@@ -220,6 +220,7 @@ public sealed class ReplaceTests(SharedCluster shared) : IAsyncLifetime
     [InlineData("tenant/", "tenant/1/sale", "tenant/10/sale", false)]
     [InlineData("t/acme", "t/acme", "t/acme-eu/a", true)]
     [InlineData("shop.com", "shop.com/a", "shop.com.au", true)]
+    [InlineData("shop.com", "shop.com/a", "shop.com:8443/a", true)]
     [InlineData("app", "app__a", "app_eu__a", true)]
     [InlineData("app", "app.a", "app.b/c", false)]
     [InlineData("sku", "sku17", "sku28", false)]
