@@ -16,6 +16,10 @@ internal sealed class TableRows<T>(
     /// <summary>If so many rows fail and none parses, the cause is not a typo.</summary>
     private const int ManyRows = 10;
 
+    // Measuring after each small row would slow down a load.
+    private const int MeasuredRows = 32;
+    private const int MeasuredBytes = 16 << 10;
+
     private readonly TableMapBuilder<T> _map = new(heap.Permits);
     private readonly ImmutableDictionary<Key, string>.Builder _invalid = ImmutableDictionary.CreateBuilder<Key, string>();
     private TableState<T>? _served = served;
@@ -43,15 +47,14 @@ internal sealed class TableRows<T>(
     {
         // A transaction that replaces a prefix must not take the last valid value from a key that it puts again.
         var before = changes.Any(change => change is Change.PrefixDeleted) ? _map.Snapshot() : null;
-        var allocated = GC.GetAllocatedBytesForCurrentThread();
+        var (mark, received, count) = (Measure(), 0L, 0);
         foreach (var change in changes)
         {
-            var (bytes, owed, received) = (Bytes, _map.OwedBytes, 0);
             _snapshot = null;
             switch (change)
             {
                 case Change.Put put:
-                    received = put.Entry.Length;
+                    received += put.Entry.Length;
                     Put(put, before, continuesServed);
                     break;
                 case Change.Deleted(var key):
@@ -62,10 +65,13 @@ internal sealed class TableRows<T>(
                     break;
             }
 
-            // A value may keep the bytes that were received for it.
-            var now = GC.GetAllocatedBytesForCurrentThread();
-            heap.AfterChange(now - allocated + received + _map.OwedBytes - owed, Bytes - bytes, _map.OwedBytes);
-            allocated = now;
+            if (++count % MeasuredRows == 0 || received >= MeasuredBytes || count == changes.Count)
+            {
+                // A value may keep the bytes that were received for it.
+                var now = Measure();
+                heap.AfterChange(now.Taken - mark.Taken + received, now.Stored - mark.Stored, _map.OwedBytes);
+                (mark, received) = (now, 0);
+            }
         }
     }
 
@@ -76,6 +82,8 @@ internal sealed class TableRows<T>(
         heap.OnPublished();
         return new(_snapshot ??= _map.Snapshot(), _map.Count) { Position = position, InvalidKeys = _invalid.ToImmutable() };
     }
+
+    private (long Taken, long Stored) Measure() => (GC.GetAllocatedBytesForCurrentThread() + _map.OwedBytes, Bytes);
 
     private void Put(Change.Put put, TableSlot<T>[][][]? before, bool continuesServed)
     {
