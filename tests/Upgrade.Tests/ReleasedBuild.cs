@@ -79,6 +79,9 @@ public sealed class ReleasedBuild : IDisposable
     /// <summary>Whether it has a second hub, with an issuer, a running rollout and a held one, and <c>staged-backup</c> of that.</summary>
     public static bool HasRollouts(string name) => string.CompareOrdinal(name, "04") > 0;
 
+    /// <summary>Whether its flags can draw by an attribute and exclude a segment.</summary>
+    public static bool HasSegmentExclusion(string name) => string.CompareOrdinal(name, "07") > 0;
+
     /// <summary>Whether it has <c>quicksilver init</c> and <c>quicksilver join</c>.</summary>
     public static bool HasMachineSetup(string name) => string.CompareOrdinal(name, "07") > 0;
 

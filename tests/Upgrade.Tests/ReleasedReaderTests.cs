@@ -142,13 +142,13 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Released_packages_turn_a_flag_off_when_it_draws_by_an_attribute_or_excludes_a_segment()
+    public async Task Packages_before_0_6_turn_a_flag_off_when_it_draws_by_an_attribute_or_excludes_a_segment()
     {
         string[] changes =
             ["percent KS sale 99 --by org", "target KS sale --segment large --exclude", "variant KS sale a --range 0-50 --by org"];
         await _cluster.StartAsync(Stop);
         await QsAsync($"keyspace create {Keyspace}");
-        foreach (var release in ReleasedBuild.Names.Where(ReleasedBuild.HasFlags))
+        foreach (var release in ReleasedBuild.Names.Where(name => ReleasedBuild.HasFlags(name) && !ReleasedBuild.HasSegmentExclusion(name)))
         {
             using var build = new ReleasedBuild(release);
             using var host = PackageHost.Build(build, _cluster.Http("hub"), Keyspace);
@@ -166,6 +166,32 @@ public sealed class ReleasedReaderTests : IAsyncDisposable
 
             Assert.Equal(
                 HealthStatus.Healthy, (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Stop)).Status);
+        }
+    }
+
+    [Fact]
+    public async Task Packages_from_0_6_on_turn_a_flag_off_only_for_the_excluded_segment()
+    {
+        await _cluster.StartAsync(Stop);
+        await QsAsync($"keyspace create {Keyspace}");
+        await QsAsync($"flag segment {Keyspace} large --where targetingKey=ada");
+        await QsAsync($"flag on {Keyspace} sale");
+        await QsAsync($"flag target {Keyspace} sale --segment large --exclude");
+        foreach (var release in ReleasedBuild.Names.Where(ReleasedBuild.HasSegmentExclusion))
+        {
+            using var build = new ReleasedBuild(release);
+            var builder = Host.CreateEmptyApplicationBuilder(null);
+            PackageHost.AddPackages(builder, build, _cluster.Http("hub"), Keyspace);
+            using var host = builder.Build();
+            await host.StartAsync(Stop);
+
+            // The interface of the released package is a different type from today's.
+            var segments = builder.Services.Select(service => service.ServiceType).Single(type => type.Name == "IFlagSegments");
+            TargetingContext ContextOf(string user) => (TargetingContext)segments.GetMethod("ContextOf")!.Invoke(
+                host.Services.GetRequiredService(segments), [user, null, new Dictionary<string, object?>()])!;
+            var flags = host.Services.GetRequiredService<IFeatureManager>();
+            Assert.False(await flags.IsEnabledAsync("sale", ContextOf("ada")), release);
+            Assert.True(await flags.IsEnabledAsync("sale", ContextOf("other")), release);
         }
     }
 
