@@ -135,7 +135,7 @@ public sealed partial class NodeHost : IAsyncDisposable
                 engines.StartWork(() => silo.Services.GetRequiredService<IGrainFactory>());
                 if (engines.Monitor.IsWarmingUp)
                 {
-                    await WarmUp.RunAsync(settings, time, loggers.CreateLogger<NodeHost>(), cancellation);
+                    await WarmUp.RunAsync(settings, WarmUp.Limit, time, loggers.CreateLogger<NodeHost>(), cancellation);
                     engines.Monitor.IsWarmingUp = false;
                 }
 

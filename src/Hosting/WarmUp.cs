@@ -16,7 +16,9 @@ internal static partial class WarmUp
     private const int Keyspaces = 8;
     private const int KeysOfEach = 32;
 
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
+    /// <summary>The longest time by which the warm-up delays the readiness of a node.</summary>
+    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
+
     private static readonly ReadOptions Read = ReadOptions.Eventual with { WithLargeValues = false };
 
     /// <summary>False for the only node of a region: no other node could serve meanwhile.</summary>
@@ -25,27 +27,31 @@ internal static partial class WarmUp
         && engines.Peers.Roster.Entries.Any(entry => !entry.IsRetired && entry.Region == settings.Region && entry.Node != settings.NodeId);
 
     /// <summary>Never throws: a node that could not warm up is only slower at first.</summary>
-    public static async Task RunAsync(NodeSettings settings, TimeProvider time, ILogger logger, CancellationToken stop)
+    public static async Task RunAsync(NodeSettings settings, TimeSpan limit, TimeProvider time, ILogger logger, CancellationToken stop)
     {
         var began = time.GetTimestamp();
-        using var late = new CancellationTokenSource(Limit, time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stop);
+        using var late = new CancellationTokenSource(limit, time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stop);
         try
         {
-            await Task.WhenAll(ReadAsync(settings, isOverHttp: false, time, limit.Token), ReadOverHttpAsync(settings, time, limit.Token));
+            // The limit ends a slow warm-up before the deadline of a call does.
+            var deadline = 2 * limit;
+            await Task.WhenAll(
+                ReadAsync(settings, isOverHttp: false, deadline, time, ended.Token),
+                ReadOverHttpAsync(settings, deadline, time, ended.Token));
             LogWarm(logger, time.GetElapsedTime(began).TotalSeconds);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            LogCutShort(logger, late.IsCancellationRequested ? $"it took more than {Limit.TotalSeconds:0} s" : e.Message);
+            LogCutShort(logger, late.IsCancellationRequested ? $"it took more than {limit.TotalSeconds:0} s" : e.Message);
         }
     }
 
-    private static async Task ReadOverHttpAsync(NodeSettings settings, TimeProvider time, CancellationToken stop)
+    private static async Task ReadOverHttpAsync(NodeSettings settings, TimeSpan deadline, TimeProvider time, CancellationToken stop)
     {
         try
         {
-            await ReadAsync(settings, isOverHttp: true, time, stop);
+            await ReadAsync(settings, isOverHttp: true, deadline, time, stop);
         }
         catch (QuicksilverException e) when (settings.Transport is not null && e.Code == QuicksilverErrorCode.NotAGateway)
         {
@@ -53,7 +59,8 @@ internal static partial class WarmUp
         }
     }
 
-    private static async Task ReadAsync(NodeSettings settings, bool isOverHttp, TimeProvider time, CancellationToken stop)
+    private static async Task ReadAsync(
+        NodeSettings settings, bool isOverHttp, TimeSpan deadline, TimeProvider time, CancellationToken stop)
     {
         var address = settings.Listening.Equals(IPAddress.Any) ? IPAddress.Loopback
             : settings.Listening.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : settings.Listening;
@@ -66,7 +73,7 @@ internal static partial class WarmUp
         IGatewayDialer dialer = isOverHttp ? new ApiDialer(options, FixedToken.None, time, loggers) : new GatewayDialer(options, time, loggers);
         var link = new GatewayLink(options, new(() => options.Gateways, time), dialer, time, loggers);
         link.Start();
-        await using var client = new QuicksilverClient(link, new(), time);
+        await using var client = new QuicksilverClient(link, new() { Deadline = deadline }, time);
         await foreach (var found in client.Catalog.ListAsync(Read, stop).Take(Keyspaces))
         {
             try

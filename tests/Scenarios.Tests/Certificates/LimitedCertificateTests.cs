@@ -2,7 +2,6 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Cli;
 using Quicksilver.Cli.Streams;
 using Quicksilver.Client;
@@ -221,12 +220,12 @@ public sealed class LimitedCertificateTests(LimitedCluster limited) : IClassFixt
         async Task<bool> IsAuditedAsync(bool isWarmingUp)
         {
             node.Engines.Monitor.IsWarmingUp = isWarmingUp;
-
-            // The clock stands still, so that a slow machine does not reach the limit of the warm-up.
-            await WarmUp.RunAsync(node.Settings, new FakeTimeProvider(TimeProvider.System.GetUtcNow()), NullLogger.Instance, Stop)
-                .WaitAsync(Eventually.Deadline, Stop);
+            using var log = new LogLines();
+            await WarmUp.RunAsync(node.Settings, Eventually.Deadline, TimeProvider.System, log, Stop);
+            var isAudited = limited.Log.Has("The certificate of node us is for the node");
             node.Engines.Monitor.IsWarmingUp = false;
-            return limited.Log.Has("The certificate of node us is for the node");
+            Assert.Contains("Warmed up", Assert.Single(log.Lines), StringComparison.Ordinal);
+            return isAudited;
         }
 
         Assert.False(await IsAuditedAsync(isWarmingUp: true));

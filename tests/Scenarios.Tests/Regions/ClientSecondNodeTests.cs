@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 using Quicksilver.Client;
 using Quicksilver.Hosting;
 using Quicksilver.Model;
@@ -111,10 +110,8 @@ public sealed class ClientSecondNodeTests(ClientSecondNodeTests.Region region) :
         await Eventually.TrueAsync(() => IsDue("eu-1"), "eu in the roster of eu-1", Stop);
         Assert.False(IsDue("us") || IsDue("hub"));
 
-        // The clock stands still, so that a slow machine does not reach the limit.
         using var log = new LogLines();
-        await WarmUp.RunAsync(region.Cluster["eu-1"].Settings, new FakeTimeProvider(TimeProvider.System.GetUtcNow().AddHours(1)), log, Stop)
-            .WaitAsync(Eventually.Deadline, Stop);
+        await WarmUp.RunAsync(region.Cluster["eu-1"].Settings, Eventually.Deadline, TimeProvider.System, log, Stop);
 
         Assert.Contains("Warmed up", Assert.Single(log.Lines), StringComparison.Ordinal);
     }
