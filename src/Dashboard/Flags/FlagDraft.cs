@@ -36,7 +36,10 @@ internal sealed record FlagDraft(
         var view = FlagView.Of(flag, start.Text, now, zone);
         var preview = new FlagPreview(
             entry is null ? null : new(entry), saved is null ? null : FlagView.Of(saved.Read(), saved.Text, now, zone), view, form, view,
-            start.Entry.Value, start.Text, Refusal: null);
+            start.Entry.Value, start.Text, Refusal: null)
+        {
+            SavedSegments = saved is null ? [] : await DescribeSegmentsAsync(keyspace, saved.Read(), cancellation).ConfigureAwait(false),
+        };
         try
         {
             if (EditsOf(form) is { Count: > 0 } edits)
@@ -162,6 +165,9 @@ internal sealed record FlagPreview(
 {
     /// <summary>Who is in each segment of the draft.</summary>
     public string[] Segments { get; init; } = [];
+
+    /// <summary>Who is in each segment of the saved flag.</summary>
+    public string[] SavedSegments { get; init; } = [];
 }
 
 /// <summary>An entry with the fields that it has below <c>/v1</c>.</summary>

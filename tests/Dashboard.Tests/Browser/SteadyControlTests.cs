@@ -72,6 +72,26 @@ public sealed class SteadyControlTests(Browser browser, SharedCluster own) : ICl
         await EndAsync(page);
     }
 
+    [Theory]
+    [InlineData("added", null, "Add a segment", 1280)]
+    [InlineData("narrow", null, "Add a segment", 390)]
+    [InlineData("removed", "testers", "Remove group 1", 1280)]
+    [InlineData("unknown", "missing", "Remove group 1", 1280)]
+    public async Task The_preview_of_a_change_does_not_move_the_form(string keyspace, string? segment, string action, int width)
+    {
+        await using var site = await StageAsync(keyspace, segment);
+        var page = await OpenAsync(site, width);
+        await page.GoAsync($"/keyspaces/{keyspace}/flag/sale");
+        await page.SeeAsync("Add a group");
+        await page.RunAsync("record('.form input[aria-label^=Percentage]')");
+
+        await page.ClickAsync(action);
+
+        await page.SeeAsync("With your change");
+        await page.SeeAsync(segment is null ? "The segment testers:" : segment);
+        await EndAsync(page);
+    }
+
     [Fact]
     public async Task The_kill_switch_stays_while_a_new_version_of_its_flag_is_read()
     {
@@ -134,11 +154,16 @@ public sealed class SteadyControlTests(Browser browser, SharedCluster own) : ICl
         return page;
     }
 
-    private async Task<Site> StageAsync(string keyspace)
+    private async Task<Site> StageAsync(string keyspace, string? segment = null)
     {
         await QsAsync($"keyspace create {keyspace}");
         await QsAsync($"flag on {keyspace} sale");
         await QsAsync($"flag segment {keyspace} testers --where targetingKey=ada");
+        if (segment is not null)
+        {
+            await QsAsync($"flag target {keyspace} sale --segment {segment}");
+        }
+
         await QsAsync($"rollout set {keyspace} --ring eu --ring us --quiet 0 --bake 1h --timed");
         return await Site.EnterAsync([own.Cluster.Gateway("hub")], mayWrite: true, new StagedView(["eu", "us"]));
     }

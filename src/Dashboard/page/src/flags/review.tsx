@@ -83,6 +83,7 @@ function Unsaved({ keyspace, draft }: ReviewProps) {
         return <p class="notice attention" role="status"><Shown of={mistake ?? ''} /></p>;
     }
 
+    const addedSegments = preview.segments.filter(text => !preview.savedSegments.includes(text));
     return (
         <>
             {draft.hasConflict && (
@@ -99,6 +100,7 @@ function Unsaved({ keyspace, draft }: ReviewProps) {
                     </div>}
                 <div><h2>With your change</h2><Words of={preview.draft} /></div>
             </div>
+            {addedSegments.map(text => <p key={text} class="soft"><Shown of={text} /></p>)}
             <Warnings of={preview.draft} />
             {keyspace.isStaged && <p class="soft">Readers get this with a rollout, not when you save.</p>}
         </>

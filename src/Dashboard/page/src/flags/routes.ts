@@ -90,6 +90,9 @@ export interface Preview {
 
     /** Who is in each segment of the draft. */
     segments: string[];
+
+    /** Who is in each segment of the saved flag. */
+    savedSegments: string[];
 }
 
 /** The offset is for a server that has no time zone database. */

@@ -80,13 +80,14 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
             <Failure problem={draft.problem ?? problem} />
             {preview === null || !isSettled || !hasSettled(listed) ? draft.problem === null && <p class="none">Reading …</p> : (
                 <div class="flag">
+                    {/* Only the saved flag is described here. Text that changed with an edit would move the form below. */}
                     <section class="current" aria-label="Who has it">
                         {preview.saved === null
                             ? standings.some(one => one.view !== null)
                                 ? <p class="late">This flag is deleted, but readers still have it.</p>
                                 : <p>This {isSegment ? 'segment' : 'flag'} does not exist{mayWrite ? '. Your first change creates it.' : '.'}</p>
                             : <Words of={preview.saved} caveat={caveatOf(keyspace, standings, preview.saved, revision)} />}
-                        {preview.segments.map(text => <p key={text} class="soft"><Shown of={text} /></p>)}
+                        {preview.savedSegments.map(text => <p key={text} class="soft"><Shown of={text} /></p>)}
                         {keyspace.seesRings && (
                             <dl class="rings">
                                 {standings.map(one => (
@@ -97,7 +98,7 @@ export function FlagPage({ keyspace, id }: { keyspace: OpenKeyspace; id: KeyId }
                                 ))}
                             </dl>
                         )}
-                        {preview.saved !== null && !draft.isOpen && <Warnings of={preview.saved} />}
+                        {preview.saved !== null && <Warnings of={preview.saved} />}
                     </section>
                     {(mayWrite || preview.saved !== null) && (
                         <div class="form">
