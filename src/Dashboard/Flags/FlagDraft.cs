@@ -34,11 +34,12 @@ internal sealed record FlagDraft(
         var flag = start.Read();
         var form = flag.Form;
         var view = FlagView.Of(flag, start.Text, now, zone);
+        var savedFlag = saved?.Read();
         var preview = new FlagPreview(
-            entry is null ? null : new(entry), saved is null ? null : FlagView.Of(saved.Read(), saved.Text, now, zone), view, form, view,
+            entry is null ? null : new(entry), savedFlag is null ? null : FlagView.Of(savedFlag, saved!.Text, now, zone), view, form, view,
             start.Entry.Value, start.Text, Refusal: null)
         {
-            SavedSegments = saved is null ? [] : await DescribeSegmentsAsync(keyspace, saved.Read(), cancellation).ConfigureAwait(false),
+            SavedSegments = savedFlag is null ? [] : await DescribeSegmentsAsync(keyspace, savedFlag, cancellation).ConfigureAwait(false),
         };
         try
         {
@@ -66,7 +67,10 @@ internal sealed record FlagDraft(
             return preview with { Refusal = e.Message };
         }
 
-        preview = preview with { Segments = await DescribeSegmentsAsync(keyspace, flag, cancellation).ConfigureAwait(false) };
+        var segments = saved is not null && preview.Text == saved.Text
+            ? preview.SavedSegments
+            : await DescribeSegmentsAsync(keyspace, flag, cancellation).ConfigureAwait(false);
+        preview = preview with { Segments = segments };
 
         // Applications ignore the case of names, so the new flag would take the place of the other one for some of them.
         var finder = new FlagFinder(keyspace, [], PageQuery.SmallValues);
