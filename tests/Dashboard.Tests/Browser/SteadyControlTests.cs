@@ -139,6 +139,23 @@ public sealed class SteadyControlTests(Browser browser, SharedCluster own) : ICl
         await EndAsync(page);
     }
 
+    [Theory]
+    [InlineData(1280)]
+    [InlineData(390)]
+    public async Task The_rows_of_a_list_stay_when_their_values_arrive(int width)
+    {
+        await using var site = await StageAsync($"rows{width}");
+        await QsAsync($"put rows{width}.next a first-value");
+        await QsAsync($"put rows{width}.next b second-value");
+        var page = await OpenAsync(site, width);
+        await page.RunAsync("record('table.keys tbody a')");
+
+        await page.GoAsync($"/keyspaces/rows{width}/keys");
+
+        await page.SeeAsync("second-value");
+        await EndAsync(page);
+    }
+
     private static async Task EndAsync(BrowserPage page)
     {
         var moves = (await page.RunAsync("[...moves].join('; ')")).GetString();
