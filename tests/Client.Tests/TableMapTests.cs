@@ -15,8 +15,38 @@ public sealed class TableMapTests
         var after = map.Snapshot();
 
         Assert.Equal((7, -1), (TableMap.Find(before, "7").Value, TableMap.Find(after, "7").Value));
-        Assert.Contains(TableMap.RowsApart(after, before), row => row.Key == "7");
-        Assert.InRange(TableMap.RowsApart(after, before).Count(), 1, 200);
+        var copied = after.SelectMany(group => group).Except(before.SelectMany(group => group));
+        Assert.InRange(TableMap.RowsOf(copied).Count(), 1, 200);
+    }
+
+    [Fact]
+    public void The_difference_of_two_snapshots_has_each_changed_key_once_while_the_map_grows_and_shrinks()
+    {
+        var (random, map) = (new Random(1), new TableMapBuilder<int>());
+        var (before, had) = (map.Snapshot(), new HashSet<string>());
+        for (var round = 0; round < 120; round++)
+        {
+            var (has, touched) = (had.ToHashSet(), new HashSet<string>());
+            for (var left = round % 2 == 0 ? 2 : random.Next(2_000); left > 0; left--)
+            {
+                var key = $"key {random.Next(20_000)}";
+                touched.Add(key);
+                if (random.Next(120) >= round)
+                {
+                    map.Set(key, round, bytes: 1);
+                    has.Add(key);
+                }
+                else
+                {
+                    map.Remove(key);
+                    has.Remove(key);
+                }
+            }
+
+            var after = map.Snapshot();
+            Assert.Equal(touched.Where(key => had.Contains(key) || has.Contains(key)).Order(), TableDifference.KeysOf(before, after).Order());
+            (before, had) = (after, has);
+        }
     }
 
     [Theory]

@@ -11,22 +11,10 @@ public sealed class TableChange<T>(TableState<T>? previous, TableState<T> curren
     public TableState<T> Current => current;
 
     /// <summary>The keys that were put or deleted, each once. After the table has loaded again, all keys count as put.</summary>
-    public IReadOnlyList<string> Keys { get => field ??= FindKeys().ToArray(); init; }
+    public IReadOnlyList<string> Keys { get => field ??= FindKeys(); init; }
 
     /// <inheritdoc/>
     public override string ToString() => $"TableChange {{ Revision = {current.Revision}, Keys = {ListText.Of(Keys)} }}";
 
-    private IEnumerable<string> FindKeys()
-    {
-        if (previous is null)
-        {
-            return current.Keys;
-        }
-
-        var put = KeysApart(current, previous).Where(key => !ReferenceEquals(key, TableMap.Find(previous.Segments, key).Key));
-        return put.Concat(KeysApart(previous, current).Where(key => !current.ContainsKey(key)));
-    }
-
-    private static IEnumerable<string> KeysApart(TableState<T> state, TableState<T> other) =>
-        TableMap.RowsApart(state.Segments, other.Segments).Select(row => row.Key!);
+    private string[] FindKeys() => previous is null ? [.. current.Keys] : TableDifference.KeysOf(previous.Segments, current.Segments);
 }

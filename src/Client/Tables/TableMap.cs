@@ -52,13 +52,6 @@ internal static class TableMap
         }
     }
 
-    /// <summary>The rows of those segments of a snapshot that another snapshot does not share.</summary>
-    public static IEnumerable<TableSlot<T>> RowsApart<T>(TableSlot<T>[][][] groups, TableSlot<T>[][][] others) => RowsOf(
-        groups.SelectMany((group, i) => i < others.Length ? SegmentsApart(group, others[i]) : group));
-
-    private static IEnumerable<TableSlot<T>[]> SegmentsApart<T>(TableSlot<T>[][] group, TableSlot<T>[][] other) =>
-        group == other ? [] : group.Where((segment, i) => i >= other.Length || segment != other[i]);
-
     public static IEnumerable<TableSlot<T>> RowsOf<T>(TableSlot<T>[][][] groups) => RowsOf(groups.SelectMany(group => group));
 
     public static IEnumerable<TableSlot<T>> RowsOf<T>(IEnumerable<TableSlot<T>[]> segments)
