@@ -64,6 +64,28 @@ public sealed class LocalWatchTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_answers_of_one_request_share_its_wait(bool endsWithChange)
+    {
+        using var watch = (Grains.LocalWatch)Open("a");
+        watch.HasOneWait = true;
+        var next = NextAsync(watch, Here);
+        _time.Advance(MaxWait / 2);
+        Put("a");
+        var at = (await next)!.To;
+        _time.Advance(MaxWait / 2);
+        if (endsWithChange)
+        {
+            Put("a");
+            at = (await NextAsync(watch, at))!.To;
+        }
+
+        var last = (await NextAsync(watch, at).WaitAsync(Eventually.Deadline, Stop))!;
+        Assert.Equal((Here, 0), (last.To, last.Changes.Length));
+    }
+
     [Fact]
     public async Task Progress_needs_no_read_and_a_change_between_two_answers_is_not_passed()
     {

@@ -1,12 +1,14 @@
+using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http.Features;
+using Quicksilver.Client.Protocol;
 
 namespace Quicksilver.Api;
 
 /// <summary>
 /// One call that came as a frame, as its method sees it. It counts against the limits of its principal until it is disposed.
 /// </summary>
-internal sealed class FrameCall : ServerCallContext, IThreadPoolWorkItem, IDisposable
+internal sealed class FrameCall : ServerCallContext, IPartSender, IThreadPoolWorkItem, IDisposable
 {
     /// <summary>Where <see cref="ServerCallContextExtensions.GetHttpContext"/> looks in a context that ASP.NET Core did not make.</summary>
     private const string HttpContextKey = "__HttpContext";
@@ -16,6 +18,8 @@ internal sealed class FrameCall : ServerCallContext, IThreadPoolWorkItem, IDispo
 
     // Not disposed: a frame that cancels the call may come at any time. It holds nothing that has to be given back.
     private readonly CancellationTokenSource _cancelled = new();
+    private FrameHead? _partHead;
+    private int _partsBytes;
 
     public FrameCall(FrameSession session, ulong id, IFrameMethod method, object request, Metadata headers, FrameSender sender)
     {
@@ -28,6 +32,18 @@ internal sealed class FrameCall : ServerCallContext, IThreadPoolWorkItem, IDispo
     public IFrameMethod Target { get; }
 
     public object Request { get; }
+
+    public bool TakesParts { get; init; }
+
+    public TimeProvider Time => _session.Time;
+
+    public bool TrySend(IMessage part)
+    {
+        var bytes = part.CalculateSize();
+        _partsBytes += bytes;
+        return _partsBytes <= FrameFormat.MaxPartsBytes
+            && _session.TrySendPart(_partHead ??= new() { Kind = FrameKind.Part, Id = Id }, part, bytes);
+    }
 
     public void Execute() => _ = _session.AnswerAsync(this);
 

@@ -19,6 +19,9 @@ internal sealed partial class FrameSession : IDisposable
     /// <summary>Beyond this, responses of reads that are not small are left to gRPC until the client has read the others.</summary>
     public const int MaxUnsentBytes = 4 * 1024 * 1024;
 
+    /// <summary>Beyond this, each call that has a part to send ends instead. Its client asks again when it has read that far.</summary>
+    public const int MaxUnsentPartBytes = 256 * 1024;
+
     private const int SmallResponseBytes = 4 * 1024;
     private const int MaxDetailLength = 2_000;
 
@@ -54,7 +57,7 @@ internal sealed partial class FrameSession : IDisposable
         _lastFrame = services.Time.GetTimestamp();
     }
 
-    private TimeProvider Time => _services.Time;
+    public TimeProvider Time => _services.Time;
 
     /// <summary>Serves the connection until it ends. The stream is not used afterwards.</summary>
     /// <param name="abort">Closes the connection, so that a write to a client that does not read ends.</param>
@@ -220,7 +223,7 @@ internal sealed partial class FrameSession : IDisposable
         {
             if (_services.Methods.Find(head.Method) is { } method)
             {
-                call = new(this, head.Id, method, method.Parse(body), head.ToMetadata(), _sender);
+                call = new(this, head.Id, method, method.Parse(body), head.ToMetadata(), _sender) { TakesParts = head.TakesParts };
             }
         }
         catch (InvalidProtocolBufferException)
@@ -273,6 +276,19 @@ internal sealed partial class FrameSession : IDisposable
         }
 
         _writer.Flush();
+    }
+
+    /// <inheritdoc cref="IPartSender.TrySend"/>
+    public bool TrySendPart(FrameHead head, IMessage part, int bytes)
+    {
+        if (_writer.UnsentBytes + bytes > MaxUnsentPartBytes)
+        {
+            return false;
+        }
+
+        _writer.Add(head, part, bytes);
+        _writer.Flush();
+        return true;
     }
 
     private RpcException ToError(FrameCall call, Exception e)

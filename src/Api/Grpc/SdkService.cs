@@ -150,15 +150,14 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
     {
         var caller = await FindAsync(context).ConfigureAwait(false);
         node.OnWatch(context.GetHttpContext());
-        var answer = await caller.Node.WatchAsync(
+        var answer = await new StreamedWatch(node, caller, context).AnswerAsync(
             new(request.Keyspace),
             new(
                 Require(request.Requirement, caller), request.Prefix.ToPayload(), request.After is null ? null : request.After.ToPosition(), request.MaxBytes,
                 TimeSpan.FromMilliseconds(Math.Clamp(request.MaxWaitMs, 0, 60_000)))
             {
                 MorePrefixes = request.MorePrefixes.ToPayload(), Name = request.Name, WithAuthors = request.WithAuthors,
-            },
-            context.CancellationToken).ConfigureAwait(false);
+            }).ConfigureAwait(false);
         NoteRefusal(context, answer.Status == ReadStatus.Denied, answer.Problem);
         NoteRead(context, caller, request.Requirement, request.Keyspace, answer.Status);
         if (answer.Staleness == Staleness.NotReady)
@@ -166,19 +165,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
             UnreadyWatch.CloseConnection(context.GetHttpContext());
         }
 
-        return new()
-        {
-            Status = StatusOf(answer.Status),
-            Context = answer.Context.ToWire(),
-            Block = answer.Changes.ToBytes(),
-            Staleness = (uint)answer.Staleness,
-            To = answer.To.ToWire(),
-            Oldest = answer.Oldest.Value,
-            Problem = answer.Problem ?? "",
-            HasMorePrefixes = answer.HasMorePrefixes,
-            Authors = answer.Authors.ToBytes(),
-            Guards = answer.Guards.ToBytes(),
-        };
+        return answer.ToWire(StatusOf(answer.Status));
     }
 
     public override async Task<HistoryResponse> History(HistoryRequest request, ServerCallContext context)

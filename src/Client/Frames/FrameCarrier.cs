@@ -62,8 +62,9 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
     /// Sends a call as a frame, without the objects of a gRPC call. Null if it must take the ordinary path. After a
     /// <see cref="ResponseTooLargeException"/>, the caller calls <see cref="OnLargeResponse"/>.
     /// </summary>
-    public Task<TResponse>? TryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, TRequest request, in CallOptions options)
-        where TResponse : class => ExpectsLargeResponse(method) ? null : _connection?.TryCall(method, request, options);
+    public Task<TResponse>? TryCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, TRequest request, in CallOptions options, IPartReceiver? parts = null)
+        where TResponse : class => ExpectsLargeResponse(method) ? null : _connection?.TryCall(method, request, options, parts);
 
     public void OnLargeResponse(IMethod method) => _hadLargeResponse[method.Name] = time.GetTimestamp();
 

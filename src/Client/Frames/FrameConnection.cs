@@ -86,7 +86,8 @@ internal sealed class FrameConnection : IDisposable
     /// <summary>
     /// Starts a call. Returns null, and has sent nothing, if the request is too large or the connection is full or closing.
     /// </summary>
-    public Task<TResponse>? TryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, TRequest request, in CallOptions options)
+    public Task<TResponse>? TryCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, TRequest request, in CallOptions options, IPartReceiver? parts = null)
         where TResponse : class
     {
         var message = (IMessage)request!;
@@ -97,13 +98,14 @@ internal sealed class FrameConnection : IDisposable
         }
 
         var limit = options.Deadline - _time.GetUtcNow().UtcDateTime;
-        var call = new PendingCall<TResponse>(method.ResponseMarshaller, _time.GetTimestamp(), limit);
+        var call = new PendingCall<TResponse>(method.ResponseMarshaller, _time.GetTimestamp(), limit) { Parts = parts };
         var token = _token();
         ulong id;
         lock (_gate)
         {
             var head = _lastHead = _lastHead is { } last && !_calls.ContainsKey(last.Id) && _closing is null ? last : new() { Kind = FrameKind.Call };
             head.Method = method.Name;
+            head.TakesParts = parts is not null;
             head.Fields.Clear();
             head.AddFields(options.Headers);
             head.Id = id = ++_lastId;
@@ -167,6 +169,8 @@ internal sealed class FrameConnection : IDisposable
                 return null;
             case FrameKind.Answer or FrameKind.TooLarge or FrameKind.Error:
                 return OnAnswer(head, body);
+            case FrameKind.Part:
+                return FindCall(head.Id).AcceptPart(body);
             case FrameKind.Close:
                 lock (_gate)
                 {
@@ -180,13 +184,17 @@ internal sealed class FrameConnection : IDisposable
         }
     }
 
-    private IPendingCall OnAnswer(FrameHead head, in ReadOnlySequence<byte> body)
+    private IPendingCall FindCall(ulong id)
     {
-        IPendingCall? call;
         lock (_gate)
         {
-            call = _calls.GetValueOrDefault(head.Id) ?? throw new MalformedDataException("The node answered a call that was not made.");
+            return _calls.GetValueOrDefault(id) ?? throw new MalformedDataException("The node answered a call that was not made.");
         }
+    }
+
+    private IPendingCall OnAnswer(FrameHead head, in ReadOnlySequence<byte> body)
+    {
+        var call = FindCall(head.Id);
 
         // Before the call is removed: if its answer cannot be parsed, it fails with the connection.
         if (head.Kind == FrameKind.Error)

@@ -30,6 +30,9 @@ internal static class FrameFormat
     /// </summary>
     public const int MaxRequestBytes = 16 * 1024;
 
+    /// <summary>Of all parts of one call. So neither side needs more memory than this for a consumer that does not keep up.</summary>
+    public const int MaxPartsBytes = 64 * 1024;
+
     public const int MaxFrameBytes = PrefixBytes + MaxHeadBytes + MaxBodyBytes;
 
     /// <summary>Calls of one connection that the client has not got the answer to.</summary>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Grpc.Core;
+using Quicksilver.Model;
 
 namespace Quicksilver.Client.Protocol;
 
@@ -11,6 +12,9 @@ internal interface IPendingCall : IThreadPoolWorkItem
 {
     /// <summary>Parses the response, with which <see cref="IThreadPoolWorkItem.Execute"/> ends the call.</summary>
     void Accept(in ReadOnlySequence<byte> response);
+
+    /// <summary>Passes a part on, and returns the work that follows from it.</summary>
+    IThreadPoolWorkItem AcceptPart(in ReadOnlySequence<byte> part);
 
     /// <summary>Keeps the node's error, with which <see cref="IThreadPoolWorkItem.Execute"/> ends the call.</summary>
     void Refuse(RpcException error);
@@ -32,6 +36,21 @@ internal sealed class PendingCall<T>(Marshaller<T> marshaller, long started, Tim
     private T? _response;
     private RpcException? _error;
     private bool _isExpired;
+    private int _partsBytes;
+
+    public IPartReceiver? Parts { get; init; }
+
+    public IThreadPoolWorkItem AcceptPart(in ReadOnlySequence<byte> part)
+    {
+        _partsBytes += (int)part.Length;
+        if (Parts is null || part.IsEmpty || _partsBytes > FrameFormat.MaxPartsBytes)
+        {
+            throw new MalformedDataException("The node sent a part that the call has not asked for.");
+        }
+
+        Parts.Accept(part);
+        return Parts;
+    }
 
     public void Accept(in ReadOnlySequence<byte> response) => _response = FrameFormat.ReadBody(marshaller, response);
 

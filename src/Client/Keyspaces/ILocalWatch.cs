@@ -9,6 +9,9 @@ internal interface ILocalWatches
     /// <param name="request">Its position is not used.</param>
     /// <param name="lost">As <see cref="LinkSession.Lost"/>.</param>
     ILocalWatch Open(KeyspaceId keyspace, WatchRequest request, CancellationToken lost, CancellationToken cancellation);
+
+    /// <summary>Opens a watch whose answers share the wait of one request from another process. Null if that request is malformed.</summary>
+    ILocalWatch? OpenForRequest(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation);
 }
 
 /// <summary>Gives the answers of <see cref="INodeCalls.WatchAsync"/> without a request for each. For one caller at a time.</summary>

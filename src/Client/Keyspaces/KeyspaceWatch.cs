@@ -163,6 +163,9 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         }
 
         using var local = OpenLocal(cursor, cancellation);
+
+        // A stream joins and cuts the changes of its answers, but not their authors.
+        using var streams = client.IsRemote && !options.WithAuthors ? new StreamedRequests(client.Requests.Time) : null;
         for (var isLagging = false; ;)
         {
             // Who resumes hears at once whether there is anything, also of a cluster where nothing changes.
@@ -178,7 +181,8 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
             if (answer is null)
             {
-                answer = await AskAsync(cursor.Keyspace, cursor.Cluster, cursor.Position, wait, cancellation).ConfigureAwait(false);
+                answer = await AskAsync(cursor.Keyspace, cursor.Cluster, cursor.Position, wait, wait == MaxWait ? streams : null, cancellation)
+                    .ConfigureAwait(false);
             }
             else
             {
@@ -364,14 +368,25 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             WithAuthors = options.WithAuthors, MorePrefixes = _prefixes.PackMore(), Name = IsPinned ? null : name.Value,
         };
 
-    public async Task<WatchAnswer> AskAsync(
-        KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, CancellationToken cancellation)
+    public Task<WatchAnswer> AskAsync(KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, CancellationToken cancellation) =>
+        AskAsync(id, cluster, after, maxWait, streams: null, cancellation);
+
+    private async Task<WatchAnswer> AskAsync(
+        KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, StreamedRequests? streams, CancellationToken cancellation)
     {
         var requirement = client.SessionState.Require(FirstRead) with { Cluster = cluster };
 
         // With credentials the node is told of a cancellation: the request counts against the limit of its principal while it waits.
-        ValueTask<WatchAnswer> Send(INodeCalls node, Deadline deadline) =>
-            node.WatchAsync(id, NewRequest(requirement, after, maxWait, deadline), node is Protocol.GrpcCalls ? cancellation : default);
+        ValueTask<WatchAnswer> Send(INodeCalls node, Deadline deadline)
+        {
+            var request = NewRequest(requirement, after, maxWait, deadline);
+            return node switch
+            {
+                Protocol.GrpcCalls calls when streams is not null => streams.AskAsync(calls, id, request, cancellation),
+                Protocol.GrpcCalls => node.WatchAsync(id, request, cancellation),
+                _ => node.WatchAsync(id, request, CancellationToken.None),
+            };
+        }
 
         var answer = await ReadAsync(
             (node, deadline) => _twoNodes is not null && after is not null && maxWait == MaxWait

@@ -10,19 +10,22 @@ namespace Quicksilver.Client.Protocol;
 /// <summary>The calls of a node at its HTTP port.</summary>
 internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, TimeProvider time) : INodeCalls
 {
-    /// <summary>The generated client keeps its methods private. A frame writes its request without a marshaller.</summary>
-    private static readonly Method<GetManyRequest, ReadResponse> s_getMany = new(
-        MethodType.Unary, "quicksilver.sdk.v1.Node", nameof(Node.NodeClient.GetMany),
-        Marshallers.Create(request => request.ToByteArray(), GetManyRequest.Parser.ParseFrom),
-        Marshallers.Create(
-            (response, context) => context.Complete(response.ToByteArray()),
-            context => ReadResponse.Parser.ParseFrom(context.PayloadAsReadOnlySequence())));
+    private static readonly Method<GetManyRequest, ReadResponse> s_getMany = MethodOf(nameof(Node.NodeClient.GetMany), GetManyRequest.Parser);
+    private static readonly Method<WatchRequest, ReadResponse> s_watch = MethodOf(nameof(Node.NodeClient.Watch), WatchRequest.Parser);
 
     /// <summary>Gets require the same until the session sees a new revision, so their requests share this part.</summary>
     private volatile Tuple<ReadRequirement, Requirement>? _lastRequirement;
 
     /// <summary>Null if all calls are gRPC requests.</summary>
     public FrameCarrier? Frames { get; init; }
+
+    /// <summary>The generated client keeps its methods private. A frame writes its request without a marshaller.</summary>
+    private static Method<T, ReadResponse> MethodOf<T>(string name, MessageParser<T> parser)
+        where T : IMessage<T> => new(
+        MethodType.Unary, "quicksilver.sdk.v1.Node", name, Marshallers.Create(request => request.ToByteArray(), parser.ParseFrom),
+        Marshallers.Create(
+            (response, context) => context.Complete(response.ToByteArray()),
+            context => ReadResponse.Parser.ParseFrom(context.PayloadAsReadOnlySequence())));
 
     /// <summary>An answer may take this much longer than what was asked to wait.</summary>
     private CallOptions Options(CancellationToken cancellation) =>
@@ -128,22 +131,31 @@ internal sealed class GrpcCalls(Node.NodeClient node, TimeSpan responseTimeout, 
         return new((ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.Cursor.ToPayload(), answer.Problem.ToProblem());
     }
 
-    public async ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, Contracts.WatchRequest request, CancellationToken cancellation)
+    public async ValueTask<WatchAnswer> WatchAsync(KeyspaceId keyspace, Contracts.WatchRequest request, CancellationToken cancellation) =>
+        (await CallAsync(node.WatchAsync(request.ToWire(keyspace), Options(cancellation))).ConfigureAwait(false)).ToWatchAnswer();
+
+    /// <summary>
+    /// Sends the request of a watch that the node may answer in parts. Returns null if it cannot go as a frame. The task has the last
+    /// answer, or null if that is too large for a frame.
+    /// </summary>
+    public Task<WatchAnswer?>? TryStream(KeyspaceId keyspace, Contracts.WatchRequest request, IPartReceiver parts, CancellationToken cancellation) =>
+        Frames?.TryCall(s_watch, request.ToWire(keyspace), Options(cancellation), parts) is { } framed ? AwaitLastAsync(framed) : null;
+
+    private async Task<WatchAnswer?> AwaitLastAsync(Task<ReadResponse> framed)
     {
-        var answer = await CallAsync(node.WatchAsync(
-            new()
-            {
-                Requirement = request.Requirement.ToWire(), Keyspace = keyspace.Value, Prefix = request.Prefix.ToBytes(), After = request.After?.ToWire(), MaxBytes = request.MaxBytes,
-                MaxWaitMs = (long)request.MaxWait.TotalMilliseconds, MorePrefixes = request.MorePrefixes.ToBytes(),
-                Name = request.Name ?? "", WithAuthors = request.WithAuthors,
-            },
-            Options(cancellation))).ConfigureAwait(false);
-        return new(
-            (ReadStatus)(byte)answer.Status, answer.Context.ToContext(), answer.Block.ToPayload(), answer.To.ToPosition(), new(answer.Oldest), answer.Problem.ToProblem())
+        try
         {
-            HasMorePrefixes = answer.HasMorePrefixes, Authors = answer.Authors.ToPayload(), Guards = answer.Guards.ToPayload(),
-            Staleness = (Staleness)answer.Staleness,
-        };
+            return (await framed.ConfigureAwait(false)).ToWatchAnswer();
+        }
+        catch (ResponseTooLargeException)
+        {
+            Frames!.OnLargeResponse(s_watch);
+            return null;
+        }
+        catch (RpcException e) when (RefusalOf(e) is { } refusal)
+        {
+            throw refusal;
+        }
     }
 
     public async ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, Contracts.HistoryRequest request, CancellationToken cancellation)

@@ -32,6 +32,9 @@ internal sealed class LoggedCalls(NodeCalls calls, PeerName certificate, Certifi
     public ILocalWatch Open(KeyspaceId keyspace, WatchRequest request, CancellationToken lost, CancellationToken cancellation) =>
         ((ILocalWatches)calls).Open(keyspace, Logged(request, who => reads.Watch(who, keyspace, request)), lost, cancellation);
 
+    public ILocalWatch? OpenForRequest(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation) =>
+        ((ILocalWatches)calls).OpenForRequest(keyspace, Logged(request, who => reads.Watch(who, keyspace, request)), cancellation);
+
     public ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation) =>
         calls.HistoryAsync(keyspace, Logged(request, who => reads.History(who, keyspace, request)), cancellation);
 

@@ -81,6 +81,10 @@ public sealed class NodeCalls(NodeContext node, ReadHandler reads, WatchHandler 
         watches.Open(keyspace, request, lost, cancellation);
 
     /// <inheritdoc/>
+    ILocalWatch? ILocalWatches.OpenForRequest(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation) =>
+        watches.OpenForRequest(keyspace, request, cancellation);
+
+    /// <inheritdoc/>
     public async ValueTask<HistoryAnswer> HistoryAsync(KeyspaceId keyspace, HistoryRequest request, CancellationToken cancellation)
     {
         using var timed = Times?.Begin("history") ?? default;

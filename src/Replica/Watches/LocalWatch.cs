@@ -29,6 +29,9 @@ internal sealed class LocalWatch(
     private bool _isWaiting;
     private volatile bool _isTimedOut;
 
+    /// <summary>True if an answer does not start the wait again.</summary>
+    public bool HasOneWait { get; set; }
+
     public bool TryAnswer(LogPosition after, out WatchAnswer? answer)
     {
         answer = null;
@@ -39,7 +42,7 @@ internal sealed class LocalWatch(
         else
         {
             StartTimer();
-            if (_covered == after)
+            if (_covered == after && !_isTimedOut)
             {
                 return !TryStartWaiting();
             }
@@ -87,6 +90,10 @@ internal sealed class LocalWatch(
             _onStopping = watch.WakeOn(stopping);
             _onLost = watch.WakeOn(lost);
             _onCancelled = watch.WakeOn(cancellation);
+        }
+        else if (HasOneWait)
+        {
+            return;
         }
 
         var wait = (long)request.MaxWait.TotalMilliseconds;

@@ -141,6 +141,21 @@ public sealed class WatchHandler(NodeContext node, ReadHandler reads, WatchHandl
         return new(this, watch, permitted, node.Store.Watches, time, options.Stopping, lost, cancellation);
     }
 
+    /// <inheritdoc cref="Client.ILocalWatches.OpenForRequest"/>
+    internal LocalWatch? OpenForRequest(KeyspaceId keyspace, WatchRequest request, CancellationToken cancellation)
+    {
+        try
+        {
+            var watch = request.Prefix.Length > Limits.MaxKeyBytes ? null : Open(keyspace, request, CancellationToken.None, cancellation);
+            watch?.HasOneWait = true;
+            return watch;
+        }
+        catch (MalformedDataException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>The answer from the newest View, after the same checks as in <see cref="NextAsync"/>; null unless it is Ok.</summary>
     internal WatchAnswer? TryRead(WaitingWatch watch, WatchRequest request, LogPosition after, Unchanged unchanged)
     {

@@ -1,0 +1,94 @@
+using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
+using Quicksilver.Client.Protocol;
+using Quicksilver.Contracts;
+using Quicksilver.Model;
+
+namespace Quicksilver.Client;
+
+/// <summary>
+/// One request of a watch that its node answers in parts, each as soon as there is a change. It lasts no longer than a
+/// request with one answer. It has one consumer at a time.
+/// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing.")]
+internal sealed class WatchStream(GrpcCalls node, LogPosition start, TimeProvider time) : IPartReceiver
+{
+    /// <summary>A slow consumer asks again after this time, because its session takes the clock of an answer as current.</summary>
+    public static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(5);
+
+    private readonly long _startedAt = time.GetTimestamp();
+    private readonly CancellationTokenSource _cancelled = new();
+    private readonly Lock _gate = new();
+    private readonly ReceivedChanges _received = new(start);
+    private Task<WatchAnswer?>? _last;
+    private TaskCompletionSource? _arrived;
+
+    public GrpcCalls Node => node;
+
+    /// <summary>True once the consumer has got the last answer.</summary>
+    public bool IsOver { get; private set; }
+
+    /// <summary>Sends the request. False if it cannot go as a frame.</summary>
+    public bool TryStart(KeyspaceId keyspace, Contracts.WatchRequest request)
+    {
+        _last = node.TryStream(keyspace, request, this, _cancelled.Token);
+        _last?.ObserveException();
+        _last?.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(Execute);
+        return _last is not null;
+    }
+
+    public bool Continues(LogPosition cursor) => _received.Continues(cursor) && time.GetElapsedTime(_startedAt) < MaxAge;
+
+    /// <summary>Returns the next answer for a cursor that the stream continues, or null if that needs a new request.</summary>
+    public async ValueTask<WatchAnswer?> NextAsync(Revision cursor)
+    {
+        while (true)
+        {
+            Task arrived;
+            lock (_gate)
+            {
+                if (_received.After(cursor) is { } changes)
+                {
+                    return changes;
+                }
+
+                // Invariant: all parts are added, under this lock, before the node's last answer completes the task.
+                if (_last!.IsCompleted)
+                {
+                    break;
+                }
+
+                arrived = (_arrived = new()).Task;
+            }
+
+            await arrived.ConfigureAwait(false);
+        }
+
+        IsOver = true;
+        return await _last.ConfigureAwait(false) is { } last ? _received.EndWith(last, cursor) : null;
+    }
+
+    /// <summary>Tells the node, where the request counts against the limit of its principal.</summary>
+    public void Cancel() => _cancelled.Cancel();
+
+    public void Accept(in ReadOnlySequence<byte> part)
+    {
+        var answer = ReadResponse.Parser.ParseFrom(part).ToWatchAnswer();
+        lock (_gate)
+        {
+            _received.Add(answer);
+        }
+    }
+
+    /// <summary>Continues the consumer on this thread.</summary>
+    public void Execute()
+    {
+        TaskCompletionSource? arrived;
+        lock (_gate)
+        {
+            (arrived, _arrived) = (_arrived, null);
+        }
+
+        arrived?.SetResult();
+    }
+}
