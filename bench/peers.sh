@@ -37,6 +37,7 @@ build publish src/Cli -p:PublishReadyToRun=true -o "$peers/qs"
 usual=etcd
 has --reads && usual="redis garnet"
 has --http && usual=
+[ "${1-}" = fleet ] && usual="etcd nats"
 echo "$(nproc) processors, $(grep -m 1 'model name' /proc/cpuinfo | cut -d: -f2-), $(awk '/MemTotal/ { printf "%d GiB", $2 / 1048576 }' /proc/meminfo)"
 # Nodes and clients inherit these settings of the runtime.
 env | grep -E '^DOTNET_(Tiered|TC_|ReadyToRun|[gG][cC]|ThreadPool_)' | sed 's/^/With /' || true

@@ -9,7 +9,8 @@ namespace Quicksilver.Peers;
 
 /// <summary>Three members of etcd on loopback, as they come: every write is synced by a majority. Asked through their leader.</summary>
 /// <param name="certificate">For TLS to clients and between the members; null for none.</param>
-internal sealed class EtcdPeer(PeerCertificate? certificate = null) : IPeer
+/// <param name="clientFile">The certificate of this client. With one, the members require one of every client.</param>
+internal sealed class EtcdPeer(PeerCertificate? certificate = null, string? clientFile = null) : IPeer
 {
     private readonly List<Process> _servers = [];
     private List<int> _ports = [];
@@ -25,18 +26,27 @@ internal sealed class EtcdPeer(PeerCertificate? certificate = null) : IPeer
     public List<int> Processes => _servers.ConvertAll(server => server.Id);
 
     /// <summary>A way to a member that does not lead.</summary>
-    public GrpcChannel Follower() => Connect(_ports.First(port => $"127.0.0.1:{port}" != _channel!.Target));
+    public GrpcChannel Follower() => Connect(_ports[FollowerOffset]);
+
+    public string FollowerUrl => Url(_ports[FollowerOffset]);
+
+    public int FollowerProcess => _servers[FollowerOffset].Id;
+
+    public GrpcChannel Leader => _channel!;
+
+    private int FollowerOffset => _ports.FindIndex(port => $"127.0.0.1:{port}" != _channel!.Target);
 
     private string Url(int port) => $"{(certificate is null ? "http" : "https")}://127.0.0.1:{port}";
 
     private GrpcChannel Connect(int port) => GrpcChannel.ForAddress(
-        Url(port), new() { HttpHandler = new SocketsHttpHandler { EnableMultipleHttp2Connections = true, SslOptions = certificate?.Trust() ?? new() } });
+        Url(port), new() { HttpHandler = new SocketsHttpHandler { EnableMultipleHttp2Connections = true, SslOptions = certificate?.Trust(clientFile) ?? new() } });
 
     public async Task StartAsync(string directory, CancellationToken stop)
     {
         var ports = Servers.FreePorts(6);
         var cluster = string.Join(',', Enumerable.Range(0, 3).Select(i => $"e{i}={Url(ports[i])}"));
         string[] tls = certificate is null ? [] : ["--cert-file", certificate.File, "--key-file", certificate.KeyFile, "--peer-auto-tls"];
+        string[] clients = clientFile is null ? [] : ["--client-cert-auth", "--trusted-ca-file", certificate!.AuthorityFile];
         for (var i = 0; i < 3; i++)
         {
             _servers.Add(Servers.Start(
@@ -45,7 +55,7 @@ internal sealed class EtcdPeer(PeerCertificate? certificate = null) : IPeer
                     "--name", $"e{i}", "--data-dir", Path.Combine(directory, $"e{i}"), "--log-level", "error", "--quota-backend-bytes", "4294967296",
                     "--listen-peer-urls", Url(ports[i]), "--initial-advertise-peer-urls", Url(ports[i]),
                     "--listen-client-urls", Url(ports[3 + i]), "--advertise-client-urls", Url(ports[3 + i]),
-                    "--initial-cluster", cluster, "--initial-cluster-state", "new", .. tls,
+                    "--initial-cluster", cluster, "--initial-cluster-state", "new", .. tls, .. clients,
                 ]));
         }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Quicksilver.Peers;
+using Quicksilver.Peers.Fleet;
 using Quicksilver.Peers.Propagation;
 using Quicksilver.Peers.Reads;
 using Quicksilver.Peers.Results;
@@ -31,6 +32,7 @@ empty.SetAction((parsed, stop) => EmptyServer.RunAsync(parsed.GetValue(port), st
 var root = new RootCommand("Measures Quicksilver and its peers in turn on one machine. Without a choice of benchmark: writes to three members, beside etcd.")
 {
     reads, api, http, propagation, chart, only, cells, node, results, noBuild, rounds, seconds, warmup, settle, data, keys, writes, puts, empty,
+    FleetCommand.Create(), FleetReaders.CreateCommand(),
 };
 root.SetAction(async (parsed, stop) =>
 {

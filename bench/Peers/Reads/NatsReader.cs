@@ -44,7 +44,7 @@ internal sealed class NatsReader(ReadKeys keys, TimeProvider time) : IReadPeer
             await Servers.ListensAsync(port, stop);
         }
 
-        var leader = await LeaderAsync(Connect(ports[0]), stop);
+        var leader = await LeaderAsync(Connect(ports[0]), Bucket, time, stop);
         var writer = await Connect(ports[leader]).GetStoreAsync(Bucket, stop);
         var reader = _follower = await Connect(ports[(leader + 1) % 3]).GetStoreAsync(Bucket, stop);
         await keys.FillAsync(
@@ -68,14 +68,14 @@ internal sealed class NatsReader(ReadKeys keys, TimeProvider time) : IReadPeer
     }
 
     /// <summary>Makes the bucket as soon as the servers have found each other, and says which of them leads it.</summary>
-    private async Task<int> LeaderAsync(NatsKVContext buckets, CancellationToken stop)
+    public static async Task<int> LeaderAsync(NatsKVContext buckets, string bucket, TimeProvider time, CancellationToken stop)
     {
         NatsException? last = null;
         for (var tries = 0; tries < 60; tries++)
         {
             try
             {
-                var store = await buckets.CreateStoreAsync(new NatsKVConfig(Bucket) { NumberOfReplicas = 3, History = 1, Storage = NatsKVStorageType.File }, stop);
+                var store = await buckets.CreateStoreAsync(new NatsKVConfig(bucket) { NumberOfReplicas = 3, History = 1, Storage = NatsKVStorageType.File }, stop);
                 if ((await store.GetStatusAsync(stop)).Info.Cluster?.Leader is { Length: > 0 } leader)
                 {
                     return int.Parse(leader.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture);
