@@ -57,7 +57,8 @@ internal sealed class FleetBench(FleetOptions options, TimeProvider time)
         var directory = Directory.CreateDirectory(Path.Combine(options.Data, $"{way.Name}-{round.Number}")).FullName;
         await using var servers = way.Servers(options, time);
         var access = await servers.StartAsync(directory, stop);
-        var job = new FleetJob(way.Name, access, options.Readers, options.Keys, [.. _phases.Select(phase => phase.Puts)], options.Timeout);
+        var job = new FleetJob(
+            way.Name, access, options.Readers, options.Starting, options.Keys, [.. _phases.Select(phase => phase.Puts)], options.Timeout);
         await using var readers = ReadersProcess.Start(program, job);
         await readers.ReadyAsync(stop);
         round.Say($"pids: node {servers.Node}, readers {readers.Id}, members {string.Join(' ', servers.Processes)}; data in {directory}");
@@ -80,8 +81,9 @@ internal sealed class FleetBench(FleetOptions options, TimeProvider time)
         }
 
         await PhaseAsync("load", () => LoadAsync(readers, round, stop));
-        if (round.FailedStarts == options.Readers)
+        if (round.FailedStarts > options.Readers / 2)
         {
+            // Puts to the remaining readers would say nothing about the fleet.
             return;
         }
 

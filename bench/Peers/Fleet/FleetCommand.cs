@@ -10,6 +10,7 @@ internal static class FleetCommand
     public static Command Create()
     {
         var readers = Count("--readers", 200, "The number of readers.");
+        var starting = new Option<int>("--starting") { Description = "How many readers may start at the same time. Default: all." };
         var keys = Count("--keys", 20_000, "The keys that each reader loads.");
         var rounds = Count("--rounds", 5, "How often each way is measured, in turn.");
         var seconds = Count("--seconds", 8, "The measured time at each rate of puts.");
@@ -23,7 +24,7 @@ internal static class FleetCommand
         var data = Text("--data", "The directory for the servers' data; one below it is made and deleted.");
         var command = new Command("fleet", "Measures readers that keep one list in memory, compared with etcd and NATS KV.")
         {
-            readers, keys, rounds, seconds, warmup, timeout, memory, only, bin, node, results, data,
+            readers, starting, keys, rounds, seconds, warmup, timeout, memory, only, bin, node, results, data,
             new Option<bool>("--no-build") { Description = "The script builds and publishes nothing." },
         };
         command.SetAction(async (parsed, stop) =>
@@ -39,6 +40,7 @@ internal static class FleetCommand
                     Data = Path.Combine(parent, $"quicksilver-fleet-{Environment.ProcessId}"),
                     Ways = [.. (parsed.GetValue(only)?.Split(',') ?? FleetWay.Names).Distinct()],
                     Readers = Positive(readers),
+                    Starting = Positive(parsed.GetResult(starting) is null ? readers : starting),
                     Keys = Positive(keys),
                     Rounds = Positive(rounds),
                     Seconds = Positive(seconds),

@@ -9,6 +9,8 @@ internal sealed record FleetOptions
 
     public required int Readers { get; init; }
 
+    public required int Starting { get; init; }
+
     public required int Keys { get; init; }
 
     public required int Rounds { get; init; }

@@ -7,7 +7,7 @@ namespace Quicksilver.Peers.Fleet;
 
 /// <summary>What the readers' process has to do.</summary>
 /// <param name="Puts">The number of puts in each phase.</param>
-internal sealed record FleetJob(string Way, ReaderAccess Access, int Readers, int Keys, int[] Puts, TimeSpan Timeout);
+internal sealed record FleetJob(string Way, ReaderAccess Access, int Readers, int Starting, int Keys, int[] Puts, TimeSpan Timeout);
 
 /// <summary>
 /// The process of all readers. It reads its job, and then answers each line of its input with the result of its next step, as JSON:
@@ -62,7 +62,14 @@ internal sealed class FleetReaders(FleetJob job, TimeProvider time)
 
     private async Task<string[]> LoadAsync(CancellationToken stop)
     {
-        var errors = await Task.WhenAll(Enumerable.Range(0, job.Readers).Select(number => StartAsync(number, stop)));
+        using var starting = new SemaphoreSlim(job.Starting);
+        var errors = await Task.WhenAll(Enumerable.Range(0, job.Readers).Select(async number =>
+        {
+            await starting.WaitAsync(stop);
+            var error = await StartAsync(number, stop);
+            starting.Release();
+            return error;
+        }));
         _started = _maps.Count;
         return [.. errors.OfType<string>()];
     }

@@ -12,7 +12,8 @@ internal sealed class FleetReport(FleetOptions options, IReadOnlyList<FleetRound
 
     public bool HasFailed => rounds.Any(round => round.HasFailed);
 
-    private string Title => $"{options.Readers} readers of {options.Keys} keys";
+    private string Title => $"{options.Readers} readers of {options.Keys} keys"
+        + (options.Starting < options.Readers ? $", {options.Starting} starting at a time" : "");
 
     private IEnumerable<(string Phase, string Name)> Rows =>
         rounds.SelectMany(round => round.Figures.Keys).Where(row => row.Phase != Warmup).Distinct();

@@ -18,7 +18,7 @@ internal sealed class ReadersProcess(Process process) : IAsyncDisposable
 
     public Task ReadyAsync(CancellationToken stop) => NextAsync<bool>(stop);
 
-    /// <summary>Starts all readers at once, and returns the error of each one that failed.</summary>
+    /// <summary>Starts the readers, and returns the error of each one that failed.</summary>
     public Task<string[]> LoadAsync(CancellationToken stop) => NextAsync<string[]>(stop);
 
     /// <summary>
