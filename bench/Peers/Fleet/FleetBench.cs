@@ -134,9 +134,12 @@ internal sealed class FleetBench(FleetOptions options, TimeProvider time)
         var errors = await readers.LoadAsync(stop);
         var elapsed = time.GetElapsedTime(start);
         round.FailedStarts = errors.Length;
-        foreach (var (error, count) in errors.CountBy(error => error).OrderByDescending(kind => kind.Value).Take(5))
+
+        // Messages of one kind differ in their numbers.
+        var kinds = errors.GroupBy(error => string.Concat(error.Where(char.IsLetter)));
+        foreach (var kind in kinds.OrderByDescending(kind => kind.Count()).Take(5))
         {
-            round.Fail($"{count} of {errors.Length} failed starts: {error}");
+            round.Fail($"{kind.Count()} of {errors.Length} failed starts: {kind.First()}");
         }
 
         return [new("time s", elapsed.TotalSeconds)];

@@ -62,7 +62,7 @@ internal sealed class NatsFleet(int keys, TimeProvider time) : IFleetServers
     private string Configuration(int member, List<int> ports, string directory, PeerCertificate certificate)
     {
         var routes = string.Join(", ", ports.Skip(3).Select(port => $"\"nats://127.0.0.1:{port}\""));
-        var tls = $$"""tls { cert_file: "{{certificate.File}}", key_file: "{{certificate.KeyFile}}", ca_file: "{{certificate.AuthorityFile}}" }""";
+        var tls = $$"""tls { cert_file: "{{certificate.File}}", key_file: "{{certificate.KeyFile}}", ca_file: "{{certificate.AuthorityFile}}", timeout: 15 }""";
 
         // Without no_advertise, a reader that reconnects may move to another member.
         return $$"""
@@ -71,7 +71,7 @@ internal sealed class NatsFleet(int keys, TimeProvider time) : IFleetServers
             {{tls}}
             jetstream { store_dir: "{{directory}}/n{{member}}" }
             cluster { name: fleet, listen: "127.0.0.1:{{ports[3 + member]}}", routes: [ {{routes}} ], no_advertise: true, {{tls}} }
-            authorization { users: [
+            authorization { timeout: 15, users: [
               { user: writer, password: "{{_writerPassword}}" }
               { user: reader, password: "{{_readerPassword}}", permissions: {
                 publish: [ "$JS.API.STREAM.INFO.{{Stream}}", "$JS.API.CONSUMER.*.{{Stream}}.>", "$JS.FC.{{Stream}}.>" ]
@@ -87,6 +87,8 @@ internal sealed class NatsFleet(int keys, TimeProvider time) : IFleetServers
         Url = access.Address,
         AuthOpts = new() { Username = user, Password = access.Credentials },
         TlsOpts = new() { CaFile = access.Authority },
+        ConnectTimeout = TimeSpan.FromSeconds(15),
+        RequestTimeout = TimeSpan.FromSeconds(15),
     });
 
     private static NatsKVContext Buckets(NatsConnection connection) => new(new NatsJSContext(connection));
