@@ -133,7 +133,11 @@ internal sealed class SecondStream(SourcePlan plan, FollowedState state, Action<
                         return Standing.Unsuitable;
                     }
 
-                    await line.FetchLargeValuesAsync(node, silence, stop.Token).ConfigureAwait(false);
+                    if (line.FindLeftOut() is [_, ..] rows)
+                    {
+                        line.AddLargeValues(await node.FetchAsync(rows, line.Revision, silence, stop.Token).ConfigureAwait(false));
+                    }
+
                     if (state.ApplyFromSecond(line, run.Epoch) && Interlocked.Exchange(ref _isTimingLag, 1) == 0)
                     {
                         _ = TimeLagAsync(line.Revision, endpoint, run.Closed);

@@ -22,16 +22,21 @@ internal sealed class WatchLine(JsonElement json)
     /// <summary>Why the node may lack changes, if a line says that; otherwise null.</summary>
     public static string? StalenessOf(JsonElement line) => line.TryGetProperty(WatchHeaders.StaleField, out var why) ? why.GetString() : null;
 
-    /// <summary>To be called before <see cref="ApplyTo"/>, so that a silent node does not hold up the other stream.</summary>
-    public async Task FetchLargeValuesAsync(NodeClient node, CancellationTokenSource silence, CancellationToken stop)
+    /// <summary>The rows whose values were too large for the line.</summary>
+    public Row[] FindLeftOut()
     {
-        if (HasLargeValues)
+        if (!HasLargeValues)
         {
-            var rows = new RowSet();
-            rows.Apply(json.GetProperty("changes"));
-            _largeValues.AddRange(await node.FetchAsync(rows.LeftOut, Revision, silence, stop).ConfigureAwait(false));
+            return [];
         }
+
+        var rows = new RowSet();
+        rows.Apply(json.GetProperty("changes"));
+        return rows.LeftOut;
     }
+
+    /// <summary>They are fetched before <see cref="ApplyTo"/>, so that a silent node does not hold up the other stream.</summary>
+    public void AddLargeValues(IEnumerable<Row> values) => _largeValues.AddRange(values);
 
     public void ApplyTo(RowSet rows)
     {
