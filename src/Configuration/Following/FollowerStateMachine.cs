@@ -98,8 +98,9 @@ internal sealed class FollowerStateMachine(SourcePlan plan, FollowedState state,
         _staleness = why is null ? null : $"{_endpoints.Address} may lack changes: {why.TrimEnd('.')}.";
         if (line is not { } json || why is not null)
         {
-            // A node that cannot get a value keeps the stream alive without loading more. Another node may have the value.
-            _attempt.IsStalled = _attempt.Phase == Phase.Loading;
+            // A node that lacks a value, or the log or history of the cursor, keeps the stream alive while it waits for that.
+            // Another node may have it.
+            _attempt.IsStalled = !IsFollowing;
             return StreamStep.None;
         }
 

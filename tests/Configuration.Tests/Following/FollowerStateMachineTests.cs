@@ -210,6 +210,21 @@ public sealed class FollowerStateMachineTests : IDisposable
     }
 
     [Fact]
+    public void Signs_of_life_give_a_resumed_stream_more_time_only_after_its_cursor_is_confirmed()
+    {
+        FollowSecondEndpoint();
+        FailOver();
+        _follower.Send(null);
+        Assert.False(Machine.RestartsSilence);
+        _follower.Send(new { stale = "it is cut off" });
+        Assert.False(Machine.RestartsSilence);
+
+        _follower.Send(new { revision = 5, cursor = "c5" });
+        _follower.Send(null);
+        Assert.True(Machine.RestartsSilence);
+    }
+
+    [Fact]
     public void A_value_that_the_second_stream_has_delivered_is_not_fetched()
     {
         FollowSecondEndpoint();
