@@ -51,7 +51,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
     private QuicksilverClient(ILink link, Session session, QuicksilverClientOptions options, GatewayLinkOptions links, TimeProvider time, ILoggerFactory loggers)
         : this(link, options, time, NewWriteLink(link, session, options, links, time, loggers), session)
     {
-        _transport = links.Transport;
+        (_transport, Host) = (links.Transport, options.Host);
         Reports = options.ReportState ? new(this, options, loggers.CreateLogger<QuicksilverClient>()) : null;
         session.Writer = () => _transport is null ? null : Author.Of(_transport.Current.Name);
         session.Tokens = _transport is null ? null : new(_transport);
@@ -64,7 +64,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
         if (links.Gateways.Count > 1)
         {
             var staying = options.With(links.Gateways);
-            (staying.StaysWhenPaused, staying.FollowLeader) = (true, false);
+            (staying.StaysWhenPaused, staying.FollowLeader, staying.Host) = (true, false, Reports?.Host ?? Host);
             _forTables = new(() => new(time, staying, loggers));
         }
     }
@@ -134,6 +134,9 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
     /// <summary>Null unless this is the client of an application. To be set before the first read.</summary>
     internal ClientReports? Reports { get; set; }
 
+    /// <summary>Shared by the clients of one application; null for a client on its own.</summary>
+    internal ReportingHost? Host { get; private set; }
+
     internal ILoggerFactory Loggers { get; private set; } = NullLoggerFactory.Instance;
 
     internal bool HasNoCluster => _link is NoLink;
@@ -157,7 +160,7 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
     /// <summary>Adds what the clients inside a node do not have.</summary>
     internal void ServeApplication(QuicksilverClientOptions options, ILoggerFactory loggers)
     {
-        Loggers = loggers;
+        (Loggers, Host) = (loggers, options.Host);
         (SessionState.IsOfApplication, SessionState.AllowsStale) = (true, options.AllowStaleWhenCutOff);
         Requests.Instruments = new(options.Meters, options.Name, () => Connection is not null, Requests.Time);
         ThreadPoolWatch.Start();

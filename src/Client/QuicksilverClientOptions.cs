@@ -144,8 +144,8 @@ public sealed class QuicksilverClientOptions
     public bool UseFrames { get; set; } = true;
 
     /// <summary>
-    /// Reports the application's health for the staged keyspaces that it reads, so that their rollouts wait for it. Default true. Set it
-    /// to false in a tool that reads values without using them.
+    /// Reports the application's state for its tables and for the staged keyspaces that it reads, so that receipts and rollouts wait for
+    /// it. Default true. Set it to false in a tool that reads values without using them.
     /// </summary>
     public bool ReportState { get; set; } = true;
 

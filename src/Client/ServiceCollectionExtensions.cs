@@ -50,7 +50,10 @@ public static class ServiceCollectionExtensions
     {
         if (services.All(service => service.ServiceType != typeof(ReportingHost)))
         {
-            services.AddSingleton(all => new ReportingHost { IsExpected = all.GetService<IHostApplicationLifetime>() is not null });
+            services.AddSingleton(all => new ReportingHost
+            {
+                IsExpected = all.GetService<IHostApplicationLifetime>() is not null, Readers = HostBinding.ReadersOf(services),
+            });
             HostBinding.Add(services, all => all.GetRequiredService<ReportingHost>());
         }
     }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Configuration;
+using Quicksilver.Model;
 
 namespace Microsoft.Extensions.Hosting;
 
@@ -39,10 +40,11 @@ public static class QuicksilverConfigurationExtensions
         ArgumentNullException.ThrowIfNull(builder);
         SettingsSource? source = null;
         return builder
-            .ConfigureAppConfiguration((_, settings) =>
+            .ConfigureAppConfiguration((context, settings) =>
             {
                 source = Create(settings, keyspace, configure);
                 source.Plan.Host.IsExpected = true;
+                source.Plan.Host.Readers = HostReaders.Of(context);
                 settings.Add(source);
             })
             .ConfigureServices((_, services) =>

@@ -1,9 +1,10 @@
 using Quicksilver.Configuration;
+using Quicksilver.Model;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
 /// <summary>
-/// Lets a test wait until its application has the settings and flags that were written. Each call loads all keyspaces of the
+/// Lets a test wait until its settings, flags and tables have what was written. Each call loads all settings and flags of the
 /// application again, so it is not meant for the path of a request. Do not block on it in a change callback.
 /// </summary>
 public static class QuicksilverServiceProviderExtensions
@@ -11,11 +12,11 @@ public static class QuicksilverServiceProviderExtensions
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Returns when the settings and flags are at least as new as they were at the application's node at the call, and the change
-    /// callbacks have run. It also returns if the application has rejected a value as invalid.
+    /// Returns when the settings, flags and tables are at least as new as they were at the application's node at the call, and the change
+    /// callbacks of the settings and flags have run. It also returns if the application has rejected a value as invalid.
     /// </summary>
     /// <exception cref="TimeoutException">A keyspace could not be loaded within 30 s. The message has the cause.</exception>
-    /// <exception cref="InvalidOperationException">The application has neither settings nor flags of Quicksilver.</exception>
+    /// <exception cref="InvalidOperationException">The application has no settings, flags or tables of Quicksilver.</exception>
     public static Task WaitForQuicksilverAsync(this IServiceProvider services, CancellationToken cancellation = default) =>
         services.WaitForQuicksilverAsync(0, cancellation);
 
@@ -28,13 +29,15 @@ public static class QuicksilverServiceProviderExtensions
         ArgumentNullException.ThrowIfNull(services);
         ArgumentOutOfRangeException.ThrowIfNegative(revision);
         var followers = HostedSource.FollowersOf(services).ToList();
-        if (followers.Count == 0)
+        var tables = services.GetService<ReportingHost>()?.Tables ?? [];
+        if (followers.Count + tables.Length == 0)
         {
             throw new InvalidOperationException(
                 "These services have no keyspace to wait for. Pass those of a host with "
-                + "AddQuicksilverConfiguration or AddQuicksilverFeatureManagement.");
+                + "AddQuicksilverConfiguration or AddQuicksilverFeatureManagement, or of a started host with AddTable.");
         }
 
-        return Task.WhenAll(followers.Select(follower => follower.CatchUpAsync(revision, s_timeout, cancellation)));
+        return Task.WhenAll(followers.Select(follower => follower.CatchUpAsync(revision, s_timeout, cancellation))
+            .Concat(tables.Select(table => table.CatchUpAsync(revision, s_timeout, cancellation))));
     }
 }

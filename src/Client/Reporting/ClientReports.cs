@@ -5,7 +5,7 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
-/// <summary>Owns the reporters of one client, one for each staged keyspace that it reads, and sends for them. Thread-safe.</summary>
+/// <summary>Owns the reporters of one client, one for each table and each staged keyspace that it reads, and sends for them. Thread-safe.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing.")]
 internal sealed class ClientReports(
     QuicksilverClient client, QuicksilverClientOptions options, ILogger logger, ILocalReplica? replica = null)
@@ -13,7 +13,6 @@ internal sealed class ClientReports(
     /// <summary>How many of the keyspaces that are not staged are looked up in one period.</summary>
     private const int MaxLookups = 4;
 
-    private readonly ReportingHost _host = options.Host ?? new();
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
     private readonly List<StateReporter> _reporters = [];
@@ -24,14 +23,20 @@ internal sealed class ClientReports(
     /// <summary>The newest position at which the application may have read.</summary>
     public LogPosition? Position => replica is null ? client.Session?.Position : replica.Position;
 
+    public ReportingHost Host { get; } = options.Host ?? new();
+
     public bool CountsRequests => options.ReportRequests;
+
+    public ReaderScope ScopeOf(KeyspaceName keyspace) =>
+        new(keyspace.Value, options.Credentials ?? options.Secret ?? options.TokenFile ?? options.Certificate, options.Principal);
 
     public IReportTarget? FindTarget(KeyspaceName keyspace) =>
         (replica is null ? client.Connection : replica.Upstream) is { } session ? new Target(this, session, keyspace) : null;
 
     /// <summary>Null after the stop.</summary>
-    public StateReporter? StartReporter(KeyspaceReports keyspace)
+    public StateReporter? StartReporter(IReportSource source, string[] prefixes)
     {
+        var reporter = new StateReporter(source, StateReport.Of(options.InstanceName, prefixes), Host, options.ReportPeriod, client.Requests.Time);
         lock (_gate)
         {
             if (_stop.IsCancellationRequested)
@@ -39,9 +44,10 @@ internal sealed class ClientReports(
                 return null;
             }
 
-            _reporters.Add(new(keyspace, StateReport.Of(options.InstanceName, []), _host, options.ReportPeriod, client.Requests.Time));
-            _reporters[^1].Start();
-            return _reporters[^1];
+            _reporters.RemoveAll(other => other.HasEnded);
+            _reporters.Add(reporter);
+            reporter.Start();
+            return reporter;
         }
     }
 
@@ -76,7 +82,7 @@ internal sealed class ClientReports(
                 due.ForEach(_plain.Enqueue);
             }
 
-            await Task.WhenAll(due.Select(keyspace => keyspace.TryLookUpAsync(_stop.Token))).ConfigureAwait(false);
+            await Task.WhenAll(due.Select(keyspace => keyspace.CheckStagingAsync(_stop.Token))).ConfigureAwait(false);
         }
     }
 

@@ -4,11 +4,14 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// What a client reports about one keyspace. A get always sees the node's revision, so an idle client reports that one. Invariant: no
+/// What a client reports about a staged keyspace. A get always sees the node's revision, so an idle client reports that one. Invariant: no
 /// healthy report is ahead of an open watch, whose consumer may serve from a cache. Safe for concurrent use.
 /// </summary>
 internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient client, ClientReports reports) : IReportSource
 {
+    /// <summary>The watch of a table notices staging by itself, except at a node of version 0.3.</summary>
+    private const int ChecksPerLookupWithTable = 6;
+
     private readonly Lock _gate = new();
     private readonly Rejections _rejections = new();
 
@@ -24,12 +27,32 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
     private volatile bool _isStaged;
 
     private WatchCursor _vouched;
+    private int _stagingChecks;
 
     public bool HasReporter => _reporter is not null;
 
     public IReportTarget? Target => reports.FindTarget(keyspace.Name);
 
-    public bool CountsRequests => _isStaged && reports.CountsRequests;
+    public ReaderScope Scope => reports.ScopeOf(keyspace.Name);
+
+    public bool IsStaged => _isStaged;
+
+    public bool ReportsRequests => reports.CountsRequests;
+
+    public ReaderState? Served
+    {
+        get
+        {
+            lock (_gate)
+            {
+                // A watch that still loads, or has not moved to this copy yet, keeps the report where it was.
+                var before = IsComparable(_vouched) ? _vouched.Position.Revision : Revision.None;
+                var revisions = _watches.Values.Select(cursor => IsComparable(cursor) ? cursor.Position.Revision : before);
+                var least = revisions.Append(_latest.Position.Revision).Min(revision => revision.Value);
+                return StateAt(_vouched = LatestAt(new(least)));
+            }
+        }
+    }
 
     public ReaderState? Newest
     {
@@ -74,7 +97,35 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
         // Only the reporter ends reports, after its first one.
         (_latest, _copy) = (new(context.Cluster, copy, context.Position), copy.Value);
         _isStaged = context.IsOfStaged || _reporter is { FirstReport.IsCompleted: false };
-        _reporter ??= _isStaged ? reports.StartReporter(this) : null;
+        if (_isStaged && _reporter is null)
+        {
+            _reporter = reports.StartReporter(this, []);
+            _reporter?.Wake();
+        }
+    }
+
+    public TableReports ForTable(string name, string prefix) => new(this, reports, name, prefix);
+
+    /// <summary>Null until a node has answered.</summary>
+    public ReaderState? StateOf(TableReports table)
+    {
+        lock (_gate)
+        {
+            if (_isStaged)
+            {
+                return Served;
+            }
+
+            return _latest.Keyspace == default ? null : StateAt(IsInLatestCopy(table) ? _watches[table] : LatestAt(Revision.None));
+        }
+    }
+
+    public bool IsInLatestCopy(TableReports table)
+    {
+        lock (_gate)
+        {
+            return _watches.TryGetValue(table, out var cursor) && IsComparable(cursor);
+        }
     }
 
     public void OnWatched(object watch, WatchCursor cursor, bool isChange)
@@ -106,6 +157,19 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
         }
     }
 
+    public Task CheckStagingAsync(CancellationToken cancellation)
+    {
+        lock (_gate)
+        {
+            if (_watches.Keys.Any(watch => watch is TableReports) && ++_stagingChecks % ChecksPerLookupWithTable != 0)
+            {
+                return Task.CompletedTask;
+            }
+        }
+
+        return TryLookUpAsync(cancellation);
+    }
+
     /// <summary>Asks what the name stands for, without advancing the session. False if the node does not answer.</summary>
     public async Task<bool> TryLookUpAsync(CancellationToken cancellation)
     {
@@ -134,23 +198,20 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
         }
     }
 
-    public async ValueTask<ReaderState?> ReadAsync(CancellationToken cancellation)
+    public async Task<bool> RefreshAsync(CancellationToken cancellation)
     {
         if (!await TryLookUpAsync(cancellation).ConfigureAwait(false))
         {
-            return null;
+            return false;
         }
 
-        await _rejections.EndChangedAsync(keyspace.Pin(), cancellation).ConfigureAwait(false);
-        lock (_gate)
-        {
-            // A watch that still loads, or has not moved to this copy yet, keeps the report where it was.
-            var before = IsComparable(_vouched) ? _vouched.Position.Revision : Revision.None;
-            var revisions = _watches.Values.Select(cursor => IsComparable(cursor) ? cursor.Position.Revision : before);
-            var least = revisions.Append(_latest.Position.Revision).Min(revision => revision.Value);
-            return StateAt(_vouched = _latest with { Position = _latest.Position with { Revision = new(least) } });
-        }
+        await EndChangedRejectionsAsync(cancellation).ConfigureAwait(false);
+        return true;
     }
+
+    public Task EndChangedRejectionsAsync(CancellationToken cancellation) => _rejections.EndChangedAsync(keyspace.Pin(), cancellation);
+
+    private WatchCursor LatestAt(Revision revision) => _latest with { Position = _latest.Position with { Revision = revision } };
 
     private bool IsComparable(WatchCursor cursor) =>
         cursor.Keyspace == _latest.Keyspace && cursor.Position.History == _latest.Position.History;

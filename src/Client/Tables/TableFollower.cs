@@ -11,12 +11,13 @@ internal sealed class TableFollower<T>(
     /// <summary>A keyspace of another format must not write a log line for each of its keys.</summary>
     private const int MaxLoggedKeys = 20;
 
-    private static readonly TimeSpan s_pauseIfTooLarge = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan s_longestPause = TimeSpan.FromSeconds(2);
 
     private readonly TableParser<T> _parser = new(options);
     private readonly ProcessHeap _heap = new();
-    private readonly KeyspaceReports? _reports = (keyspace as KeyspaceClient)?.Reports;
+    private readonly ReloadPause _pause = new(keyspace, options.Prefix, time);
+    private readonly TableReports? _reports = (keyspace as KeyspaceClient)?.Reports?.ForTable(options.NameIn(keyspace.Name), options.Prefix);
+    private readonly TableCatchUp? _catchUp = TableCatchUp.Open(keyspace, options.NameIn(keyspace.Name), options.Prefix);
     private readonly TaskCompletionSource _refused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _problem = "No node has answered yet.";
     private long _progressAt = time.GetTimestamp();
@@ -24,6 +25,7 @@ internal sealed class TableFollower<T>(
     // Of the loop.
     private TableState<T>? _served;
     private WatchCursor _servedAt;
+    private WatchCursor _receivedAt;
     private string? _mismatch;
     private string? _staleness;
     private string? _logged;
@@ -46,11 +48,9 @@ internal sealed class TableFollower<T>(
     /// <summary>Ends when it is stopped, or when the client is disposed. Never throws.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
-        // Invariant: no report to a rollout is ahead of the published state, also between two watches.
-        _reports?.OnWatched(this, default, isChange: false);
+        _reports?.OnOpened();
         while (!stop.IsCancellationRequested)
         {
-            var pause = s_pauseIfTooLarge;
             try
             {
                 await FollowAsync(stop).ConfigureAwait(false);
@@ -69,20 +69,29 @@ internal sealed class TableFollower<T>(
             catch (Exception e)
             {
                 SetProblem(CauseOf(e));
-                pause = s_longestPause / (1 << Math.Max(0, 6 - _failures++));
+                _reports?.OnInterrupted();
+                if (e is QuicksilverException { Code: QuicksilverErrorCode.AccessDenied or QuicksilverErrorCode.InvalidRequest })
+                {
+                    _reports?.OnRefused(e.Message);
+                }
+
+                var pause = s_longestPause / (1 << Math.Max(0, 6 - _failures++));
+                await Task.Delay(Backoff.Jittered(pause), time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                continue;
             }
 
-            await Task.Delay(Backoff.Jittered(pause), time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _pause.WaitAsync(_receivedAt, stop).ConfigureAwait(false);
         }
 
         _problem = "The table or its client was disposed.";
-        _reports?.OnClosed(this);
+        _reports?.OnClosed();
+        _catchUp?.Close();
     }
 
     /// <summary>Runs one watch. Returns if the keys exceed the limit, and throws for any other end.</summary>
     private async Task FollowAsync(CancellationToken stop)
     {
-        (_isFollowing, _loaded, _mismatch) = (false, 0, null);
+        (_isFollowing, _loaded, _mismatch, _receivedAt) = (false, 0, null, default);
         var heap = new HeapGuard(_heap, time);
         var rows = new TableRows<T>(_parser, _served, heap, OnInvalid);
         var watch = new WatchOptions
@@ -94,10 +103,13 @@ internal sealed class TableFollower<T>(
             happened.ThrowIfLast(keyspace.Name);
             if (happened is WatchEvent.Loading loading)
             {
+                // The first page may have keys that were deleted during the load.
+                _receivedAt = _receivedAt == default ? loading.ReadAt : _receivedAt;
                 await LoadAsync(rows, heap, loading, stop).ConfigureAwait(false);
             }
             else
             {
+                _receivedAt = happened.Cursor;
                 rows.Apply(happened.ChangesOf());
             }
 
@@ -158,7 +170,6 @@ internal sealed class TableFollower<T>(
         _mismatch = _served is null ? rows.Mismatch : null;
         if (_mismatch is not null)
         {
-            _reports?.OnWatched(this, cursor, isChange: true);
             Refuse(_mismatch);
             return;
         }
@@ -173,7 +184,9 @@ internal sealed class TableFollower<T>(
 
         SetProblem(_staleness);
         publish(state);
-        _reports?.OnWatched(this, cursor, isChange);
+        _reports?.OnPublished(cursor, isChange);
+        _catchUp?.Served = cursor;
+        _pause.Reset();
     }
 
     private bool IsServed(string key) => ReferenceEquals(key, TableMap.Find(_served!.Segments, key).Key);
@@ -181,11 +194,13 @@ internal sealed class TableFollower<T>(
     private void Refuse(string problem)
     {
         SetProblem(problem);
+        _reports?.OnRefused(problem);
         _refused.TrySetResult();
     }
 
     private void OnAnswered(string? staleness)
     {
+        _reports?.OnAnswered();
         _staleness = staleness is null ? null : $"It may lack changes: {staleness}.";
         if (_isFollowing || _mismatch is not null)
         {
@@ -195,7 +210,7 @@ internal sealed class TableFollower<T>(
 
     private void OnInvalid(Change.Put put, string reason)
     {
-        _reports?.Reject(put.Key, Rejections.HashOf(put.Entry), reason);
+        _reports?.OnInvalid(put, reason);
         if (_loggedKeys++ < MaxLoggedKeys)
         {
             logger.InvalidKey(Name, put.Key, put.Entry.Revision, reason);
@@ -211,6 +226,7 @@ internal sealed class TableFollower<T>(
         }
 
         _logged = problem;
+        _catchUp?.Problem = problem;
         if (problem is null)
         {
             logger.CurrentAgain(Name);

@@ -1,19 +1,34 @@
 namespace Quicksilver.Model;
 
-/// <summary>What a <see cref="StateReporter"/> reports about: one keyspace of one reader.</summary>
+/// <summary>What a <see cref="StateReporter"/> reports about: one keyspace, as one part of an application reads it.</summary>
 internal interface IReportSource
 {
+    ReaderScope Scope { get; }
+
     /// <summary>The node that gets the reports; null while there is no connection.</summary>
     IReportTarget? Target { get; }
 
     /// <summary>The newest state of which the application may have seen a part; null if there is nothing to report.</summary>
     ReaderState? Newest { get; }
 
-    /// <summary>True while a rollout uses the counts of the application's requests.</summary>
-    bool CountsRequests => false;
+    /// <summary>The newest state that this part is known to use completely; null if there is nothing to report.</summary>
+    ReaderState? Served { get; }
 
-    /// <summary>The newest state that the whole application can use; null if that is not known now. Throws only if cancelled.</summary>
-    ValueTask<ReaderState?> ReadAsync(CancellationToken cancellation);
+    bool IsStaged { get; }
+
+    /// <summary>True if a rollout may have the counts of the application's requests.</summary>
+    bool ReportsRequests { get; }
+
+    /// <summary>Brings <see cref="Served"/> up to date. False if the node does not answer. Never throws.</summary>
+    Task<bool> RefreshAsync(CancellationToken cancellation);
+}
+
+/// <summary>What the parts of one reader have in common. A rollout can count one principal and ignore another, so those stay apart.</summary>
+/// <param name="Identity">The same for the same credentials, token or certificate; null without any.</param>
+internal readonly record struct ReaderScope(string Keyspace, string? Identity, string? Principal)
+{
+    /// <summary>The identity can be a secret.</summary>
+    public override string ToString() => Keyspace;
 }
 
 /// <summary>A node that takes reports. Calls do not overlap.</summary>
@@ -41,6 +56,12 @@ internal enum ReportDelivery
 /// <param name="Faults">Is enumerated for each report, on any thread: an application can find a fault long after it got the state.</param>
 internal sealed record ReaderState(string Cursor, long Revision, IEnumerable<ReaderFault> Faults)
 {
+    /// <summary>The text of a cursor starts with its cluster, its keyspace and its history.</summary>
+    private const int CopyLength = 54;
+
+    /// <summary>The same for all states whose revisions can be compared.</summary>
+    public string Copy => Cursor.Length > CopyLength ? Cursor[..CopyLength] : "";
+
     /// <summary>False if the reader has no more reason to report, so that its node should stop expecting reports.</summary>
     public bool IsReported { get; init; } = true;
 }

@@ -12,6 +12,7 @@ internal sealed class ReportingHost
     private volatile Func<string?>? _findFailedService;
     private volatile bool _isStopping;
     private RequestCounter[] _counters = [];
+    private IHostTable[] _tables = [];
 
     public event Action? Started;
 
@@ -20,8 +21,13 @@ internal sealed class ReportingHost
     /// <summary>The counters that want the grain calls of the host.</summary>
     public RequestCounter[] Counters => Volatile.Read(ref _counters);
 
+    public IHostTable[] Tables => Volatile.Read(ref _tables);
+
     /// <summary>True if the application has a host. To be set before the first report.</summary>
     public bool IsExpected { get; set; }
+
+    /// <summary>To be set before the first report. Without a host, they are not shared.</summary>
+    public HostReaders Readers { get; set; } = new();
 
     /// <summary>Of the host's metrics; null until it starts.</summary>
     public IMeterFactory? Meters { get; set; }
@@ -48,6 +54,10 @@ internal sealed class ReportingHost
     public void Add(RequestCounter counter) => ImmutableInterlocked.Update(ref _counters, all => [.. all, counter]);
 
     public void Remove(RequestCounter counter) => ImmutableInterlocked.Update(ref _counters, all => Array.FindAll(all, one => one != counter));
+
+    public void Add(IHostTable table) => ImmutableInterlocked.Update(ref _tables, all => [.. all, table]);
+
+    public void Remove(IHostTable table) => ImmutableInterlocked.Update(ref _tables, all => Array.FindAll(all, one => one != table));
 
     public void OnStopping()
     {

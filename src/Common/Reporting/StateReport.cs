@@ -43,9 +43,11 @@ internal sealed record StateReport(string Id, string Name, string Application, s
         var program = Assembly.GetEntryAssembly()?.GetName().Name ?? "";
         var application = instance?.Split('@') is [{ Length: > 0 } given, _, ..] ? given : program;
         return new(
-            RandomNumberGenerator.GetHexString(32, lowercase: true), Cut(instance ?? $"{program}@{Environment.MachineName}", MaxNameLength),
+            NewId(), Cut(instance ?? $"{program}@{Environment.MachineName}", MaxNameLength),
             Cut(application, MaxNameLength), BoundPrefixes(prefixes));
     }
+
+    public static string NewId() => RandomNumberGenerator.GetHexString(32, lowercase: true);
 
     public StateReport With(string cursor, ReaderFault[] faults) => this with
     {

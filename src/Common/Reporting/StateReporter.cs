@@ -1,15 +1,14 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 
 namespace Quicksilver.Model;
 
 /// <summary>
-/// Reports to a node which state of a keyspace the application uses, and whether it is healthy with it: for settings, flags, the client
-/// and the embedded replica. No failure of a report reaches the application. Safe for concurrent use.
+/// One part of a reader: settings, flags, a table, or the reads of a client. The parts of a host share a <see cref="ReaderLoop"/>, which
+/// reports which state of a keyspace they use, and whether they are healthy with it. No failure of a report reaches the application.
+/// Safe for concurrent use.
 /// </summary>
 /// <param name="source">If it is disposable, it is disposed after the last report.</param>
 /// <param name="reader">What all its reports have in common.</param>
-[SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing.")]
 internal sealed class StateReporter(IReportSource source, StateReport reader, ReportingHost host, TimeSpan period, TimeProvider time)
 {
     public static readonly TimeSpan DefaultPeriod = TimeSpan.FromSeconds(10);
@@ -19,34 +18,42 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
 
     private const int TicksPerPeriod = 40;
 
-    /// <summary>A load balancer may choose a better node for the next attempt, and a receipt waits for it.</summary>
-    private const int QuickRetries = 3;
-
-    private static readonly TimeSpan s_requestLimit = TimeSpan.FromSeconds(5);
-
-    private readonly CancellationTokenSource _stop = new();
+    private readonly object _gate = new();
     private readonly TaskCompletionSource _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile Task _loop = Task.CompletedTask;
-    private volatile string? _crash;
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile ReaderLoop? _loop;
     private volatile bool _isLoading;
-    private int _isStopped;
+    private volatile bool _isStopped;
+
+    // Set before _isStopped.
+    private long _stoppedAt;
 
     // Of the loop.
-    private IReportTarget? _acceptedBy;
-    private HashSet<string?> _causes = [];
-    private ReaderState? _blamed;
-    private RequestMeter? _requests;
-    private int _failures;
-    private bool _isStarting = true;
-    private volatile bool _isFailing;
+    private Task<bool>? _refresh;
+
+    public IReportSource Source => source;
+
+    public StateReport Reader => reader;
+
+    public ReportingHost Host => host;
+
+    /// <summary>Null before the start.</summary>
+    public ReaderLoop? Loop { get => _loop; set => _loop = value; }
 
     /// <summary>Ends when the first report has arrived or failed. Until then, a crash of the application might go unnoticed.</summary>
     public Task FirstReport => _first.Task;
 
-    public bool IsStopped => _stop.IsCancellationRequested;
+    public bool IsLoading => _isLoading;
 
-    private bool IsStarting => _isLoading || host.IsStarting;
+    /// <summary>False if its node has not answered. The part then counts with its last state, but carries no report.</summary>
+    public bool IsFresh { get; private set; }
+
+    public bool IsStopped => _isStopped;
+
+    public bool HasEnded => _ended.Task.IsCompleted;
+
+    /// <summary>Why it has stopped, if that is a failure.</summary>
+    public string? Crash { get; private set; }
 
     /// <param name="isLoading">True if the application cannot start before <see cref="OnLoaded"/>, even without a host.</param>
     public void Start(bool isLoading = false)
@@ -56,13 +63,8 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
         AppDomain.CurrentDomain.ProcessExit += OnProcessExit;
         host.Started += Wake;
         host.Stopping += Stop;
-
-        // The loop outlives the scopes and the trace of its caller.
-        using (ExecutionContext.IsFlowSuppressed() ? default(AsyncFlowControl?) : ExecutionContext.SuppressFlow())
-        {
-            _loop = Task.Run(RunAsync);
-        }
-
+        host.Readers.Join(this, period, time);
+        _loop!.Tell(ReaderNews.State);
         if (host.IsStopping)
         {
             BeginStop(null);
@@ -76,104 +78,37 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
     }
 
     /// <summary>The state, a fault or the node has changed, so the next report should come soon.</summary>
-    public void Wake() => _changed.TrySetResult();
-
-    private async Task RunAsync()
+    public void Wake()
     {
-        try
+        if (_loop is not { } loop)
         {
-            while (true)
-            {
-                _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-                var (least, most) = await ReportAsync().ConfigureAwait(false);
-                await Task.Delay(least, time, _stop.Token).ConfigureAwait(false);
-                await _changed.Task.WaitAsync(most - least, time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
+            return;
         }
-        catch (OperationCanceledException)
+
+        if (!FirstReport.IsCompleted && source.Newest is { } state && loop.HasReported(state.Copy))
         {
-            await (_crash is { } crash ? ReportCrashAsync(crash) : ReportShutdownAsync()).ConfigureAwait(false);
+            OnReported();
         }
-        finally
-        {
-            _first.TrySetResult();
-            _requests?.Dispose();
-            (source as IDisposable)?.Dispose();
-        }
+
+        loop.Tell(FirstReport.IsCompleted || source.Newest is null ? ReaderNews.State : ReaderNews.Start);
     }
 
-    /// <summary>Returns the time until the next report: after a change, and without one.</summary>
-    private async Task<(TimeSpan Least, TimeSpan Most)> ReportAsync()
+    /// <summary>A node that hangs must not silence the other parts, so a late answer is left for the next report.</summary>
+    public async Task RefreshAsync(CancellationToken stop)
     {
-        _stop.Token.ThrowIfCancellationRequested();
-        var isFirst = !FirstReport.IsCompleted;
-        if ((isFirst ? source.Newest : await source.ReadAsync(_stop.Token).ConfigureAwait(false)) is not { } state
-            || source.Target is not { } node)
-        {
-            return (TimeSpan.Zero, period / 5);
-        }
+        // The application waits for the first report, so that takes what is known.
+        _refresh ??= FirstReport.IsCompleted || source.Newest is null ? source.RefreshAsync(stop) : Task.FromResult(true);
+        await ((Task)_refresh).WaitAsync(WaitLimit, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        (IsFresh, _refresh) = _refresh.IsCompleted ? (await _refresh.ConfigureAwait(false), null) : (false, _refresh);
+    }
 
-        if (_acceptedBy is { } former && (former.Name != node.Name || !state.IsReported))
-        {
-            // It may be in another region, which would find this reader silent.
-            var connection = former.Name == node.Name ? node : former;
-            await SendAsync(connection, reader with { Cursor = state.Cursor, IsShutdown = true }).ConfigureAwait(false);
-            _acceptedBy = null;
-        }
+    public void OnReported() => _first.TrySetResult();
 
-        if (!state.IsReported)
-        {
-            CountRequests();
-            return (period / 10, period);
-        }
-
-        // Invariant: the checks start after the application was given the state that is reported.
-        _isStarting = isFirst || IsStarting;
-        var failing = _isStarting ? [] : await host.CheckAsync(_stop.Token).ConfigureAwait(false);
-        _stop.Token.ThrowIfCancellationRequested();
-        var (report, hasNewCause) = Describe(state, failing);
-        var (requests, operations) = _requests?.Counter.Read() ?? (default, []);
-        var delivery = await SendAsync(node, report with { Requests = requests, Operations = operations }).ConfigureAwait(false);
-        CountRequests();
+    public void OnEnded()
+    {
+        (source as IDisposable)?.Dispose();
         _first.TrySetResult();
-        if (delivery == ReportDelivery.Refused && _acceptedBy is null)
-        {
-            // Most likely a node of an older version.
-            return (period * 6, period * 6);
-        }
-
-        // If only the answer to the first report was lost, the node would take a short program for a start that has failed.
-        _acceptedBy = delivery == ReportDelivery.Accepted || (isFirst && delivery == ReportDelivery.Failed) ? node : _acceptedBy;
-        _failures = delivery == ReportDelivery.Failed ? _failures + 1 : 0;
-        var isUrgent = (isFirst && !IsStarting) || _failures is > 0 and <= QuickRetries;
-        return (period / 10, isUrgent ? period / 10 : hasNewCause ? period / 5 : NextAfter(period, time.GetUtcNow()));
-    }
-
-    private void CountRequests()
-    {
-        var isWanted = source.CountsRequests && host.Meters is not null;
-        if (!isWanted)
-        {
-            _requests?.Dispose();
-        }
-
-        _requests = isWanted ? _requests ?? new(host, time) : null;
-    }
-
-    /// <summary>
-    /// Invariant: a fault is never reported with a revision from before it appeared. The gate would take it for an old problem, although a
-    /// change that arrived during the checks, or that a watch is still applying, may be its cause.
-    /// </summary>
-    private (StateReport Report, bool HasNewCause) Describe(ReaderState state, ReaderFault[] failing)
-    {
-        ReaderFault[] faults = [.. state.Faults.Concat(failing)];
-        var hasNewCause = faults.Any(fault => !_causes.Contains(fault.Cause));
-        _causes = [.. faults.Select(fault => fault.Cause)];
-
-        var newest = source.Newest ?? state;
-        var blamed = hasNewCause ? newest : _blamed;
-        _blamed = faults.Length > 0 && blamed?.Revision > state.Revision && blamed.Revision <= newest.Revision ? blamed : null;
-        return (reader.With((_isStarting ? newest : _blamed ?? state).Cursor, faults) with { IsStarting = _isStarting }, hasNewCause);
+        _ended.TrySetResult();
     }
 
     /// <summary>
@@ -186,86 +121,62 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
         return new((tick * RandomNumberGenerator.GetInt32(TicksPerPeriod * 9 / 10, TicksPerPeriod + 1)) - (now.UtcTicks % tick));
     }
 
-    private async Task ReportCrashAsync(string crash)
-    {
-        if (source.Newest is not { IsReported: true } state)
-        {
-            return;
-        }
-
-        // An embedded replica serves its data before it has connected.
-        for (var tick = 0; source.Target is null && tick < TicksPerPeriod; tick++)
-        {
-            await Task.Delay(WaitLimit / TicksPerPeriod, time).ConfigureAwait(false);
-        }
-
-        if (source.Target is { } node)
-        {
-            var report = reader.With(state.Cursor, [new(null, crash), .. state.Faults]);
-            await SendAsync(node, report with { IsStarting = _isStarting, IsCrashed = true }).ConfigureAwait(false);
-        }
-    }
-
-    private async Task ReportShutdownAsync()
-    {
-        if (_acceptedBy is not { } node || source.Newest is not { } state)
-        {
-            return;
-        }
-
-        // A short program may reject a value, and end before its next report.
-        node = source.Target is { } current && current.Name == node.Name ? current : node;
-        var hasJustStarted = _isStarting && !IsStarting;
-        _isStarting = IsStarting;
-        if (Describe(state, []) is var (report, hasNewCause) && (hasNewCause || (hasJustStarted && _causes.Count > 0)))
-        {
-            await SendAsync(node, report).ConfigureAwait(false);
-        }
-
-        await SendAsync(node, reader with { Cursor = state.Cursor, IsShutdown = true }).ConfigureAwait(false);
-    }
-
-    /// <summary>A stop does not cancel it: a late report would undo the shutdown.</summary>
-    private async Task<ReportDelivery> SendAsync(IReportTarget node, StateReport report)
-    {
-        using var limit = new CancellationTokenSource(report.IsShutdown ? WaitLimit : s_requestLimit);
-        var delivery = await node.SendAsync(report, limit.Token).ConfigureAwait(false);
-        _isFailing = delivery is ReportDelivery.Failed or ReportDelivery.Refused;
-        return delivery;
-    }
-
     private void OnUnhandledException(object? sender, UnhandledExceptionEventArgs e) =>
-        Stop($"The application stopped because of an unhandled {e.ExceptionObject.GetType().Name}.");
+        StopAll($"The application stopped because of an unhandled {e.ExceptionObject.GetType().Name}.");
 
-    private void OnProcessExit(object? sender, EventArgs e) => Stop();
+    private void OnProcessExit(object? sender, EventArgs e) => StopAll(null);
+
+    private void StopAll(string? crash) => Task.WaitAny([_ended.Task], BeginStop(crash, endsProcess: true));
 
     /// <summary>Sends the last report, and waits briefly for it. May be called twice.</summary>
     public void Stop() => Stop(null);
 
     /// <inheritdoc cref="Stop()"/>
     /// <param name="crash">Why the application ends, if that is a failure.</param>
-    public void Stop(string? crash) => Task.WaitAny([_loop], BeginStop(crash));
+    public void Stop(string? crash) => Task.WaitAny([_ended.Task], BeginStop(crash));
 
     /// <inheritdoc cref="Stop()"/>
-    public async Task StopAsync() => await _loop.WaitAsync(BeginStop(null)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    public async Task StopAsync() => await _ended.Task.WaitAsync(BeginStop(null)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <summary>Returns how long to wait for the last report.</summary>
-    private TimeSpan BeginStop(string? crash)
+    private TimeSpan BeginStop(string? crash, bool endsProcess = false)
     {
-        if (Interlocked.Exchange(ref _isStopped, 1) != 0)
+        // 130 and 143 stand for SIGINT and SIGTERM.
+        var code = Environment.ExitCode;
+        crash ??= host.Crash ?? (code is 0 or 130 or 143 ? null : $"The application stopped with exit code {code}.");
+        MarkStopped(crash);
+        if (_loop is not { } loop)
         {
             return TimeSpan.Zero;
+        }
+
+        // All at once, or the others could report health checks that fail while the application drains.
+        foreach (var part in endsProcess || host.IsStopping ? loop.Parts : [])
+        {
+            part.MarkStopped(crash);
+        }
+
+        loop.OnPartStopped();
+        var left = (loop.IsFailing ? WaitLimit / 10 : WaitLimit) - TimeProvider.System.GetElapsedTime(_stoppedAt);
+        return left > TimeSpan.Zero ? left : TimeSpan.Zero;
+    }
+
+    private void MarkStopped(string? crash)
+    {
+        lock (_gate)
+        {
+            if (_isStopped)
+            {
+                return;
+            }
+
+            (Crash, _stoppedAt) = (crash, TimeProvider.System.GetTimestamp());
+            _isStopped = true;
         }
 
         AppDomain.CurrentDomain.UnhandledException -= OnUnhandledException;
         AppDomain.CurrentDomain.ProcessExit -= OnProcessExit;
         host.Started -= Wake;
         host.Stopping -= Stop;
-
-        // 130 and 143 stand for SIGINT and SIGTERM.
-        var code = Environment.ExitCode;
-        _crash = crash ?? host.Crash ?? (code is 0 or 130 or 143 ? null : $"The application stopped with exit code {code}.");
-        _ = _stop.CancelAsync();
-        return _isFailing ? WaitLimit / 10 : WaitLimit;
     }
 }

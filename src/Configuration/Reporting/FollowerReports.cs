@@ -40,9 +40,16 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
     public ReaderState? Newest => _node is null ? null : _newest;
 
-    public bool CountsRequests { get; private set; }
+    public ReaderState? Served => _handed ?? _newest;
 
-    public ValueTask<ReaderState?> ReadAsync(CancellationToken cancellation) => new(_handed);
+    public ReaderScope Scope => new(
+        _plan.Keyspace, _plan.Connection.Credentials ?? _plan.Connection.Secret ?? _plan.Connection.Token, _plan.Connection.Principal);
+
+    public bool IsStaged { get; private set; }
+
+    public bool ReportsRequests => _plan.ReportsRequests;
+
+    public Task<bool> RefreshAsync(CancellationToken cancellation) => Task.FromResult(_handed is not null);
 
     /// <summary>The consumer is about to get a state.</summary>
     public void OnHanding(KeyspaceState state) => _newest = new(state.Cursor, state.Revision, _handed?.Faults ?? []);
@@ -55,8 +62,16 @@ internal sealed class FollowerReports : IReportSource, IDisposable
     }
 
     /// <summary>That state is also the one of a later cursor. Not while a state is handed.</summary>
-    public void OnProgress(string cursor, long revision) =>
+    public void OnProgress(string cursor, long revision)
+    {
         _handed = _newest = _handed is { } state ? state with { Cursor = cursor, Revision = revision } : null;
+
+        // The receipt for a change of another part waits for this one.
+        if (Reporter is { Reader.Prefixes.Length: > 0, Loop: { Parts.Count: > 1 } loop })
+        {
+            loop.Tell(ReaderNews.Progress);
+        }
+    }
 
     /// <param name="node">Behind one address, another node means that the connection for reports may lead to one that hangs.</param>
     public void OnFollowing(Uri endpoint, string? node)
@@ -88,7 +103,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
             }
 
             (var mustReload, var wantsRequests, _takesOperations) = await _client.ReportAsync(ToJson(report), limit).ConfigureAwait(false);
-            CountsRequests = (wantsRequests || _takesOperations) && _plan.ReportsRequests;
+            IsStaged = wantsRequests || _takesOperations;
 
             // Once in a period at most: a load balancer may have nodes that resolve the name differently.
             if (mustReload && !report.IsShutdown

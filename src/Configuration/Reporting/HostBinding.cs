@@ -25,6 +25,9 @@ internal sealed class HostBinding(ReportingHost host, IServiceProvider services)
         }
     }
 
+    public static HostReaders ReadersOf(IServiceCollection services) => HostReaders.Of(
+        services.FirstOrDefault(service => service.ServiceType == typeof(HostBuilderContext))?.ImplementationInstance ?? services);
+
     private HostBinding Bind()
     {
         host.OnStarting(() => Array.Find(_workers, worker => worker.ExecuteTask is { IsFaulted: true })?.GetType().Name);
