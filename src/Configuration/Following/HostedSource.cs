@@ -13,6 +13,7 @@ internal sealed class HostedSource(Func<KeyspaceFollower> follower, SourcePlan p
     /// <summary>To be called before the follower starts.</summary>
     public static void Prepare(IServiceCollection registered, SourcePlan plan)
     {
+        plan.Host.Readers = HostBinding.ReadersOf(registered);
         plan.Host.IsExpected |= registered.Any(service => service.ServiceType == typeof(IHostApplicationLifetime));
 
         // Two sources of one application would overwrite each other's file.
