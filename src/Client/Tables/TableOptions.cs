@@ -35,7 +35,7 @@ public sealed class TableOptions<T>
 
     /// <summary>
     /// The limit for the stored bytes of all keys and values, plus 64 for each key. Above it, the table keeps its last state, and
-    /// tries again each minute. Default 256 MiB.
+    /// tries again after further changes, and at least once a minute. Default 256 MiB.
     /// </summary>
     public long MaxBytes { get; set; } = 256L << 20;
 
