@@ -160,6 +160,9 @@ public enum ScanFlags : byte
 
     /// <summary>With <see cref="DeleteLimits"/>: also the number of keys to which a limit in per cent refers.</summary>
     WithKeyCount = 32,
+
+    /// <summary>In place of rows, the outline of the keyspace's rollout, which names no key. Not with other flags.</summary>
+    Rollout = 64,
 }
 
 /// <summary>One page of the rows of a keyspace in key order or against it, all from one View.</summary>

@@ -104,6 +104,12 @@ public enum QuicksilverErrorCode
     /// <c>NAME.next</c>.
     /// </summary>
     GuardRefused = 17,
+
+    /// <summary>
+    /// A table does not get the staged write that it waits for: the keyspace is held or frozen, or the write was discarded. See
+    /// <c>qs rollout status</c>.
+    /// </summary>
+    NotRolledOut = 18,
 }
 
 /// <summary>

@@ -294,7 +294,7 @@ internal sealed record RolloutState
     public RolloutState Outline() => new()
     {
         Phase = Phase, FormerRings = FormerRings, StagedAt = StagedAt, Steps = Steps, Source = Source, Finished = Finished, Order = Order,
-        Plan = Plan is null ? null : Plan with { Required = null, Ignored = null, Reporters = null },
+        Discarded = Discarded, Plan = Plan is null ? null : Plan with { Required = null, Ignored = null, Reporters = null },
         Reason = Reason is null ? null : "a change was stopped",
         Waiting = Waiting is null ? null : "its regions or their applications",
     };

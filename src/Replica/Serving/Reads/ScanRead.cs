@@ -30,7 +30,8 @@ internal sealed class ScanRead(NodeContext node, AccessGate access, KeyspaceId k
             return request.Requirement.Consistency == ReadConsistency.Linearizable ? null : "Delete limits need a linearizable read.";
         }
 
-        if (request.Flags != ScanFlags.Size && (request.Flags & ~(ScanFlags.KeysOnly | ScanFlags.WithMetadata | ScanFlags.Reverse)) != 0)
+        if (request.Flags is not (ScanFlags.Size or ScanFlags.Rollout)
+            && (request.Flags & ~(ScanFlags.KeysOnly | ScanFlags.WithMetadata | ScanFlags.Reverse)) != 0)
         {
             // The caller would believe that the answer follows the unknown flag.
             return $"The scan has flags {(byte)request.Flags}, which this node does not all support.";
@@ -58,6 +59,11 @@ internal sealed class ScanRead(NodeContext node, AccessGate access, KeyspaceId k
             return DeleteLimitsReader.Read(node, access, view, keyspace, request);
         }
 
+        if (request.Flags == ScanFlags.Rollout)
+        {
+            return ReadRollout(view);
+        }
+
         var shown = access.ShownByScan(view, Requirement.OnBehalf, keyspace);
         if (request.Cursor.Length == 0)
         {
@@ -74,4 +80,15 @@ internal sealed class ScanRead(NodeContext node, AccessGate access, KeyspaceId k
         asked => hub.GetGrain<IKeyspaceGrain>(keyspace.Value).Scan(request with { Requirement = asked }, stop));
 
     public ScanAnswer Refuse(ReadStatus status, AnswerContext context, string? problem) => new(status, context, default, default, problem);
+
+    private ScanAnswer ReadRollout(View view)
+    {
+        if (view.FindKeyspace(keyspace) is not { } copy)
+        {
+            return Refuse(ReadStatus.KeyspaceNotFound, node.Answer(view.Progress), null);
+        }
+
+        var state = node.Store.Rollouts.Of(view).Find(copy.Name.Value)?.State ?? RolloutState.None;
+        return new(ReadStatus.Ok, node.Rings.Answer(view, keyspace, Requirement), new(state.Outline().ToBytes()), default, null);
+    }
 }
