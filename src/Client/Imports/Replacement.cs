@@ -38,6 +38,12 @@ internal sealed class Replacement(IKeyspace keyspace, ReplaceOptions options, Ca
             throw Interrupted(cause, tally);
         }
 
+        if (!options.DryRun && keyspace is IClientKeyspace { Client: { Session: { } seen } client })
+        {
+            var written = (KeyspaceClient)client.Keyspace(keyspace.Name.Value);
+            KeyspaceStaging.Imply(written, seen.Position with { Revision = importer.Revision }, _prefix);
+        }
+
         var changed = tally[RowOutcome.Changed] + tally[RowOutcome.Uncompared];
         return new(tally[RowOutcome.Added], changed, tally[RowOutcome.Deleted], tally[RowOutcome.Unchanged])
         {

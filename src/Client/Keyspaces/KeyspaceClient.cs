@@ -22,6 +22,8 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
 
     internal KeyspaceBinding Binding { get; private init; } = new(name, client);
 
+    internal KeyspaceStaging Staging => field ?? Interlocked.CompareExchange(ref field, new(), null) ?? field;
+
     /// <summary>Null if its reads are not reported.</summary>
     internal KeyspaceReports? Reports => Binding.IsPinned || client.Reports is not { } all
         ? null
@@ -260,7 +262,10 @@ internal sealed partial class KeyspaceClient(KeyspaceName name, QuicksilverClien
             bytes, default, default, conditions, mutations,
             (options?.SkipUnchanged == true ? CommandOptions.SkipUnchanged : CommandOptions.None) | (options?.OverrideGuard == true ? CommandOptions.OverrideGuard : CommandOptions.None)
             | (options?.KeepsExpiry == true ? CommandOptions.KeepExpiry : CommandOptions.None));
-        return new(name.Value, bytes, this, mutations.First().Key) { Random = id, IfUnknown = ifUnknown, OnlyIn = options?.IfHistory ?? default };
+        return new(name.Value, bytes, this, mutations.First().Key)
+        {
+            Random = id, IfUnknown = ifUnknown, OnlyIn = options?.IfHistory ?? default, HasOneKey = mutations.Count == 1,
+        };
     }
 
     /// <summary>A read of this keyspace, once more with a fresh id where the one we knew is gone.</summary>

@@ -39,6 +39,11 @@ internal sealed class CommitExecutor(RequestExecutor requests, ILink reads, Writ
                 // All reads of the client would wait for a part until it is in their region.
                 session.Learn(context, command.IsPart ? default : outcome.Kind == CommitKind.Committed ? context.Position with { Revision = outcome.Revision } : context.Position);
                 command.OnAnswer(context.Position);
+                if (outcome.Kind == CommitKind.Unchanged)
+                {
+                    command.OnUnchanged(context.Position with { Revision = outcome.Revision });
+                }
+
                 if (ToResult(outcome, id) is { } result)
                 {
                     result.Tell(span);

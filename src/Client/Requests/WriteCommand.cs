@@ -30,6 +30,9 @@ internal sealed class WriteCommand(string keyspace, ByteWriter bytes, KeyspaceCl
     /// <summary>True for a command that creates its keyspace.</summary>
     public bool IsCreation { get; init; }
 
+    /// <summary>True if it changes only one key or prefix.</summary>
+    public bool HasOneKey { get; init; }
+
     /// <summary>The history that its first condition is of, and fails after; none for any.</summary>
     public HistoryId OnlyIn { get; init; }
 
@@ -53,6 +56,15 @@ internal sealed class WriteCommand(string keyspace, ByteWriter bytes, KeyspaceCl
 
     /// <summary>The hub answered at a position.</summary>
     public void OnAnswer(LogPosition position) => History = position.History;
+
+    /// <summary>The keys were as written already. In a staged keyspace, tables may still lack them.</summary>
+    public void OnUnchanged(LogPosition position)
+    {
+        if (target is not null && !IsPart)
+        {
+            KeyspaceStaging.Imply(target, position, HasOneKey ? key.Memory : default);
+        }
+    }
 
     /// <summary>
     /// The keyspace is gone. True where the command may be prepared again, for the one that has its name now: numbers of keyspaces are never used
