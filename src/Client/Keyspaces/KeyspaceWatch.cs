@@ -130,7 +130,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         }
 
         var at = least with { Position = answer.Context.Position };
-        client.SessionState.Learn(answer.Context, at.Position);
+        Learn(answer.Context, at.Position);
         var rows = keyspace.ToPuts(answer);
 
         // A table fetches large values itself, so that it can check its size and note its progress after each.
@@ -186,7 +186,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             }
             else
             {
-                client.SessionState.Learn(answer.Context, answer.To);
+                Learn(answer.Context, answer.To);
             }
 
             if (await FindMoveAsync(answer, cursor, isNamed, cancellation).ConfigureAwait(false) is { } moved)
@@ -239,6 +239,16 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
             }
 
             isResumed = false;
+        }
+    }
+
+    /// <summary>For each successful answer, before its events are delivered.</summary>
+    private void Learn(in AnswerContext context, LogPosition seen)
+    {
+        client.SessionState.Learn(context, seen);
+        if (options.IsOfTable)
+        {
+            keyspace.Staging.Learn(context);
         }
     }
 
@@ -405,7 +415,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                 QuicksilverErrorCode.InvalidRequest, "The node or its hub has a version that cannot watch several prefixes. Upgrade it, or watch one prefix.");
         }
 
-        client.SessionState.Learn(answer.Context, answer.To);
+        Learn(answer.Context, answer.To);
         return answer;
     }
 

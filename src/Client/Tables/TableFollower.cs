@@ -39,6 +39,12 @@ internal sealed class TableFollower<T>(
 
     public string? Problem => _problem ?? (keyspace is IClientKeyspace { Client.Connection: null } ? "It is not connected to a node." : null);
 
+    /// <summary>The cursor of the state that is being published.</summary>
+    public WatchCursor ServedAt => _servedAt;
+
+    /// <summary>True if the revision of that state is a change of the table's keys, unlike that of a load or a move.</summary>
+    public bool IsAtChange { get; private set; }
+
     /// <summary>The time since a load has last received keys.</summary>
     public TimeSpan SinceProgress => time.GetElapsedTime(Volatile.Read(ref _progressAt));
 
@@ -120,6 +126,7 @@ internal sealed class TableFollower<T>(
 
             if (happened is not WatchEvent.Loading && !happened.HasMore)
             {
+                IsAtChange = happened is WatchEvent.Changed { IsMove: false };
                 Publish(rows, happened.Cursor);
             }
         }
