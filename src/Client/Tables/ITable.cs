@@ -19,7 +19,13 @@ public interface ITable<T>
     /// <summary>Why the table has not loaded or may lack changes; null while it is current.</summary>
     string? Problem { get; }
 
-    /// <summary>Waits for a state that has a revision, such as that of the application's own write. It has no time limit of its own.</summary>
+    /// <summary>
+    /// Waits for a state that has a revision, such as that of a write or of another table. It has no time limit of its own. For a write
+    /// to <c>NAME.next</c> of a staged keyspace, it waits until the rollout brings that write to the table.
+    /// </summary>
+    /// <exception cref="QuicksilverException">
+    /// NotRolledOut if a staged write is held, taken back or discarded. ForeignPosition if the hub is restored during the call.
+    /// </exception>
     /// <param name="revision">By default, any state will do.</param>
     ValueTask<TableState<T>> WaitForAsync(Revision revision = default, CancellationToken cancellation = default);
 

@@ -6,10 +6,13 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>A table that its caller owns. After its disposal it keeps its last state, and follows no more changes.</summary>
-public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, IDisposable
+public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyncDisposable, IDisposable
 {
     /// <summary>Null over a keyspace that the application has implemented.</summary>
     private readonly QuicksilverClient? _client;
+    private readonly TableWaiter? _waiter;
+    private readonly KeyspaceStaging? _staging;
+    private readonly IEmbeddedKeyspace? _embedded;
     private readonly TableOptions<T> _options;
     private readonly TableFollower<T> _follower;
     private readonly TimeProvider _time;
@@ -24,9 +27,20 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, ID
     private TaskCompletionSource _nextState = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _loop = Task.CompletedTask;
 
-    private LiveTable(IKeyspace keyspace, QuicksilverClient? client, TableOptions<T> options)
+    // The watch and the waiters both bring the table further. They write the state, the signals and these under the lock.
+    private readonly Lock _gate = new();
+    private WatchCursor _cursor;
+    private long _version;
+
+    private LiveTable(IKeyspace keyspace, IClientKeyspace? origin, TableOptions<T> options)
     {
-        (_client, _options) = (client, options);
+        var client = origin?.Client;
+        (_client, _options, _embedded) = (client, options, origin as IEmbeddedKeyspace);
+        if (origin is not null && keyspace is KeyspaceClient watched)
+        {
+            (_waiter, _staging) = (new(this, watched, origin, options.Prefix, _stop.Token), watched.Staging);
+        }
+
         _time = client?.Requests.Time ?? TimeProvider.System;
         _logger = client?.Loggers.CreateLogger(TableLog.Category) ?? NullLogger.Instance;
         _follower = new(keyspace, options, Publish, _time, _logger);
@@ -43,18 +57,36 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, ID
 
     string ITableStatus.Name => _follower.Name;
 
-    Revision ITableStatus.Revision => _state?.Revision ?? Revision.None;
+    Revision ITableStatus.Revision => ((IAwaitedTable)this).Progress.Position.Revision;
 
     int ITableStatus.Count => _state?.Count ?? 0;
 
     int ITableStatus.InvalidCount => _state?.Invalid.Count ?? 0;
 
+    TableProgress IAwaitedTable.Progress
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return new(_cursor, _version, _nextState.Task);
+            }
+        }
+    }
+
     /// <inheritdoc/>
     public ValueTask<TableState<T>> WaitForAsync(Revision revision = default, CancellationToken cancellation = default)
     {
+        if (_waiter is null || revision <= Revision.None)
+        {
+            return WaitForWatchAsync(revision, cancellation);
+        }
+
         // After a restore, the revision of a new write can be lower than that of the table's old state.
-        var history = revision == Revision.None ? default : _client?.SessionState.History ?? default;
-        return WaitUntilAsync(state => state.Revision >= revision && !history.Replaces(state.Position.History), cancellation);
+        return _state is { } state && state.Revision >= revision && !_client!.SessionState.History.Replaces(state.Position.History)
+            && !_staging!.MayBeStagedAt(state.Position with { Revision = revision })
+            ? new(state)
+            : WaitWithRequestsAsync(revision, cancellation);
     }
 
     /// <inheritdoc/>
@@ -90,10 +122,23 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, ID
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
+    void IAwaitedTable.Advance(WatchCursor from, Revision to)
+    {
+        lock (_gate)
+        {
+            if (_cursor.Keyspace == from.Keyspace && _cursor.Position.Covers(from.Position) && to > _cursor.Position.Revision
+                && !_nextState.Task.IsCanceled)
+            {
+                var state = _state!.At(to);
+                Serve(state, _cursor with { Position = state.Position }, hasSameRows: true);
+            }
+        }
+    }
+
     internal static LiveTable<T> Start(IKeyspace keyspace, TableOptions<T> options)
     {
         var client = (keyspace as IClientKeyspace)?.Client;
-        var table = new LiveTable<T>(client?.ForTables.Keyspace(keyspace.Name.Value) ?? keyspace, client, options.Copy());
+        var table = new LiveTable<T>(client?.ForTables.Keyspace(keyspace.Name.Value) ?? keyspace, keyspace as IClientKeyspace, options.Copy());
         client?.Requests.Instruments?.Add(table);
         table._loop = RunDetached(table.RunAsync);
         return table;
@@ -108,11 +153,14 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, ID
         }
 
         Task ended = Task.WhenAny(Volatile.Read(ref _nextState).Task, _follower.Refused);
+        var snapshot = new SnapshotClock(_time);
         for (var left = _options.StartTimeout; !IsLoaded && !ended.IsCompleted && left > TimeSpan.Zero;)
         {
-            await ended.WaitAsync(left, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var wait = _embedded is not null && left > SnapshotClock.Period ? SnapshotClock.Period : left;
+            await ended.WaitAsync(wait, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
-            left = _options.StartTimeout - _follower.SinceProgress;
+            snapshot.Observe(_embedded?.Snapshot ?? default);
+            left = _options.StartTimeout - TimeSpan.FromTicks(Math.Min(_follower.SinceProgress.Ticks, snapshot.SinceProgress.Ticks));
         }
 
         if (!IsLoaded)
@@ -121,30 +169,75 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAsyncDisposable, ID
         }
     }
 
-    /// <summary>The work outlives the scopes, the trace and the grain of its caller.</summary>
-    private static Task RunDetached(Func<Task> work)
-    {
-        using var suppressed = ExecutionContext.SuppressFlow();
-        return Task.Run(work);
-    }
+    private static Task RunDetached(Func<Task> work) => Detached.Run(work);
 
     private async Task RunAsync()
     {
         await _follower.RunAsync(_stop.Token).ConfigureAwait(false);
         _client?.Requests.Instruments?.Remove(this);
-        _nextState.SetCanceled(CancellationToken.None);
+        lock (_gate)
+        {
+            _nextState.SetCanceled(CancellationToken.None);
+        }
     }
 
     private void Publish(TableState<T> state)
     {
+        var cursor = _follower.ServedAt;
+        if (_follower.IsAtChange && _staging?.MayBeStagedAt(state.Position) == true)
+        {
+            _staging.IsWrite.Update(state.Position, static _ => false);
+        }
+
+        lock (_gate)
+        {
+            // Invariant: within one history a table never goes back, although its waiters may have brought it ahead of its watch.
+            var isSameHistory = _state?.Position.History == state.Position.History;
+            if (isSameHistory && state.Revision < _cursor.Position.Revision)
+            {
+                return;
+            }
+
+            var hasSameRows = !_follower.IsAtChange && isSameHistory && cursor.Keyspace == _cursor.Keyspace
+                && state.Segments == _state!.Segments && state.Invalid == _state.Invalid;
+            Serve(state, cursor, hasSameRows);
+        }
+    }
+
+    /// <summary>Needs the lock.</summary>
+    private void Serve(TableState<T> state, WatchCursor cursor, bool hasSameRows)
+    {
+        // A table of a staged keyspace keeps the revision of its last change. A newer one may be that of a staged write, and
+        // another table that is to catch up with this one would then wait for its rollout.
+        var keepsRevision = hasSameRows && _staging?.MayBeStagedAt(state.Position) == true
+            && _staging.IsWrite.Find(_state!.Position) != true;
         var isChange = state.Segments != _state?.Segments;
-        _state = state;
+        (_cursor, _version) = (cursor, hasSameRows ? _version : _version + 1);
+        _state = keepsRevision ? _state : state;
         if (isChange)
         {
             _ = SignalAsync(Interlocked.Exchange(ref _nextChange, new()));
         }
 
         Interlocked.Exchange(ref _nextState, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    }
+
+    private ValueTask<TableState<T>> WaitForWatchAsync(Revision revision, CancellationToken cancellation) =>
+        WaitUntilAsync(state => state.Revision >= revision, cancellation);
+
+    private async ValueTask<TableState<T>> WaitWithRequestsAsync(Revision revision, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var version = await _waiter!.WaitAsync(revision, cancellation).ConfigureAwait(false);
+            lock (_gate)
+            {
+                if ((version ?? _version) == _version && _cursor.Position.Revision >= revision)
+                {
+                    return _state!.Revision >= revision ? _state : _state.At(revision);
+                }
+            }
+        }
     }
 
     private async ValueTask<TableState<T>> WaitUntilAsync(Func<TableState<T>, bool> isWanted, CancellationToken cancellation)

@@ -30,7 +30,10 @@ public sealed class TableOptions<T>
     /// <summary>Starts without waiting for the first load. <c>Current</c> throws until <c>IsLoaded</c> is true. Default false.</summary>
     public bool Optional { get; set; }
 
-    /// <summary>The start fails if the first load makes no progress for this long. 1 ms to 24 hours. Default 15 s.</summary>
+    /// <summary>
+    /// The start fails if neither the first load nor the snapshot of an embedded replica makes progress for this long. 1 ms to 24 hours.
+    /// Default 15 s.
+    /// </summary>
     public TimeSpan StartTimeout { get; set; } = TimeSpan.FromSeconds(15);
 
     /// <summary>

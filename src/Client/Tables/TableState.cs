@@ -30,6 +30,7 @@ public sealed class TableState<T> : IReadOnlyDictionary<string, T>
 
     internal TableState(TableSlot<T>[][][] segments, int count) => (Segments, Count) = (segments, count);
 
+    /// <summary>A revision at which the keys were as in this state. In a staged keyspace, it does not grow while they stay the same.</summary>
     public Revision Revision => Position.Revision;
 
     /// <summary>Pass it to <see cref="ReadOptions.AtLeast"/> for a read that is not older than this state.</summary>
@@ -86,4 +87,8 @@ public sealed class TableState<T> : IReadOnlyDictionary<string, T>
 
     /// <inheritdoc/>
     public override string ToString() => $"TableState {{ Revision = {Revision}, Count = {Count}, InvalidKeys = {Invalid.Count} }}";
+
+    /// <summary>The same keys at a later revision.</summary>
+    internal TableState<T> At(Revision revision) =>
+        new(Segments, Count) { Position = Position with { Revision = revision }, InvalidKeys = Invalid };
 }

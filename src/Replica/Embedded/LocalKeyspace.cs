@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;
@@ -14,7 +15,7 @@ namespace Quicksilver.Hosting;
 /// </summary>
 /// <param name="sdk">The keyspace as the SDK has it, over the same replica.</param>
 /// <param name="session">That of the SDK.</param>
-internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replica, KeyspaceClient sdk, Session session) : ILocalKeyspace, IClientKeyspace
+internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replica, KeyspaceClient sdk, Session session) : ILocalKeyspace, IEmbeddedKeyspace
 {
     // Id of the keyspace as it was found last, or that of the catalog where it was not yet. Ids are never used again, so each View tells whether it
     // is still that. The upper half is the version of the RingMap for which it is right: in one word, so that no thread mixes two.
@@ -32,6 +33,12 @@ internal sealed class LocalKeyspace(KeyspaceName name, QuicksilverReplica replic
     public IKeyspaceHistory History => sdk.History;
 
     public QuicksilverClient Client => sdk.Client;
+
+    public LinkSession? Upstream => (replica.Engines?.Role as ReplicaRole)?.Upstream;
+
+    public (long ReceivedBytes, bool IsInstalling) Snapshot => replica.Engines?.Role is ReplicaRole { Snapshot: { } copy }
+        ? (copy.ReceivedBytes, copy is { IsPaused: true, Share: not null })
+        : default;
 
     /// <inheritdoc/>
     public bool TryGet(ReadOnlySpan<byte> key, IBufferWriter<byte> value)

@@ -79,6 +79,9 @@ internal sealed class ReplicaRole : INodeRole
 
     public LinkSession? Upstream => _link.Session;
 
+    /// <summary>The snapshot that is being received or installed; null for none.</summary>
+    public SnapshotProgress? Snapshot => _replicator.Copy;
+
     public NodeId[] Path => _replicator.Route;
 
     /// <summary>Never completes: a replica that cannot apply still serves what it has.</summary>

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Client;
+using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;
@@ -52,6 +53,34 @@ public sealed class TableGuideTests(SharedCluster shared)
         Assert.Equal("http://10.0.0.8", await http.GetStringAsync($"{app.Urls.Single()}/blog.example", Stop));
         Assert.Equal(("blog.example", state["blog.example"]), await heard.Task);
         Assert.Single(blogs.Current);
+    }
+
+    [Fact]
+    public async Task A_route_finds_its_cluster_in_a_second_table_and_in_the_same_one()
+    {
+        await shared.Cluster.RunAsync("keyspace create proxy");
+        await using var client = shared.Cluster.Connect("eu");
+        var (keys, cancellation) = (client.Keyspace("proxy"), Stop);
+        await using var routes = await keys.OpenTableAsync<string>(new() { Prefix = "routes/" }, Stop);
+        await using var clusters = await keys.OpenTableAsync<string>(new() { Prefix = "clusters/" }, Stop);
+        var commit = await keys.CommitAsync([], [Mutation.Put("routes/shop", "clusters/7"), Mutation.Put("clusters/7", "http://10.0.0.7")]);
+        await routes.WaitForAsync(commit.Revision, Stop);
+
+        // snippet: one table catches up with another
+        var known = routes.Current;
+        var name = known["routes/shop"];
+        if (!clusters.Current.TryGetValue(name, out var origin))
+        {
+            origin = (await clusters.WaitForAsync(known.Revision, cancellation)).GetValueOrDefault(name);
+        }
+        // end snippet
+
+        // snippet: one table over two prefixes
+        await using var both = await client.Keyspace("proxy").OpenTableAsync<string>();
+        var state = both.Current;
+        var exact = state[state["routes/shop"]];
+        // end snippet
+        Assert.Equal(("http://10.0.0.7", "http://10.0.0.7"), (origin, exact));
     }
 
     // snippet: the value of a table
