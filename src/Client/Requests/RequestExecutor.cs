@@ -76,7 +76,7 @@ internal sealed class RequestExecutor(ILink link, QuicksilverClientOptions optio
             ReadDecision next;
             try
             {
-                connection = await link.ConnectAsync(deadline.Left, cancellation).ConfigureAwait(false);
+                connection = Pair?.FallbackFor(read) ?? await link.ConnectAsync(deadline.Left, cancellation).ConfigureAwait(false);
                 var called = call(found!, connection.Node);
                 if (called.IsCompletedSuccessfully)
                 {

@@ -1,12 +1,13 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
 /// <summary>
 /// The link of a client, and a spare to a second node. The spare takes all calls while the first link has no session, or a silent one.
-/// The first link still chooses its gateway by the order of preference. Owns both links. Safe for concurrent use.
+/// The first link still chooses its gateway by the order of preference. Owns its links. Safe for concurrent use.
 /// </summary>
 /// <param name="isTransferring">True while parts of large values are on their way. A ping may then wait behind them.</param>
 internal sealed partial class LinkPair(GatewayLink first, SpareLink spare, Func<bool> isTransferring, TimeProvider time, ILogger logger) : ILink
@@ -18,6 +19,9 @@ internal sealed partial class LinkPair(GatewayLink first, SpareLink spare, Func<
     public const int SmallWriteBytes = 16 * 1024;
 
     public static readonly TimeSpan SpareAfter = TimeSpan.FromSeconds(2);
+
+    /// <summary>The search in other regions starts this much later, because a spare makes it unnecessary.</summary>
+    public static readonly TimeSpan OtherRegionAfter = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The node of the first link is silent if it does not answer a ping in this time, and the spare does.</summary>
     public static readonly TimeSpan SilenceLimit = TimeSpan.FromMilliseconds(250);
@@ -45,10 +49,20 @@ internal sealed partial class LinkPair(GatewayLink first, SpareLink spare, Func<
     /// <inheritdoc/>
     public LinkSession? Current => first.Current is { } own && !ReferenceEquals(own, _silent) ? own : spare.Current ?? first.Current;
 
+    /// <summary>The link to another region, which only the client of tables has. It never takes the calls of the first link.</summary>
+    public SpareLink? OtherRegion { get; init; }
+
     public TimeSpan RoundTrip => spare.RoundTrip;
 
     /// <summary>The session that can answer in place of another one; null if there is none.</summary>
     public LinkSession? SpareFor(LinkSession session) => spare.Current is { } other && !ReferenceEquals(other, session) ? other : null;
+
+    /// <summary>The node at which a table watches beside that of a session: the spare, or else a node of another region.</summary>
+    public INodeCalls? SecondForTable(LinkSession session) => SpareFor(session)?.Node ?? OtherRegion?.Fallback;
+
+    /// <summary>The session for a part of a large value while changes come from another region; null for any other read.</summary>
+    public LinkSession? FallbackFor(ReadOptions read) =>
+        read.IsPart && OtherRegion?.Fallback is { IsAhead: true } node ? node.Session : null;
 
     /// <inheritdoc/>
     public ValueTask<LinkSession> ConnectAsync(TimeSpan timeout, CancellationToken cancellation)
@@ -95,7 +109,9 @@ internal sealed partial class LinkPair(GatewayLink first, SpareLink spare, Func<
             // The loops outlive the scopes and the trace of the call that starts them.
             using var suppressed = ExecutionContext.IsFlowSuppressed() ? default(AsyncFlowControl?) : ExecutionContext.SuppressFlow();
             var left = SpareAfter - time.GetElapsedTime(_began);
-            spare.Start(left > TimeSpan.Zero ? left : TimeSpan.Zero);
+            var delay = left > TimeSpan.Zero ? left : TimeSpan.Zero;
+            spare.Start(delay);
+            OtherRegion?.Start(delay + OtherRegionAfter);
             _waitCheck = time.CreateTimer(_ => CheckForWaiting(), null, WaitCheckPeriod, WaitCheckPeriod);
         }
     }
@@ -205,7 +221,12 @@ internal sealed partial class LinkPair(GatewayLink first, SpareLink spare, Func<
 
         await _stop.CancelAsync().ConfigureAwait(false);
 
-        // The spare uses the dialer of the first link.
+        // The other links use the dialer of the first link.
+        if (OtherRegion is not null)
+        {
+            await OtherRegion.DisposeAsync().ConfigureAwait(false);
+        }
+
         await spare.DisposeAsync().ConfigureAwait(false);
         await first.DisposeAsync().ConfigureAwait(false);
     }

@@ -5,8 +5,9 @@ using Quicksilver.Contracts;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// Keeps a session with a ready node that is in the region of the first link's node, and is not that node. Owns one loop, from
-/// <see cref="Start"/> to <see cref="DisposeAsync"/>. Safe for concurrent use.
+/// Keeps a session with a ready node that is in the region of the first link's node, and is not that node; or with a node of
+/// another region, if it has <see cref="InPlaceOf"/>. Owns one loop, from <see cref="Start"/> to <see cref="DisposeAsync"/>.
+/// Safe for concurrent use.
 /// </summary>
 /// <param name="dialer">Belongs to the first link.</param>
 /// <param name="client">The client's session, which knows its cluster and the histories that a restore has replaced.</param>
@@ -37,13 +38,17 @@ internal sealed partial class SpareLink(
     private readonly HashSet<string> _balancers = [];
     private Task _loop = Task.CompletedTask;
     private volatile LinkSession? _session;
+    private volatile FallbackNode? _fallback;
     private long _roundTripTicks;
+
+    // Of the loop.
+    private NodeHealth? _firstHealth;
 
     private enum Candidate
     {
         Usable,
 
-        /// <summary>The node of the first link, or a node of another region.</summary>
+        /// <summary>The node of the first link, or a node of the wrong region.</summary>
         Unsuitable,
 
         /// <summary>A node that does not answer, or is not ready.</summary>
@@ -51,6 +56,12 @@ internal sealed partial class SpareLink(
     }
 
     public HealthQuestion Health { get; init; } = HealthQuestion.OfNodes(time);
+
+    /// <summary>The spare in the first node's region. If it is set, this link has a session only while that one has none.</summary>
+    public SpareLink? InPlaceOf { get; init; }
+
+    /// <summary>Null without a session in another region.</summary>
+    public FallbackNode? Fallback => Current is null ? null : _fallback;
 
     /// <summary>The session, or null while there is none.</summary>
     public LinkSession? Current => _session is { Lost.IsCancellationRequested: false } session ? session : null;
@@ -77,7 +88,7 @@ internal sealed partial class SpareLink(
     /// <summary>Tries the addresses in their order, and holds the first usable session for as long as it is usable.</summary>
     private async Task<Candidate> SearchAsync()
     {
-        if (first.Current is not { } own)
+        if (first.Current is not { } own || InPlaceOf?.Current is not null)
         {
             return Candidate.Down;
         }
@@ -114,8 +125,13 @@ internal sealed partial class SpareLink(
                 _balancers.Add(gateway);
             }
 
+            if (!IsInWantedRegion(hello, own) || !(isOther || _balancers.Contains(gateway)))
+            {
+                return Candidate.Unsuitable;
+            }
+
             // Behind a load balancer, the probe does not say which node a connection will reach.
-            var tries = hello.Region != own.Hello.Region ? 0 : _balancers.Contains(gateway) ? TriesAtBalancer : isOther ? 1 : 0;
+            var tries = _balancers.Contains(gateway) ? TriesAtBalancer : 1;
             var candidate = Candidate.Unsuitable;
             for (; tries > 0 && candidate == Candidate.Unsuitable; tries--)
             {
@@ -130,6 +146,9 @@ internal sealed partial class SpareLink(
             return Candidate.Down;
         }
     }
+
+    private bool IsInWantedRegion(GatewayHello hello, LinkSession own) =>
+        InPlaceOf is null ? hello.Region == own.Hello.Region : hello.Region != own.Hello.Region;
 
     /// <summary>Opens a session and, if it is usable, holds it.</summary>
     private async Task<Candidate> ConnectAsync(FoundGateway found)
@@ -157,11 +176,12 @@ internal sealed partial class SpareLink(
     /// <summary>Offers a session until it is lost or no longer usable. It stays while the first link has none, because it then takes all calls.</summary>
     private async Task HoldAsync(LinkSession session)
     {
+        _fallback = InPlaceOf is null ? null : new(session, first, client, _firstHealth, Health, time);
         _session = session;
         LogOpen(logger, session.Gateway);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(session.Lost, _stop.Token);
         var (compared, inspectedAt) = (first.Current, time.GetTimestamp());
-        while (!ended.IsCancellationRequested)
+        while (!ended.IsCancellationRequested && InPlaceOf?.Current is null)
         {
             if (first.Current is { } own && (own != compared || time.GetElapsedTime(inspectedAt) >= InspectPeriod))
             {
@@ -194,10 +214,13 @@ internal sealed partial class SpareLink(
             return client.Cluster.IsNone || client.Cluster == health.Context.Cluster ? Candidate.Usable : Candidate.Unsuitable;
         }
 
+        _firstHealth = ownHealth;
+        _fallback?.OnFirstAnswered(ownHealth);
+
         // A load balancer may have sent the probe, which got the hello, to another node than the connection.
         var isOther = (health.Node ?? session.Hello.Node.Value) != (ownHealth.Node ?? own.Hello.Node.Value);
-        var isNeighbour = session.Hello.Region == own.Hello.Region && health.Context.Cluster == ownHealth.Context.Cluster;
-        return isOther && isNeighbour ? Candidate.Usable : Candidate.Unsuitable;
+        var isWanted = IsInWantedRegion(session.Hello, own) && health.Context.Cluster == ownHealth.Context.Cluster;
+        return isOther && isWanted ? Candidate.Usable : Candidate.Unsuitable;
     }
 
     /// <summary>Null if the node does not answer.</summary>
