@@ -282,6 +282,9 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
 
         var (clock, logger) = (StartClock.Unpaused(time), loggers.CreateLogger<LinkPair>());
         var spare = new SpareLink(link, links.Gateways, dialer, session, clock, logger);
-        return new LinkPair(link, spare, () => options.PartsUp.IsInUse || options.PartsDown.IsInUse, clock, logger);
+        return new LinkPair(link, spare, () => options.PartsUp.IsInUse || options.PartsDown.IsInUse, clock, logger)
+        {
+            OtherRegion = options.StaysWhenPaused ? new(link, links.Gateways, dialer, session, clock, logger) { InPlaceOf = spare } : null,
+        };
     }
 }

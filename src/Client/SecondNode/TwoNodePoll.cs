@@ -15,13 +15,13 @@ internal sealed class TwoNodePoll(LinkPair links)
     /// <summary>Returns the answer of the first node, or that of the second node if it comes sooner and is current or has changes.</summary>
     public async ValueTask<WatchAnswer> AskAsync(INodeCalls node, Func<INodeCalls, ValueTask<WatchAnswer>> send)
     {
-        if (links.Current is not { } current || links.SpareFor(current) is not { } spare || spare.Node == node)
+        if (links.Current is not { } current || links.SecondForTable(current) is not { } spare || spare == node)
         {
             return await send(node).ConfigureAwait(false);
         }
 
         var first = _first = Renew(_first, node, send);
-        var second = _second = Renew(_second, spare.Node, send);
+        var second = _second = Renew(_second, spare, send);
         while (true)
         {
             await (second is null ? Task.WhenAny(first.Answer) : Task.WhenAny(first.Answer, second.Answer)).ConfigureAwait(false);
@@ -41,7 +41,7 @@ internal sealed class TwoNodePoll(LinkPair links)
                     return other!;
                 }
 
-                second = _second = second.Sender == send ? null : Renew(second, spare.Node, send);
+                second = _second = second.Sender == send ? null : Renew(second, spare, send);
             }
 
             if (first.Sender != send)
