@@ -6,7 +6,7 @@ namespace Quicksilver.Client;
 /// <summary>
 /// What a client has seen: the position no read may fall behind, and the log time from which new operation ids are made.
 /// Thread-safe. Invariant: within one history the position only grows, and a history is only left for one that replaces it, or if
-/// an operator has dismissed it.
+/// an operator has dismissed it. A cluster is only left if the application sets the token, or with <see cref="MayChangeCluster"/>.
 /// </summary>
 internal sealed class Session(TimeProvider time)
 {
@@ -31,12 +31,25 @@ internal sealed class Session(TimeProvider time)
     /// <inheritdoc cref="QuicksilverClientOptions.AllowStaleWhenCutOff"/>
     public bool AllowsStale { get; set; }
 
+    /// <summary>
+    /// Only the session of tables has it. If it returns true, the session continues in the cluster of a node that has refused it.
+    /// </summary>
+    public Func<bool>? MayChangeCluster { get; set; }
+
+    /// <summary>Also learns what this session sees, so that a get over the same link is not older than a table.</summary>
+    public Session? Parent { get; init; }
+
+    /// <summary>Grows when the session leaves a cluster. In the next one, the ids of keyspaces stand for other keyspaces.</summary>
+    public int Generation => _generation;
+
     private readonly Lock _gate = new();
     private ClusterUuid _cluster;
     private LogPosition _position;
     private LogTime _logTime;
     private long _logTimeAt;
     private bool _hasLogTime;
+    private bool _hasMetOtherCluster;
+    private volatile int _generation;
 
     /// <summary>The cluster that this session is of; none before it has heard of one.</summary>
     public ClusterUuid Cluster
@@ -76,6 +89,11 @@ internal sealed class Session(TimeProvider time)
         {
             lock (_gate)
             {
+                if (_hasMetOtherCluster && value?.Cluster != _cluster)
+                {
+                    LeaveCluster();
+                }
+
                 (_cluster, _position) = value is { } token ? (token.Cluster, token.Position) : default;
             }
         }
@@ -115,11 +133,13 @@ internal sealed class Session(TimeProvider time)
     /// <summary>Learns from an answer. <paramref name="seen"/> is what the caller has thereby seen.</summary>
     public void Learn(AnswerContext context, LogPosition seen)
     {
+        Parent?.Learn(context, seen);
         lock (_gate)
         {
             // What another cluster says is not for this session, its clock included.
             if (!_cluster.IsNone && !context.Cluster.IsNone && _cluster != context.Cluster)
             {
+                _hasMetOtherCluster = true;
                 return;
             }
 
@@ -148,13 +168,26 @@ internal sealed class Session(TimeProvider time)
     /// <summary>
     /// Learns from a refusal: if the node names a history that replaces the session's, the session continues at the start of that one. Returns true if
     /// the session is of the node's restored history now, so that another attempt can succeed. The same if the session's
-    /// history was dismissed.
+    /// history was dismissed, or if it has changed to the node's cluster.
     /// </summary>
     public bool Follow(AnswerContext context)
     {
         var history = context.Position.History;
+        var mayChangeCluster = MayChangeCluster?.Invoke() == true;
         lock (_gate)
         {
+            if (!_cluster.IsNone && !context.Cluster.IsNone && context.Cluster != _cluster)
+            {
+                _hasMetOtherCluster = true;
+                if (mayChangeCluster)
+                {
+                    LeaveCluster();
+                    (_cluster, _position) = (context.Cluster, context.Position with { Revision = Revision.None });
+                }
+
+                return mayChangeCluster;
+            }
+
             if (context.Dismissed is { } dismissed && context.Cluster == _cluster)
             {
                 // Another call of this session may have moved it already.
@@ -162,7 +195,7 @@ internal sealed class Session(TimeProvider time)
                 return true;
             }
 
-            if (!history.IsRestored || context.Cluster.IsNone || (!_cluster.IsNone && context.Cluster != _cluster))
+            if (!history.IsRestored || context.Cluster.IsNone)
             {
                 return false;
             }
@@ -175,6 +208,8 @@ internal sealed class Session(TimeProvider time)
             return history == _position.History;
         }
     }
+
+    private void LeaveCluster() => (_generation, _hasMetOtherCluster, _hasLogTime) = (_generation + 1, false, false);
 
     /// <summary>True if an answer is of a history of the session's cluster that the session knows to be replaced.</summary>
     public bool HasLeft(AnswerContext context)

@@ -26,6 +26,7 @@ internal sealed partial class ReadinessPolicy(
     private static readonly TimeSpan AvoidFor = TimeSpan.FromSeconds(30);
 
     private string? _problem;
+    private bool _isCutOff;
 
     /// <summary>True for an answer of a history that the client knows to be replaced; null if it knows of none.</summary>
     public Func<AnswerContext, bool>? IsReplaced { get; init; }
@@ -64,7 +65,7 @@ internal sealed partial class ReadinessPolicy(
             }
         }
 
-        _problem = problem;
+        (_problem, _isCutOff) = (problem, health.Staleness == Staleness.CutOff);
         return problem is null;
     }
 
@@ -74,7 +75,8 @@ internal sealed partial class ReadinessPolicy(
     /// <inheritdoc/>
     public override async Task<bool> IsBetterAsync(LinkSession other, CancellationToken stop)
     {
-        if (ProblemOf(await ask(other).WaitOrAbandonAsync(AskTimeout, Time, stop).ConfigureAwait(false)) is { } problem)
+        var health = await ask(other).WaitOrAbandonAsync(AskTimeout, Time, stop).ConfigureAwait(false);
+        if ((IsNewCluster(other, health) ? NotReadyOf(health) : ProblemOf(health)) is { } problem)
         {
             Selector.Avoid(other.Gateway, AvoidFor, Now);
             LogNotBetter(other.Gateway, problem);
@@ -84,6 +86,10 @@ internal sealed partial class ReadinessPolicy(
         Selector.Forgive(other.Gateway);
         return true;
     }
+
+    /// <summary>Tables that get no more changes continue in a cluster that was built anew, but only at their first gateway.</summary>
+    private bool IsNewCluster(LinkSession other, NodeHealth health) =>
+        StaysWhenPaused && (_problem is not null || _isCutOff) && other.Gateway == Gateways[0] && health.Context.Cluster != own();
 
     /// <summary>How the node of a session is; null where it did not say.</summary>
     private async Task<NodeHealth?> AskAsync(LinkSession session, TimeSpan limit, CancellationToken stop)

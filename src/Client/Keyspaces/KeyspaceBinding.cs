@@ -4,13 +4,13 @@ using Quicksilver.Model;
 namespace Quicksilver.Client;
 
 /// <summary>
-/// The keyspace that a name stands for. That changes when the keyspace is created again, and when a staged keyspace gives the client's
-/// region another ring. Safe for concurrent use.
+/// The keyspace that a name stands for. That changes when the keyspace is created again, when a staged keyspace gives the client's
+/// region another ring, and when the session continues in another cluster. Safe for concurrent use.
 /// </summary>
 internal sealed class KeyspaceBinding(KeyspaceName name, QuicksilverClient client)
 {
     private readonly bool _namesRing = RolloutNames.AsRing(name.Value) is not null;
-    private volatile KeyspaceInfo? _known;
+    private volatile Found? _known;
 
     /// <summary>The last keyspaces that the name has stood for, the latest first.</summary>
     private volatile KeyspaceInfo[] _former = [];
@@ -18,7 +18,7 @@ internal sealed class KeyspaceBinding(KeyspaceName name, QuicksilverClient clien
     public KeyspaceName Name => name;
 
     /// <summary>Null if the next read looks the name up.</summary>
-    public KeyspaceInfo? Known => _known;
+    public KeyspaceInfo? Known => _known is { } known && known.Generation == client.SessionState.Generation ? known.Keyspace : null;
 
     /// <summary>True once a node has said so. Before that, another id for the name means that the keyspace was created again.</summary>
     public bool WasStaged { get; private set; }
@@ -31,10 +31,29 @@ internal sealed class KeyspaceBinding(KeyspaceName name, QuicksilverClient clien
 
     /// <summary>Returns the known keyspace, or looks the name up with the consistency of the read that needs it.</summary>
     public ValueTask<KeyspaceInfo> ResolveAsync(ReadOptions options, Deadline deadline, CancellationToken cancellation) =>
-        _known is { } known ? new(known) : LookUpAsync(options, deadline, cancellation);
+        Known is { } known ? new(known) : LookUpAsync(options, deadline, cancellation);
 
     private async ValueTask<KeyspaceInfo> LookUpAsync(ReadOptions options, Deadline deadline, CancellationToken cancellation) =>
-        _known = await client.FindKeyspaceAsync(name, options, deadline, cancellation).ConfigureAwait(false) ?? throw NotFound();
+        await FindAsync(options, deadline, cancellation).ConfigureAwait(false) ?? throw NotFound();
+
+    private async ValueTask<KeyspaceInfo?> FindAsync(ReadOptions options, Deadline deadline, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var generation = client.SessionState.Generation;
+            if (await client.FindKeyspaceAsync(name, options, deadline, cancellation).ConfigureAwait(false) is not { } keyspace)
+            {
+                return null;
+            }
+
+            // Otherwise the answer may be of the cluster that the session has just left.
+            if (generation == client.SessionState.Generation)
+            {
+                _known = new(keyspace, generation);
+                return keyspace;
+            }
+        }
+    }
 
     /// <summary>Looks the name up, because the known keyspace is gone.</summary>
     public ValueTask<KeyspaceInfo> ResolveAgainAsync(Deadline deadline, CancellationToken cancellation)
@@ -45,8 +64,8 @@ internal sealed class KeyspaceBinding(KeyspaceName name, QuicksilverClient clien
 
     /// <summary>Also asks the hub, because a region may not have heard yet of a keyspace that was just created.</summary>
     public async ValueTask<KeyspaceInfo> ResolveForWriteAsync(Deadline deadline, CancellationToken cancellation) =>
-        _known ??= await client.FindKeyspaceAsync(name, ReadOptions.Session, deadline, cancellation).ConfigureAwait(false)
-            ?? await client.FindKeyspaceAsync(name, ReadOptions.Linearizable, deadline, cancellation).ConfigureAwait(false)
+        Known ?? await FindAsync(ReadOptions.Session, deadline, cancellation).ConfigureAwait(false)
+            ?? await FindAsync(ReadOptions.Linearizable, deadline, cancellation).ConfigureAwait(false)
             ?? throw NotFound();
 
     /// <summary>True if an answer says that the name stands for another copy than the one that was read. Later reads use that copy.</summary>
@@ -69,12 +88,12 @@ internal sealed class KeyspaceBinding(KeyspaceName name, QuicksilverClient clien
 
     public void MoveTo(KeyspaceInfo? copy)
     {
-        if (_known is { } former && former.Id != copy?.Id)
+        if (Known is { } former && former.Id != copy?.Id)
         {
             _former = [former, .. _former.Where(other => other.Id != former.Id).Take(RolloutNames.MaxRings)];
         }
 
-        _known = copy;
+        _known = copy is null ? null : new(copy, client.SessionState.Generation);
     }
 
     /// <summary>Makes the next read look the name up.</summary>
@@ -96,4 +115,7 @@ internal sealed class KeyspaceBinding(KeyspaceName name, QuicksilverClient clien
     }
 
     private QuicksilverException NotFound() => ReadErrorMapper.ToException(ReadStatus.KeyspaceNotFound, default, null, name.Value);
+
+    /// <param name="Generation">As <see cref="Session.Generation"/>.</param>
+    private sealed record Found(KeyspaceInfo Keyspace, int Generation);
 }
