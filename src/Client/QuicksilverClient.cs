@@ -57,15 +57,20 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
         session.Tokens = _transport is null ? null : new(_transport);
         if (options.StaysWhenPaused)
         {
+            // Another cluster at a later address may be a mistake, which would show only during an outage.
+            var first = GatewayAddress.Parse(links.Gateways[0]).ToString();
+            session.MayChangeCluster = () => link.Current?.Gateway == first;
             return;
         }
 
         ServeApplication(options, loggers);
-        if (links.Gateways.Count > 1)
+        if (!options.HasNoCluster)
         {
             var staying = options.With(links.Gateways);
             (staying.StaysWhenPaused, staying.FollowLeader, staying.Host) = (true, false, Reports?.Host ?? Host);
-            _forTables = new(() => new(time, staying, loggers));
+            _forTables = new(() => links.Gateways.Count > 1
+                ? new(time, staying, loggers)
+                : new(link, new(time) { Parent = session }, staying, links, time, loggers) { BorrowsLink = true });
         }
     }
 
@@ -146,7 +151,8 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
 
     /// <summary>
     /// The client whose watches feed tables. This client leaves a paused node for its other gateways, which may be in another region.
-    /// A table must stay, so with several gateways the tables have a client of their own.
+    /// A table must stay, so with several gateways the tables have links of their own. They always have their own session, which
+    /// continues in a cluster that was built anew.
     /// </summary>
     internal QuicksilverClient ForTables
     {
@@ -156,6 +162,9 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
             return _forTables?.Value ?? this;
         }
     }
+
+    /// <summary>True if another client owns the link and the certificate.</summary>
+    private bool BorrowsLink { get; init; }
 
     /// <summary>Adds what the clients inside a node do not have.</summary>
     internal void ServeApplication(QuicksilverClientOptions options, ILoggerFactory loggers)
@@ -230,8 +239,11 @@ public sealed class QuicksilverClient : IQuicksilverClient, IAsyncDisposable, ID
             await _writes.DisposeAsync().ConfigureAwait(false);
         }
 
-        await _link.DisposeAsync().ConfigureAwait(false);
-        _transport?.Dispose();
+        if (!BorrowsLink)
+        {
+            await _link.DisposeAsync().ConfigureAwait(false);
+            _transport?.Dispose();
+        }
     }
 
     /// <summary>As <see cref="DisposeAsync"/>, and blocks until the connections are closed.</summary>

@@ -336,10 +336,13 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     {
         for (var (mayFollow, moves) = (true, 0); ;)
         {
+            var generation = client.SessionState.Generation;
             var found = await ResolveAsync(cancellation).ConfigureAwait(false);
             var answer = await AskAsync(found.Id, client.SessionState.Cluster, null, MaxWait, cancellation).ConfigureAwait(false);
             switch (answer.Status)
             {
+                // Another table has moved the session to a new cluster, in which the id may be that of another keyspace.
+                case var _ when generation != client.SessionState.Generation:
                 case ReadStatus.Ok when moves++ < RequestExecutor.MaxMoves && keyspace.Binding.Follow(found.Id, answer.Context):
                     continue;
                 case ReadStatus.Ok:

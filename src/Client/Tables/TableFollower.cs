@@ -244,11 +244,13 @@ internal sealed class TableFollower<T>(
         }
     }
 
-    /// <summary>The advice of these two errors is for the caller of a watch.</summary>
+    /// <summary>The advice of these errors is for the caller of a watch.</summary>
     private string CauseOf(Exception e) => (e as QuicksilverException)?.Code switch
     {
         QuicksilverErrorCode.TooOld => "Its next changes are no longer retained, so it loads again.",
         QuicksilverErrorCode.ForeignPosition when _isFollowing => "The hub was restored or replaced, so it loads again.",
+        QuicksilverErrorCode.ForeignPosition =>
+            "Its node has the data of another cluster or history. A table follows a new cluster only at the first address of its client.",
         _ => e.Message,
     };
 }
