@@ -20,6 +20,9 @@ internal enum Caller
 
     /// <summary>An embedded replica whose upstream is the node.</summary>
     Embedded,
+
+    /// <summary>A live table with credentials, at the HTTP port.</summary>
+    LiveTable,
 }
 
 internal enum Operation
@@ -151,10 +154,11 @@ internal readonly record struct Cell(Caller Caller, Operation Operation, Credent
         // Its port serves one keyspace. The second port, for the staged one, needs a node that has started.
         Caller.Consul when Operation == Operation.GetStaged => (Node, State) != (Node.Hub, State.Empty),
         Caller.Consul => !NeedsLeader && Operation is not (Operation.GetElsewhere or Operation.History),
-        Caller.Ofrep or Caller.Configuration when Operation == Operation.GetStaged => true,
+        Caller.Ofrep or Caller.Configuration or Caller.LiveTable when Operation == Operation.GetStaged => true,
         Caller.Ofrep => Operation is Operation.Get or Operation.GetAbsent or Operation.GetUnread or Operation.Scan or Operation.LoadAndFollow,
         Caller.SecondStream => Operation is Operation.Watch,
-        Caller.Configuration => Operation is Operation.Get or Operation.GetLarge or Operation.GetUnread or Operation.LoadAndFollow,
+        Caller.Configuration or Caller.LiveTable =>
+            Operation is Operation.Get or Operation.GetLarge or Operation.GetUnread or Operation.LoadAndFollow,
 
         // It has its own data, so it does not depend on the subset of its upstream.
         Caller.Embedded => Operation is not Operation.GetElsewhere,

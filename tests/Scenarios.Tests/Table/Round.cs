@@ -163,6 +163,7 @@ internal sealed class Round(TableCluster cluster, State state, IReadOnlyList<Cel
             Caller.Consul => new ConsulCaller(at, identity),
             Caller.Ofrep => new OfrepCaller(at, identity),
             Caller.Configuration => new ConfigurationCaller(at, identity),
+            Caller.LiveTable => new LiveTableCaller(at, identity),
             Caller.Embedded => new EmbeddedCaller(at, identity, cell.Node, cluster.PathOf("embedded")),
             _ => throw new ArgumentOutOfRangeException(nameof(cell)),
         };

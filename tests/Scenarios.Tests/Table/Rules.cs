@@ -19,7 +19,8 @@ internal static class Rules
             cell => cell.State == State.Empty || cell is { Caller: Caller.Embedded, Credential: Credential.Revoked }),
         new(
             "the .NET client connects with a revoked key, token or certificate", QuicksilverErrorCode.NotAGateway,
-            cell => cell is { IsRevoked: true, Caller: Caller.SdkWithCertificate or Caller.SdkWithCredentials or Caller.SdkOverFrames }),
+            cell => cell.IsRevoked
+                && cell.Caller is Caller.SdkWithCertificate or Caller.SdkWithCredentials or Caller.SdkOverFrames or Caller.LiveTable),
         new(
             "the key, secret or trust rule was removed, also while the node was paused or low on disk",
             QuicksilverErrorCode.CredentialsNeeded, cell => cell.IsRevoked),

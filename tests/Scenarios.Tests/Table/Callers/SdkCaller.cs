@@ -16,7 +16,7 @@ internal class SdkCaller(IQuicksilverClient client) : ICaller
     public static SdkCaller OverFrames(NodeAddress at, Identity identity) =>
         Connect(at.Http, With(identity, new() { RequiresFrames = true }));
 
-    private static QuicksilverClientOptions With(Identity identity, QuicksilverClientOptions options)
+    public static QuicksilverClientOptions With(Identity identity, QuicksilverClientOptions options)
     {
         (options.Credentials, options.TokenFile, options.Authorities) =
             identity.TokenFile is { } file
