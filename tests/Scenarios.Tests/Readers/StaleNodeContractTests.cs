@@ -1,0 +1,86 @@
+using Quicksilver.Client;
+using Quicksilver.Model;
+using Quicksilver.Testing;
+using static Quicksilver.Scenarios.Tests.Readers.ReaderCluster;
+
+namespace Quicksilver.Scenarios.Tests.Readers;
+
+/// <summary>
+/// Goal: tables, settings and flags keep the contract of docs/reference/live-readers.md while their node answers with old data.
+/// Method: applications with all three, at nodes that are paused or cut off. Those that wait for the same timer run side by side.
+/// </summary>
+public sealed class StaleNodeContractTests(ReaderCluster cluster) : IClassFixture<ReaderCluster>
+{
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Readers_in_a_cut_off_region_get_the_changes_of_their_ring_from_a_fallback()
+    {
+        await Task.WhenAll(cluster.CreateAsync("cut"), cluster.CreateAsync("same-ring"), cluster.CreateAsync("other-ring"));
+        await cluster.StageAsync("same-ring", "--ring eu,us");
+        await cluster.StageAsync("other-ring", "--ring us --ring eu");
+        await using var alone = await StartAppAsync("cut", cluster["eu"]);
+        await using var withFallback = await StartAtOwnNodeAsync("cut");
+        await using var sameRing = await StartAtOwnNodeAsync("same-ring");
+        await using var otherRing = await StartAtOwnNodeAsync("other-ring");
+        cluster.Live.Network("eu").BlackHole();
+        try
+        {
+            await Task.WhenAll(
+                cluster.WriteAsync("cut", "new"), cluster.WriteAsync("same-ring.next", "new"), cluster.WriteAsync("other-ring.next", "new"));
+
+            await Task.WhenAll(withFallback.ServesAsync("new"), sameRing.ServesAsync("new"));
+            await Task.WhenAll(alone.KeepsAsync("old", "cut off"), otherRing.KeepsAsync("old", "cut off"));
+            await WriteLargeAsync("cut", "padded");
+            await withFallback.ServesAsync("new+padded");
+
+            // Gets stay in their region, and do not wait for what the table has seen.
+            Assert.NotNull(await withFallback.Client.Keyspace("cut").GetAsync("rows/old", cancellation: Stop));
+        }
+        finally
+        {
+            cluster.Live.Network("eu").Heal();
+        }
+
+        await cluster.WriteAsync("cut", "healed");
+        await Task.WhenAll(alone.ServesAsync("healed"), withFallback.ServesAsync("healed"));
+    }
+
+    [Fact]
+    public async Task Readers_pass_by_one_paused_node_but_stay_in_a_paused_region()
+    {
+        await cluster.CreateAsync("pause");
+        await using var withNeighbour = await StartAppAsync("pause", cluster["us-1"], cluster["us"]);
+        await using var alone = await StartAppAsync("pause", cluster["eu"]);
+        await cluster.Live.RunAsync("replication pause --region eu", "replication pause --node us-1");
+
+        // It learns of the pause at its start, so a slow answer of its node cannot count as a hang.
+        await using var withFallback = await StartAtOwnNodeAsync("pause");
+        try
+        {
+            await cluster.WriteAsync("pause", "bad");
+
+            await withNeighbour.ServesAsync("bad");
+            await alone.KeepsAsync("old", "paused");
+            await withFallback.KeepsAsync("old", "paused");
+            await cluster.WriteAsync("pause", "corrected");
+        }
+        finally
+        {
+            await cluster.Live.RunAsync("replication resume --region eu", "replication resume --node us-1");
+        }
+
+        await Task.WhenAll(alone.ServesAsync("corrected"), withFallback.ServesAsync("corrected"));
+    }
+
+    private async Task WriteLargeAsync(string keyspace, string version)
+    {
+        await using var writer = TableScenario.ClientAt(cluster["hub"].Url);
+        foreach (var key in ReaderApp.KeysOf(version))
+        {
+            await writer.Keyspace(keyspace).PutAsync(key, ReaderApp.Value.PadRight(Limits.MaxValueBytes + 1), cancellation: Stop);
+        }
+    }
+
+    private Task<ReaderApp> StartAtOwnNodeAsync(string keyspace) => cluster.StartWithFallbackAsync(keyspace, cluster["eu"], "us");
+}
