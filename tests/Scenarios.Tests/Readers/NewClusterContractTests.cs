@@ -47,17 +47,19 @@ public sealed class NewClusterContractTests : IAsyncLifetime
         }
     }
 
-    [Fact]
-    public async Task Gets_fail_until_the_application_resets_its_session_and_then_read_the_right_keyspace()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Gets_fail_until_the_application_resets_its_session_and_then_read_the_right_keyspace(bool hasTable)
     {
         await using var path = new NodePath(_old, "hub");
         await using var client = TableScenario.ClientAt(path.Address.Url);
         var keys = client.Keyspace("shop");
         Assert.NotNull(await keys.GetAsync("rows/old", cancellation: Stop));
-        await using var table = await keys.OpenTableAsync<string>(new() { StartTimeout = Eventually.Deadline }, Stop);
+        await using var table = hasTable ? await keys.OpenTableAsync<string>(new() { StartTimeout = Eventually.Deadline }, Stop) : null;
 
         path.Open(_new);
-        await Eventually.TrueAsync(() => table.Current.ContainsKey("rows/new"), "the new rows", Stop, found: () => table.Problem);
+        await Eventually.TrueAsync(() => table?.Current.ContainsKey("rows/new") != false, "the new rows", Stop, found: () => table?.Problem);
 
         var refusal = await Assert.ThrowsAsync<QuicksilverException>(() => keys.GetAsync("rows/new", cancellation: Stop).AsTask());
         Assert.Equal(QuicksilverErrorCode.ForeignPosition, refusal.Code);
