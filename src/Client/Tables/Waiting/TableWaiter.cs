@@ -18,8 +18,8 @@ internal sealed class TableWaiter
     private readonly KeyspaceClient _keyspace;
     private readonly Session _session;
     private readonly TimeProvider _time;
-    private readonly TableCatchUp _first;
-    private readonly TableCatchUp _second;
+    private readonly RevisionRequests _first;
+    private readonly RevisionRequests _second;
     private readonly Lazy<StagedChecks> _staged;
 
     /// <param name="keyspace">The one that the table watches.</param>

@@ -7,7 +7,7 @@ namespace Quicksilver.Client;
 /// Asks a node how far the rows of a table are valid, because a watch hears only seconds later of revisions that change none of them.
 /// Invariant: all waiters share one request, and none is sent while nobody waits. Safe for concurrent use.
 /// </summary>
-internal sealed class TableCatchUp(IAwaitedTable table, KeyspaceClient keyspace, byte[] prefix, CancellationToken stop)
+internal sealed class RevisionRequests(IAwaitedTable table, KeyspaceClient keyspace, byte[] prefix, CancellationToken stop)
 {
     /// <summary>After a failure, and at a node that gets no revisions.</summary>
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(250);
