@@ -56,7 +56,7 @@ internal sealed class StagedReads(
     public bool HasNoWriteAt(LogPosition position) => _unwritten.First <= position.Revision && _unwritten.Last.Covers(position);
 
     /// <summary>What a revision has written to the table's keys in the writers' keyspace; null if that keyspace is not found.</summary>
-    public async Task<List<WrittenKey>?> ReadKeysAsync(LogPosition position, byte[]? implied)
+    public async Task<List<StagedKey>?> ReadKeysAsync(LogPosition position, byte[]? implied)
     {
         for (var source = client; ; source = upstream!)
         {
@@ -75,10 +75,10 @@ internal sealed class StagedReads(
         }
     }
 
-    private async Task<List<WrittenKey>> ReadKeysAsync(QuicksilverClient source, Revision revision, byte[]? implied)
+    private async Task<List<StagedKey>> ReadKeysAsync(QuicksilverClient source, Revision revision, byte[]? implied)
     {
         var (next, before) = ((KeyspaceClient)source.Keyspace(Next), new Revision(revision.Value - 1));
-        List<WrittenKey> keys = [];
+        List<StagedKey> keys = [];
 
         // One answer usually covers the revisions of all callers that wait.
         var upTo = _table.Position.Revision;
@@ -104,9 +104,9 @@ internal sealed class StagedReads(
         return keys;
     }
 
-    private static List<WrittenKey> Unpack(KeyspaceClient next, HistoryAnswer answer)
+    private static List<StagedKey> Unpack(KeyspaceClient next, HistoryAnswer answer)
     {
-        var (keys, at) = (new List<WrittenKey>(), answer.Context.Position);
+        var (keys, at) = (new List<StagedKey>(), answer.Context.Position);
         var reader = new ByteReader(answer.Changes.Span);
         reader.ReadVarint();
         for (var left = reader.ReadCount(Limits.MaxMutations, "the number of changes"); left > 0; left--)
@@ -121,13 +121,13 @@ internal sealed class StagedReads(
     }
 
     /// <summary>The keys in which the writers' keyspace differs from the table's copy.</summary>
-    private async Task<List<WrittenKey>> ReadPendingAsync(QuicksilverClient source, byte[] below, Func<Entry?, bool> isWanted)
+    private async Task<List<StagedKey>> ReadPendingAsync(QuicksilverClient source, byte[] below, Func<Entry?, bool> isWanted)
     {
         // The upstream may be in another ring, so the copy needs its own name.
         var ring = await FindRingAsync().ConfigureAwait(false);
         var copy = ring <= RolloutNames.MaxRings ? RolloutNames.Ring(Staged, ring) : RolloutNames.Stable(Staged);
         var keys = await new RolloutClient(source) { Prefix = below }.CompareAsync(copy, Next, stop).Where(one => isWanted(one.After))
-            .Select(one => new WrittenKey(one.Key, RolloutClient.HashOf(one.After))).ToListAsync(stop).ConfigureAwait(false);
+            .Select(one => new StagedKey(one.Key, RolloutClient.HashOf(one.After))).ToListAsync(stop).ConfigureAwait(false);
         client.Session = source.Session!.Value.Position.Covers(Position) ? source.Session : client.Session;
         return keys;
     }
@@ -186,7 +186,7 @@ internal sealed class StagedReads(
     }
 
     /// <summary>The first key that is not as written in the table's copy; null if there is none.</summary>
-    public async Task<Key?> FindMissingAsync(List<WrittenKey> keys)
+    public async Task<Key?> FindMissingAsync(List<StagedKey> keys)
     {
         var single = keys.FindAll(one => !one.IsPrefix);
         foreach (var part in single.Chunk(MaxKeys))

@@ -31,4 +31,4 @@ internal sealed record StagedCheck(StagedVerdict Verdict, long Version, long Beg
 
 /// <summary>What a write has made of a key, or that it has deleted a prefix.</summary>
 /// <param name="Hash">A <see cref="ContentHash"/>.</param>
-internal readonly record struct WrittenKey(Key Key, ulong Hash, bool IsPrefix = false);
+internal readonly record struct StagedKey(Key Key, ulong Hash, bool IsPrefix = false);

@@ -10,7 +10,7 @@ namespace Quicksilver.Client;
 internal sealed class StagedWrite(LogPosition position, byte[]? implied)
 {
     /// <summary>Null before they are read, and when the callers no longer need them.</summary>
-    private List<WrittenKey>? _keys;
+    private List<StagedKey>? _keys;
 
     /// <summary>The first key that the copy lacked, with the version of the table that this was found for.</summary>
     private (long Version, Key? Key) _missing;
