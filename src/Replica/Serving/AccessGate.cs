@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Policies;
@@ -22,6 +23,11 @@ internal sealed class AccessGate(NodeContext node)
 
     private readonly AccessPolicies _policies = node.Store.Access;
     private readonly AccessHistory _history = new(node.Store.Access);
+
+    /// <summary>Each answer of a watch needs <see cref="UnchangedSince"/>, which would otherwise read rows from the store.</summary>
+    private volatile KnownRevisions? _revisions;
+
+    private sealed record KnownRevisions(AccessPolicy Policy, HistoryId History, ConcurrentDictionary<string, Revision> OfPrincipal);
 
     /// <summary>
     /// When rights end. A region that has heard nothing from the hub since it started does not know log time, and goes by its own clock, as for tokens.
@@ -160,9 +166,20 @@ internal sealed class AccessGate(NodeContext node)
             return AllUnchangedSince(view, principal);
         }
 
-        if (view.FindKeyspace(AccessPolicy.Keyspace) is not { } keyspace || _policies.StoredIn(view)?.FindRule(principal) is not { } rule)
+        if (view.FindKeyspace(AccessPolicy.Keyspace) is not { } keyspace || _policies.StoredIn(view) is not { } policy
+            || policy.FindRule(principal) is not { } rule)
         {
             return view.Position.Revision.Next;
+        }
+
+        if (_revisions is not { } known || !ReferenceEquals(known.Policy, policy) || known.History != view.Position.History)
+        {
+            _revisions = known = new(policy, view.Position.History, new());
+        }
+
+        if (known.OfPrincipal.TryGetValue(principal, out var found))
+        {
+            return found;
         }
 
         var since = Revision.None;
@@ -172,7 +189,7 @@ internal sealed class AccessGate(NodeContext node)
             since = row.Found && row.Row.Revision > since ? row.Row.Revision : since;
         }
 
-        return since;
+        return known.OfPrincipal[principal] = since;
     }
 
     private Revision AllUnchangedSince(View view, string set) =>

@@ -9,6 +9,12 @@ namespace Quicksilver.Grains;
 /// <summary>Reads a View into the packed blocks of answers. Every answer stays within its budget and one row.</summary>
 internal static class StateReader
 {
+    private const int MaxKeptScanBytes = 256 << 10;
+
+    /// <summary>The buffer of the last scan of this thread. Growing a new one takes several times the memory of the page.</summary>
+    [ThreadStatic]
+    private static ByteWriter? t_scanned;
+
     /// <summary>Rows of a multi-read; what does not fit the budget is marked to be asked for again, but the first row always fits.</summary>
     /// <param name="stubs">Null if the View has none. A row whose value it lacks is marked as deferred.</param>
     public static GetManyAnswer GetMany(NodeContext node, View view, KeyspaceId keyspace, GetManyRequest request, StubRead? stubs = null)
@@ -118,7 +124,8 @@ internal static class StateReader
         }
 
         var isReverse = (request.Flags & ScanFlags.Reverse) != 0;
-        var rows = new ByteWriter(256);
+        var rows = t_scanned ?? new ByteWriter(256);
+        t_scanned = null;
         var count = 0;
         long read = 0;
         long elsewhere = 0;
@@ -190,6 +197,8 @@ internal static class StateReader
         var block = new ByteWriter(rows.Length + 5);
         block.WriteVarint(count);
         block.WriteRaw(rows.WrittenSpan);
+        t_scanned = rows.Length <= MaxKeptScanBytes ? rows : null;
+        rows.Clear();
         return new(ReadStatus.Ok, node.Rings.Answer(view, keyspace, request.Requirement), new(block.WrittenMemory), new(cursor), null);
     }
 
