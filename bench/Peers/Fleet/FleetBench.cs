@@ -59,6 +59,7 @@ internal sealed class FleetBench(FleetOptions options, TimeProvider time)
         var access = await servers.StartAsync(directory, stop);
         var job = new FleetJob(
             way.Name, access, options.Readers, options.Starting, options.Keys, [.. _phases.Select(phase => phase.Puts)], options.Timeout);
+        await WarmServersAsync(program, job, stop);
         await using var readers = ReadersProcess.Start(program, job);
         await readers.ReadyAsync(stop);
         round.Say($"pids: node {servers.Node}, readers {readers.Id}, members {string.Join(' ', servers.Processes)}; data in {directory}");
@@ -110,6 +111,14 @@ internal sealed class FleetBench(FleetOptions options, TimeProvider time)
         {
             round.Fail("The leader has changed.");
         }
+    }
+
+    /// <summary>A fleet starts at servers that have been running, so they have served a few readers before.</summary>
+    private static async Task WarmServersAsync(string program, FleetJob job, CancellationToken stop)
+    {
+        await using var earlier = ReadersProcess.Start(program, job with { Readers = Math.Min(job.Readers, 40), Starting = 2 });
+        await earlier.ReadyAsync(stop);
+        await earlier.LoadAsync(stop);
     }
 
     /// <summary>Waits for work in the background, such as compilation, for at most half the time of the warm-up.</summary>
