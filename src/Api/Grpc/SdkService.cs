@@ -59,6 +59,7 @@ internal sealed class SdkService(IApiNode node) : Node.NodeBase
         {
             Node = caller.Self.Node.Value, Region = caller.Self.Region.Value, Role = (uint)caller.Self.Role, NotReady = caller.NotReady ?? "",
             Staleness = (uint)((node as IWatchedNode)?.Staleness ?? Staleness.None),
+            IsOwnAddress = request.Address == (node as IWatchedNode)?.Address,
         };
     }
 

@@ -30,7 +30,10 @@ internal sealed class StreamedWatch(IApiNode node, NodeCaller caller, ServerCall
                     break;
                 }
 
-                if (answer.Changes.Length == 0 || wait.Left <= TimeSpan.Zero || !await IsSameCallerAsync().ConfigureAwait(false)
+                // If this change is the only new revision, nothing else can have changed what a token stands for.
+                var isOnlyRevision = caller.Principal is not null && answer.Context.Position.Revision == cursor.Revision.Next;
+                if (answer.Changes.Length == 0 || wait.Left <= TimeSpan.Zero
+                    || !(isOnlyRevision || await IsSameCallerAsync().ConfigureAwait(false))
                     || !parts.TrySend(answer.ToWire((uint)answer.Status)))
                 {
                     return answer;

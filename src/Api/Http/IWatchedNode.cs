@@ -10,6 +10,9 @@ internal interface IWatchedNode
 
     string Region { get; }
 
+    /// <summary>The node's own IP address, with its HTTP port.</summary>
+    string Address { get; }
+
     /// <summary>True while an operator has paused the node's replication.</summary>
     bool IsPaused { get; }
 

@@ -12,8 +12,8 @@ namespace Quicksilver.Client;
 
 /// <summary>Finds nodes at their HTTP ports, for a client that does not use Orleans.</summary>
 /// <remarks>
-/// Each session and each probe has a connection pool of its own. A shared pool would give the next session the silent connection that the last one was
-/// lost with.
+/// Each session and each probe has a connection pool of its own, except for <see cref="ProbedPools"/>. A shared pool would give the next
+/// session the silent connection that the last one was lost with.
 /// </remarks>
 internal sealed class ApiDialer : IGatewayDialer, IDisposable
 {
@@ -26,6 +26,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     private readonly TokenSource _credentials;
     private readonly TimeProvider _time;
     private readonly ILoggerFactory _loggers;
+    private readonly ProbedPools _probed = new();
 
     // Null for an application, and after the first search.
     private StartClock? _start;
@@ -44,8 +45,11 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
 
     private bool IsAnonymous => _credentials == FixedToken.None;
 
+    private bool IsSecured => _credentials.Scheme == Uri.UriSchemeHttps;
+
     /// <param name="accepted">Is completed when the gateway has accepted a connection.</param>
-    private HttpClient NewPool(string gateway, bool followsRedirects = true, TaskCompletionSource? accepted = null)
+    /// <param name="limit">Hears of the server's certificate.</param>
+    private HttpClient NewPool(string gateway, bool followsRedirects = true, TaskCompletionSource? accepted = null, ProbeLimit? limit = null)
     {
         if (_options.Transport is { } transport)
         {
@@ -54,9 +58,13 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         }
 
         var http = IsAnonymous ? new() : ClientTokens.Http with { FollowsRedirects = followsRedirects };
+        http = limit is null ? http : http with { ProblemOfServer = limit.OnCertificate };
+
+        // No call waits for the connection of the frames, which is the one that follows no redirects.
+        var timeout = limit?.Longest ?? _options.ProbeTimeout * (followsRedirects ? 1 : ProbeLimit.MaxPatience);
         return http.Open(AddressOf(gateway), _credentials, handler =>
         {
-            (handler.EnableMultipleHttp2Connections, handler.ConnectTimeout) = (true, _options.ProbeTimeout);
+            (handler.EnableMultipleHttp2Connections, handler.ConnectTimeout) = (true, timeout);
             (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = (PingAfter, PingTimeout);
             handler.ConnectCallback = accepted is null ? null : (context, stop) => ConnectAsync(context.DnsEndPoint, accepted, stop);
         });
@@ -86,11 +94,15 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             .CreateCallInvoker();
 
     /// <inheritdoc/>
-    public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop)
+    public Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop) => FindAsync(gateways, patience: 1, stop);
+
+    /// <inheritdoc/>
+    public async Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, int patience, CancellationToken stop)
     {
-        var start = Interlocked.Exchange(ref _start, null);
-        var asked = gateways.Select(gateway => start is null ? AskAsync(gateway, null, stop) : AskFirstAsync(gateway, start, stop))
-            .ToList();
+        var (start, began) = (Interlocked.Exchange(ref _start, null), _time.GetTimestamp());
+        var accepted = gateways.Select(_ => new TaskCompletionSource()).ToList();
+        var asked = gateways.Zip(accepted, (gateway, signal) =>
+            start is null ? AskAsync(gateway, signal, patience, stop) : AskFirstAsync(gateway, signal, start, stop)).ToList();
         if (await GatewayDialer.FirstAsync(asked, _options.PreferenceGrace, _time, stop).ConfigureAwait(false) is { } first)
         {
             return new(gateways[first], await asked[first].ConfigureAwait(false));
@@ -103,31 +115,50 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         {
             Failure = isRefused ? $"The client is not admitted: {problem}." : null,
             IsStarting = Array.Exists(probes, probe => probe.Starting is not null),
+            IsBusy = IsSecured && _time.GetElapsedTime(began) >= _options.ProbeTimeout / 2
+                && (accepted.TrueForAll(signal => signal.Task.IsCompleted) || ThreadPoolWatch.WasStarvedWithin(_options.ProbeTimeout)),
         };
     }
 
     /// <summary>
     /// The first question loads and compiles TLS and HTTP/2. That is part of the start, once the gateway is known to be there.
     /// </summary>
-    private async Task<Probe> AskFirstAsync(string gateway, StartClock start, CancellationToken stop)
+    private async Task<Probe> AskFirstAsync(string gateway, TaskCompletionSource accepted, StartClock start, CancellationToken stop)
     {
-        var accepted = new TaskCompletionSource();
-        var asked = AskAsync(gateway, accepted, stop);
+        var asked = AskAsync(gateway, accepted, patience: 1, stop);
         await Task.WhenAny(asked, accepted.Task).ConfigureAwait(false);
         using var starting = start.Pause(isLast: false);
         return await asked.ConfigureAwait(false);
     }
 
-    private async Task<Probe> AskAsync(string gateway, TaskCompletionSource? accepted, CancellationToken stop)
+    private async Task<Probe> AskAsync(string gateway, TaskCompletionSource accepted, int patience, CancellationToken stop)
     {
-        using var pool = NewPool(gateway, accepted: accepted);
+        using var limit = IsSecured ? new ProbeLimit(_options.ProbeTimeout, patience, _time, stop) : null;
+        var pool = NewPool(gateway, accepted: accepted, limit: limit);
+        Probe? probe = null;
+        try
+        {
+            return probe = await SendHelloAsync(gateway, pool, limit, stop).ConfigureAwait(false);
+        }
+        finally
+        {
+            _probed.Keep(probe, pool);
+        }
+    }
+
+    private async Task<Probe> SendHelloAsync(string gateway, HttpClient pool, ProbeLimit? limit, CancellationToken stop)
+    {
         try
         {
             var node = new Node.NodeClient(UnaryCallsTo(gateway, pool));
+            var deadline = _time.GetUtcNow() + (limit?.Longest ?? _options.ProbeTimeout);
             var hello = await node.HelloAsync(
-                new(), deadline: (_time.GetUtcNow() + _options.ProbeTimeout).UtcDateTime, cancellationToken: stop).ConfigureAwait(false);
+                new() { Address = gateway }, deadline: deadline.UtcDateTime, cancellationToken: limit?.Start() ?? stop).ConfigureAwait(false);
             return new(
-                ProbeResult.Quicksilver, new("", "", NodeId.Parse(hello.Node), RegionName.Parse(hello.Region), (NodeRole)(byte)hello.Role, [gateway]), "", new(IPAddress.None, 0));
+                ProbeResult.Quicksilver, new("", "", NodeId.Parse(hello.Node), RegionName.Parse(hello.Region), (NodeRole)(byte)hello.Role, [gateway]), "", new(IPAddress.None, 0))
+            {
+                IsDirect = hello.IsOwnAddress,
+            };
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unauthenticated or StatusCode.PermissionDenied)
         {
@@ -147,9 +178,10 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         }
         catch (RpcException e) when (!stop.IsCancellationRequested)
         {
-            var why = e.StatusCode == StatusCode.DeadlineExceeded || e.Status.Detail is "" ? "no answer in time" : e.Status.Detail;
+            var isLate = e.StatusCode == StatusCode.DeadlineExceeded || limit?.IsOver == true;
+            var why = isLate || e.Status.Detail is "" ? "no answer in time" : e.Status.Detail;
             var node = IsAnonymous ? "a node without TLS" : "a node";
-            var isAbsent = e.StatusCode == StatusCode.DeadlineExceeded
+            var isAbsent = isLate
                 || e.Status.DebugException?.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
             var advice = IsAnonymous && !isAbsent ? "; a node with TLS needs Credentials" : "";
             return new(ProbeResult.Refused, null, $"does not respond as the HTTP port of {node} ({why}){advice}{AdviceOnProxy(e)}");
@@ -164,7 +196,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
     public IGatewayConnection Create(FoundGateway found)
     {
         var gateway = found.Gateway!;
-        var pool = NewPool(gateway);
+        var pool = _probed.Take(found.Probe) ?? NewPool(gateway);
         var unary = UnaryCallsTo(gateway, pool);
         var logger = _loggers.CreateLogger<FrameCarrier>();
         var frames = _options.UseFrames
@@ -174,7 +206,11 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         return new Connection(found, pool, frames, calls, _options, _time) { Channel = unary, IsChecked = Interlocked.Increment(ref _connections) > 1 };
     }
 
-    public void Dispose() => _credentials.Dispose();
+    public void Dispose()
+    {
+        _probed.Dispose();
+        _credentials.Dispose();
+    }
 
     /// <summary>A session with one node. Owns the pool, whose connections come and go.</summary>
     private sealed class Connection(
@@ -203,7 +239,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
             }
 
             _heartbeat = BeatAsync();
-            return new(calls, found.Probe!.Hello!, found.Gateway!, _lost.Token) { Channel = Channel };
+            return new(calls, found.Probe!.Hello!, found.Gateway!, _lost.Token) { Channel = Channel, IsDirect = found.Probe.IsDirect };
         }
 
         /// <summary>Opens the connection that calls will use. A load balancer may send it to another node than the probe, even a silent one.</summary>
@@ -220,7 +256,7 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
 
         private async Task BeatAsync()
         {
-            await Heartbeat.RunAsync(calls.PingAsync, options, time, _lost.Token).ConfigureAwait(false);
+            await Heartbeat.RunAsync(calls.PingAsync, () => frames?.SinceLastPart, options, time, _lost.Token).ConfigureAwait(false);
             await _lost.CancelAsync().ConfigureAwait(false);
         }
 

@@ -45,6 +45,7 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
     private readonly HashSet<string> _logged = [];
     private Task _loop = Task.CompletedTask;
     private bool _isStarted;
+    private int _patience = 1;
 
     /// <summary>Makes a link, which does nothing until it is started. Throws <see cref="ArgumentException"/> where the options are not usable.</summary>
     /// <param name="order">The gateways that may be tried now, best first; asked before each try. Null: all of the options.</param>
@@ -227,10 +228,11 @@ public sealed partial class GatewayLink : ILink, IAsyncDisposable
         using ((_time as StartClock)?.Pause(isLast: false))
         {
             // Not awaited here: the wait for an answer counts.
-            finding = _dialer.FindAsync(order, _stop.Token);
+            finding = _dialer.FindAsync(order, _patience, _stop.Token);
         }
 
         var found = await finding.ConfigureAwait(false);
+        _patience = found.IsBusy ? Math.Min(2 * _patience, ProbeLimit.MaxPatience) : 1;
         if (found.Gateway is not { } gateway)
         {
             _status = new(found.Problem, found.Failure, found.IsWrongCounterpart, found.IsStarting);

@@ -37,6 +37,9 @@ public sealed record Probe(ProbeResult Result, GatewayHello? Hello, string Detai
     /// <summary>True if the other side did not complete the TLS handshake, and showed no certificate.</summary>
     internal bool LacksTls { get; init; }
 
+    /// <summary>True if the node has said that the address is its own, so that no other node answers there.</summary>
+    internal bool IsDirect { get; init; }
+
     /// <summary>What the node does or waits for, if it runs and has not finished its start; else null.</summary>
     internal string? Starting { get; init; }
 }

@@ -23,6 +23,9 @@ internal sealed record FoundGateway(string? Gateway, Probe? Probe = null, string
 
     /// <summary>True if one of the addresses answers that it is starting or, at an HTTP port or a proxy, that it is unavailable.</summary>
     public bool IsStarting { get; init; }
+
+    /// <summary>True if the TLS handshakes were probably too slow, because the nodes or this process had too much to do.</summary>
+    public bool IsBusy { get; init; }
 }
 
 /// <summary>How a link gets to gateways: a port, so that a test can own how they come and go.</summary>
@@ -30,6 +33,10 @@ internal interface IGatewayDialer
 {
     /// <summary>Asks gateways who they are, and finds the first in this order that answers.</summary>
     Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, CancellationToken stop);
+
+    /// <summary>The same after <see cref="FoundGateway.IsBusy"/>.</summary>
+    /// <param name="patience">Multiplies the time that a gateway has for its answer.</param>
+    Task<FoundGateway> FindAsync(IReadOnlyList<string> gateways, int patience, CancellationToken stop) => FindAsync(gateways, stop);
 
     /// <summary>A connection to a gateway that was found. Nothing is sent yet.</summary>
     IGatewayConnection Create(FoundGateway found);

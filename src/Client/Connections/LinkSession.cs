@@ -19,6 +19,9 @@ public sealed record LinkSession(INodeCalls Node, GatewayHello Hello, string Gat
     /// <summary>What it is secured with; null without TLS.</summary>
     internal PeerTransport? Transport { get; init; }
 
+    /// <inheritdoc cref="Probe.IsDirect"/>
+    internal bool IsDirect { get; init; }
+
     /// <summary>For other gRPC services of the node; null unless the session is with its HTTP port.</summary>
     internal CallInvoker? Channel { get; init; }
 

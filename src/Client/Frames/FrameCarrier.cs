@@ -36,6 +36,9 @@ internal sealed partial class FrameCarrier(Uri node, HttpClient http, Func<strin
     private volatile FrameConnection? _connection;
     private int _unaryCalls;
 
+    /// <inheritdoc cref="FrameConnection.SinceLastPart"/>
+    public TimeSpan? SinceLastPart => _connection?.SinceLastPart;
+
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         TRequest request, ClientInterceptorContext<TRequest, TResponse> context,
         AsyncUnaryCallContinuation<TRequest, TResponse> continuation)

@@ -34,6 +34,7 @@ internal sealed class FrameConnection : IDisposable
     // A cancelled call stays until the node has answered it: both sides then agree on how many there are.
     private readonly Dictionary<ulong, IPendingCall> _calls = [];
     private ulong _lastId;
+    private long _lastPartAt;
     private string? _sentToken;
 
     // The head of the last call. It can be used again once the node has answered that call, because it has then been written.
@@ -52,6 +53,9 @@ internal sealed class FrameConnection : IDisposable
 
     /// <summary>Completes when the node has answered the first frame.</summary>
     public Task Opened => _opened.Task;
+
+    /// <summary>Null before the first part.</summary>
+    public TimeSpan? SinceLastPart => Volatile.Read(ref _lastPartAt) is not 0 and var at ? _time.GetElapsedTime(at) : null;
 
     /// <summary>Reads until the connection ends, fails the calls that are left, and returns why it ended.</summary>
     public async Task<string> RunAsync(CancellationToken stop)
@@ -170,6 +174,7 @@ internal sealed class FrameConnection : IDisposable
             case FrameKind.Answer or FrameKind.TooLarge or FrameKind.Error:
                 return OnAnswer(head, body);
             case FrameKind.Part:
+                Volatile.Write(ref _lastPartAt, _time.GetTimestamp());
                 return FindCall(head.Id).AcceptPart(body);
             case FrameKind.Close:
                 lock (_gate)

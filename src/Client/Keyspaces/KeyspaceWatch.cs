@@ -52,11 +52,12 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         for (var i = 0; i < _prefixes.Count; i++)
         {
             Payload next = default;
-            Task<(WatchEvent, WatchCursor, Payload)>? ahead = null;
+            Task<ScanAnswer>? ahead = null;
             do
             {
                 WatchEvent page;
-                (page, last, next) = await (ahead ?? ReadPageAsync(_prefixes[i], next, last, cancellation)).ConfigureAwait(false);
+                (page, last, next) = await ReadPageAsync(ahead ?? ScanAsync(_prefixes[i], next, last, cancellation), last, cancellation)
+                    .ConfigureAwait(false);
                 (first, isFirst) = (isFirst ? last : first, false);
                 if (page is not WatchEvent.Loading loading)
                 {
@@ -65,11 +66,16 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                 }
 
                 // The node reads the next page while a table parses this one.
-                ahead = options.IsOfTable && next.Length > 0 ? ReadPageAsync(_prefixes[i], next, last, cancellation) : null;
+                ahead = options.IsOfTable && next.Length > 0 ? ScanAsync(_prefixes[i], next, last, cancellation) : null;
                 ahead?.ObserveException();
                 if (loading.Changes.Count > 0)
                 {
                     yield return loading;
+                    if (options.IsOfTable)
+                    {
+                        // The enumerators keep an event until the next one, so its rows would survive garbage collections.
+                        ((List<Change>)loading.Changes).Clear();
+                    }
                 }
             }
             while (next.Length > 0);
@@ -118,9 +124,9 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
     /// <summary>One page of the initial state, or the event that ends the watch; the position of the page; and the scan's cursor.</summary>
     /// <param name="least">The page is of this keyspace and history, and not older.</param>
     private async Task<(WatchEvent Page, WatchCursor At, Payload Next)> ReadPageAsync(
-        ReadOnlyMemory<byte> prefix, Payload after, WatchCursor least, CancellationToken cancellation)
+        Task<ScanAnswer> scan, WatchCursor least, CancellationToken cancellation)
     {
-        var answer = await ScanAsync(prefix, after, least, cancellation).ConfigureAwait(false);
+        var answer = await scan.ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)
         {
             var refused = ReadErrorMapper.ToException(answer.Status, answer.Context, answer.Problem, name.Value);
@@ -382,9 +388,10 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
         };
 
     public Task<WatchAnswer> AskAsync(KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, CancellationToken cancellation) =>
-        AskAsync(id, cluster, after, maxWait, streams: null, cancellation);
+        AskAsync(id, cluster, after, maxWait, streams: null, cancellation).AsTask();
 
-    private async Task<WatchAnswer> AskAsync(
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<WatchAnswer> AskAsync(
         KeyspaceId id, ClusterUuid cluster, LogPosition? after, TimeSpan maxWait, StreamedRequests? streams, CancellationToken cancellation)
     {
         var requirement = client.SessionState.Require(FirstRead) with { Cluster = cluster };

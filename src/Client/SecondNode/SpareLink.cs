@@ -111,12 +111,19 @@ internal sealed partial class SpareLink(
 
     private async Task<Candidate> TryAsync(string gateway, LinkSession own)
     {
+        if (gateway == own.Gateway && own.IsDirect)
+        {
+            return Candidate.Unsuitable;
+        }
+
         try
         {
             var found = await dialer.FindAsync([gateway], _stop.Token).ConfigureAwait(false);
             if (found is not { Gateway: not null, Probe.Hello: { } hello })
             {
-                return found.IsWrongCounterpart ? Candidate.Unsuitable : Candidate.Down;
+                // Frequent probes would keep the node of the first link busy.
+                var isOwnNodeBusy = found.IsBusy && gateway == own.Gateway && !_balancers.Contains(gateway);
+                return found.IsWrongCounterpart || isOwnNodeBusy ? Candidate.Unsuitable : Candidate.Down;
             }
 
             var isOther = hello.Node != own.Hello.Node;

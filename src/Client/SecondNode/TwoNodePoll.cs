@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Quicksilver.Contracts;
 
 namespace Quicksilver.Client;
@@ -13,6 +14,7 @@ internal sealed class TwoNodePoll(LinkPair links)
     private bool _isSecondCurrent;
 
     /// <summary>Returns the answer of the first node, or that of the second node if it comes sooner and is current or has changes.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<WatchAnswer> AskAsync(INodeCalls node, Func<INodeCalls, ValueTask<WatchAnswer>> send)
     {
         if (links.Current is not { } current || links.SecondForTable(current) is not { } spare || spare == node)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Quicksilver.Client.Protocol;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -22,6 +23,7 @@ internal sealed class StreamedRequests(TimeProvider time) : IDisposable
 
     /// <summary>Works like <see cref="INodeCalls.WatchAsync"/>. All requests must be for the same keys, and have a cursor.</summary>
     /// <param name="cancellation">Ends a request without a stream. The disposal ends the streams.</param>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<WatchAnswer> AskAsync(
         GrpcCalls node, KeyspaceId keyspace, Contracts.WatchRequest request, CancellationToken cancellation)
     {

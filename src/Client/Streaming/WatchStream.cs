@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Quicksilver.Client.Protocol;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
@@ -40,6 +41,7 @@ internal sealed class WatchStream(GrpcCalls node, LogPosition start, TimeProvide
     public bool Continues(LogPosition cursor) => _received.Continues(cursor) && time.GetElapsedTime(_startedAt) < MaxAge;
 
     /// <summary>Returns the next answer for a cursor that the stream continues, or null if that needs a new request.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<WatchAnswer?> NextAsync(Revision cursor)
     {
         while (true)

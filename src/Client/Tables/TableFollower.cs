@@ -30,6 +30,7 @@ internal sealed class TableFollower<T>(
     private string? _staleness;
     private string? _logged;
     private bool _isFollowing;
+    private bool _wasAnswered;
     private int _loggedKeys;
     private int _failures;
     private long _loaded;
@@ -45,7 +46,7 @@ internal sealed class TableFollower<T>(
     /// <summary>True if the revision of that state is a change of the table's keys, unlike that of a load or a move.</summary>
     public bool IsAtChange { get; private set; }
 
-    /// <summary>The time since a load has last received keys.</summary>
+    /// <summary>The time since a load has last received keys, or else since the first answer of a node.</summary>
     public TimeSpan SinceProgress => time.GetElapsedTime(Volatile.Read(ref _progressAt));
 
     /// <summary>Completes when the keys first turn out not to fit the memory or the type, against which waiting does not help.</summary>
@@ -207,6 +208,13 @@ internal sealed class TableFollower<T>(
 
     private void OnAnswered(string? staleness)
     {
+        if (!_wasAnswered)
+        {
+            // At a busy node, connecting can take most of the time that the first keys have.
+            _wasAnswered = true;
+            Volatile.Write(ref _progressAt, time.GetTimestamp());
+        }
+
         _reports?.OnAnswered();
         _staleness = staleness is null ? null : $"It may lack changes: {staleness}.";
         if (_isFollowing || _mismatch is not null)

@@ -10,7 +10,11 @@ namespace Quicksilver.Client;
 internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
 {
     /// <summary>The copy of a changed segment survives, so its size decides how long garbage collections pause.</summary>
-    private const int SegmentRows = 64;
+    private const int SegmentRows = 16;
+
+    /// <summary>Beyond this many, segments get more rows, because a lookup is fast only if the processor's cache has their lengths.</summary>
+    private const int MaxSmallSegments = 4_096;
+    private const int LargeSegmentRows = 64;
 
     /// <summary>Leaves enough bits of the hash for the slot.</summary>
     private const int MaxSegments = 1 << 18;
@@ -183,7 +187,8 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
         }
     }
 
-    private bool AreTooFew(int segments) => Count > segments * SegmentRows && segments < MaxSegments;
+    private bool AreTooFew(int segments) =>
+        Count > segments * (segments < MaxSmallSegments ? SegmentRows : LargeSegmentRows) && segments < MaxSegments;
 
     private void Rebuild(IEnumerable<TableSlot<T>> rows)
     {

@@ -109,6 +109,9 @@ internal sealed class ApiNode : IApiNode, IFlagAccess, IReportNode, IWatchedNode
     public string Region => _settings.Region.Value;
 
     /// <inheritdoc/>
+    public string Address => field ??= new IPEndPoint(_settings.Address, _settings.Ports.Http).ToString();
+
+    /// <inheritdoc/>
     public bool IsPaused => _engines.Monitor.IsPaused;
 
     /// <inheritdoc/>
