@@ -56,7 +56,7 @@ internal sealed class FleetBench(FleetOptions options, TimeProvider time)
     {
         var directory = Directory.CreateDirectory(Path.Combine(options.Data, $"{way.Name}-{round.Number}")).FullName;
         await using var servers = way.Servers(options, time);
-        var access = await servers.StartAsync(directory, stop);
+        var access = await servers.StartAsync(directory, stop) with { StartTimeout = options.StartTimeout };
         var job = new FleetJob(
             way.Name, access, options.Readers, options.Starting, options.Keys, [.. _phases.Select(phase => phase.Puts)], options.Timeout);
         await WarmServersAsync(program, job, stop);

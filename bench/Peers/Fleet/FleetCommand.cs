@@ -16,6 +16,7 @@ internal static class FleetCommand
         var seconds = Count("--seconds", 8, "The measured time at each rate of puts.");
         var warmup = Count("--warmup", 20, "Seconds of 100 puts per second before that.");
         var timeout = Count("--timeout", 180, "Seconds after which a start or a put counts as failed.");
+        var start = new Option<int>("--start-timeout") { Description = "The StartTimeout of each table in seconds, if not its default." };
         var memory = new Option<int?>("--memory") { Description = "The limit of each node of Quicksilver in MiB. Needs root." };
         var only = Text("--only", $"The ways, with commas between them: {string.Join(", ", FleetWay.Names)}.");
         var bin = Text("--bin", "Takes the node, qs and the readers' client from this artifacts/bin of a Release build.");
@@ -24,7 +25,7 @@ internal static class FleetCommand
         var data = Text("--data", "The directory for the servers' data; one below it is made and deleted.");
         var command = new Command("fleet", "Measures readers that keep one list in memory, compared with etcd and NATS KV.")
         {
-            readers, starting, keys, rounds, seconds, warmup, timeout, memory, only, bin, node, results, data,
+            readers, starting, keys, rounds, seconds, warmup, timeout, start, memory, only, bin, node, results, data,
             new Option<bool>("--no-build") { Description = "The script builds and publishes nothing." },
         };
         command.SetAction(async (parsed, stop) =>
@@ -46,6 +47,7 @@ internal static class FleetCommand
                     Seconds = Positive(seconds),
                     WarmupSeconds = Positive(warmup),
                     Timeout = TimeSpan.FromSeconds(Positive(timeout)),
+                    StartTimeout = parsed.GetResult(start) is null ? null : TimeSpan.FromSeconds(Positive(start)),
                     MemoryMiB = parsed.GetValue(memory),
                     Build = new(parsed.GetValue(bin), parsed.GetValue(node)),
                 };

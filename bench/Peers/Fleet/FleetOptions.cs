@@ -21,6 +21,8 @@ internal sealed record FleetOptions
 
     public required TimeSpan Timeout { get; init; }
 
+    public required TimeSpan? StartTimeout { get; init; }
+
     public required int? MemoryMiB { get; init; }
 
     public required FleetBuild Build { get; init; }

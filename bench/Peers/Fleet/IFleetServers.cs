@@ -22,4 +22,8 @@ internal interface IFleetServers : IAsyncDisposable
 /// <summary>How a reader connects.</summary>
 /// <param name="Credentials">The file of a key or a certificate, or a password.</param>
 /// <param name="Authority">The file of the certificate authority, if the credentials do not include it.</param>
-internal sealed record ReaderAccess(string Address, string Credentials, string? Authority = null);
+internal sealed record ReaderAccess(string Address, string Credentials, string? Authority = null)
+{
+    /// <summary>Of a table; null for its default.</summary>
+    public TimeSpan? StartTimeout { get; init; }
+}

@@ -129,17 +129,18 @@ internal sealed class QuicksilverFleet(FleetOptions options, bool atGateway, Tim
     }
 
     public static Task<Func<IReadOnlyDictionary<string, string>>> OpenOverHttpAsync(ReaderAccess access, int number, Action<string> onChange) =>
-        OpenAsync(new() { Gateways = { access.Address }, Credentials = access.Credentials }, number, onChange);
+        OpenAsync(new() { Gateways = { access.Address }, Credentials = access.Credentials }, access, number, onChange);
 
     public static Task<Func<IReadOnlyDictionary<string, string>>> OpenAtGatewayAsync(ReaderAccess access, int number, Action<string> onChange) =>
-        OpenAsync(new() { Gateways = { access.Address }, Certificate = access.Credentials }, number, onChange);
+        OpenAsync(new() { Gateways = { access.Address }, Certificate = access.Credentials }, access, number, onChange);
 
     private static async Task<Func<IReadOnlyDictionary<string, string>>> OpenAsync(
-        QuicksilverClientOptions options, int number, Action<string> onChange)
+        QuicksilverClientOptions options, ReaderAccess access, int number, Action<string> onChange)
     {
         options.InstanceName = $"Fleet@reader-{number}";
         var client = new QuicksilverClient(options, TimeProvider.System, NullLoggerFactory.Instance);
-        var table = await client.Keyspace(FleetRows.List).OpenTableAsync<string>();
+        var table = await client.Keyspace(FleetRows.List)
+            .OpenTableAsync<string>(access.StartTimeout is { } limit ? new() { StartTimeout = limit } : null);
         table.OnChange(change =>
         {
             foreach (var key in change.Keys)
