@@ -286,8 +286,9 @@ internal sealed partial class FrameSession : IDisposable
             return false;
         }
 
+        // The count is only a hint, so it needs no lock.
         _writer.Add(head, part, bytes);
-        _writer.Flush();
+        _writer.Flush(expectsMore: _calls.Count > 1);
         return true;
     }
 

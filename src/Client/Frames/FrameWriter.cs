@@ -46,7 +46,8 @@ internal sealed class FrameWriter(Stream stream, Action<Exception> onFailed)
     }
 
     /// <summary>Starts a write, unless one is under way. Does not block.</summary>
-    public void Flush()
+    /// <param name="expectsMore">False if other work of the process is unlikely to add frames to this connection.</param>
+    public void Flush(bool expectsMore = true)
     {
         lock (_gate)
         {
@@ -58,7 +59,7 @@ internal sealed class FrameWriter(Stream stream, Action<Exception> onFailed)
             _isWriting = true;
         }
 
-        _ = WriteAsync();
+        _ = WriteAsync(expectsMore);
     }
 
     /// <summary>Takes no more frames. Completes when the others are written or a write has failed.</summary>
@@ -76,10 +77,10 @@ internal sealed class FrameWriter(Stream stream, Action<Exception> onFailed)
         }
     }
 
-    private async Task WriteAsync()
+    private async Task WriteAsync(bool expectsMore)
     {
         // Work that waits for a thread is probably about to add frames, and a write costs more than a call.
-        if (ThreadPool.PendingWorkItemCount > 0)
+        if (expectsMore && ThreadPool.PendingWorkItemCount > 0)
         {
             await default(PoolYield);
         }

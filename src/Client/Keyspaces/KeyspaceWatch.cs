@@ -172,6 +172,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
         // A stream joins and cuts the changes of its answers, but not their authors.
         using var streams = client.IsRemote && !options.WithAuthors ? new StreamedRequests(client.Requests.Time) : null;
+        using var onCancelled = streams is null ? default : cancellation.UnsafeRegister(_ => streams.Dispose(), null);
         for (var isLagging = false; ;)
         {
             // Who resumes hears at once whether there is anything, also of a cluster where nothing changes.
@@ -182,6 +183,17 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                 while (!local.TryAnswer(cursor.Position, out answer))
                 {
                     await local.WaitAsync().ConfigureAwait(false);
+                }
+            }
+
+            // Changes from a stream need no deadline and no retry. The request below gets its end, whatever the cause.
+            if (wait == MaxWait && _twoNodes?.HasSecond != true && !cancellation.IsCancellationRequested && !client.Requests.IsClosed
+                && streams?.FindOnly(client.Connection?.Node, cursor.Position) is { } stream)
+            {
+                using var waiting = client.Requests.Pair?.BeginWait(isWatch: true);
+                while (!stream.TryTakeChanges(cursor.Position.Revision, out answer, out var arrived))
+                {
+                    await arrived.ConfigureAwait(false);
                 }
             }
 

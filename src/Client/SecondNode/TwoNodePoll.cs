@@ -13,6 +13,8 @@ internal sealed class TwoNodePoll(LinkPair links)
     private Request? _second;
     private bool _isSecondCurrent;
 
+    public bool HasSecond => links.Current is { } current && links.SecondForTable(current) is not null;
+
     /// <summary>Returns the answer of the first node, or that of the second node if it comes sooner and is current or has changes.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<WatchAnswer> AskAsync(INodeCalls node, Func<INodeCalls, ValueTask<WatchAnswer>> send)

@@ -45,6 +45,15 @@ internal sealed class StreamedRequests(TimeProvider time) : IDisposable
         return answer ?? await node.WatchAsync(keyspace, request, cancellation).ConfigureAwait(false);
     }
 
+    /// <summary>Returns the watch's only stream if that is at this node and continues the cursor, or null.</summary>
+    public WatchStream? FindOnly(INodeCalls? node, LogPosition cursor)
+    {
+        lock (_gate)
+        {
+            return _inUse is [] && _unused is [var only] && only.Node == node && only.Continues(cursor) ? only : null;
+        }
+    }
+
     public void Dispose()
     {
         List<WatchStream> all;
@@ -62,7 +71,11 @@ internal sealed class StreamedRequests(TimeProvider time) : IDisposable
         WatchStream? earlier = null;
         lock (_gate)
         {
-            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            if (_isDisposed)
+            {
+                throw new OperationCanceledException();
+            }
+
             for (var i = _unused.Count - 1; i >= 0 && earlier is null; i--)
             {
                 if (_unused[i].Node == node)

@@ -44,30 +44,32 @@ internal sealed class WatchStream(GrpcCalls node, LogPosition start, TimeProvide
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<WatchAnswer?> NextAsync(Revision cursor)
     {
-        while (true)
+        WatchAnswer? changes;
+        while (!TryTakeChanges(cursor, out changes, out var arrived))
         {
-            Task arrived;
-            lock (_gate)
-            {
-                if (_received.After(cursor) is { } changes)
-                {
-                    return changes;
-                }
-
-                // Invariant: all parts are added, under this lock, before the node's last answer completes the task.
-                if (_last!.IsCompleted)
-                {
-                    break;
-                }
-
-                arrived = (_arrived = new()).Task;
-            }
-
             await arrived.ConfigureAwait(false);
         }
 
+        if (changes is not null)
+        {
+            return changes;
+        }
+
         IsOver = true;
-        return await _last.ConfigureAwait(false) is { } last ? _received.EndWith(last, cursor) : null;
+        return await _last!.ConfigureAwait(false) is { } last ? _received.EndWith(last, cursor) : null;
+    }
+
+    /// <summary>False if the caller must await <paramref name="arrived"/>, and then call this again.</summary>
+    /// <param name="changes">Null if only the last answer is left.</param>
+    public bool TryTakeChanges(Revision cursor, out WatchAnswer? changes, [NotNullWhen(false)] out Task? arrived)
+    {
+        lock (_gate)
+        {
+            // Invariant: all parts are added, under this lock, before the node's last answer completes the task.
+            changes = _received.After(cursor);
+            arrived = changes is not null || _last!.IsCompleted ? null : (_arrived ??= new()).Task;
+            return arrived is null;
+        }
     }
 
     /// <summary>Tells the node, where the request counts against the limit of its principal.</summary>

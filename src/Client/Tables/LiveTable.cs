@@ -105,7 +105,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     {
         ArgumentNullException.ThrowIfNull(listener);
         var (subscription, progress) = (new Subscription(), new TableListener<T>(_state));
-        _ = RunDetached(() => NotifyAsync(listener, progress, subscription.Ended));
+        _ = Detached.Run(() => NotifyAsync(listener, progress, subscription.Ended));
         return subscription;
     }
 
@@ -140,7 +140,7 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
         var client = (keyspace as IClientKeyspace)?.Client;
         var table = new LiveTable<T>(client?.ForTables.Keyspace(keyspace.Name.Value) ?? keyspace, keyspace as IClientKeyspace, options.Copy());
         client?.Requests.Instruments?.Add(table);
-        table._loop = RunDetached(table.RunAsync);
+        table._loop = Detached.Run(table.RunAsync);
         return table;
     }
 
@@ -168,8 +168,6 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
             throw NotLoaded(ended.IsCompleted ? "" : " To wait longer, raise its StartTimeout; to start without it, set Optional.");
         }
     }
-
-    private static Task RunDetached(Func<Task> work) => Detached.Run(work);
 
     private async Task RunAsync()
     {
@@ -262,7 +260,17 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
         {
             while (true)
             {
-                await WaitForCallAsync(progress, ended).ConfigureAwait(false);
+                var next = Volatile.Read(ref _nextState).Task;
+                if (progress.RetryAfter is { } pause)
+                {
+                    await WaitForRetryAsync(progress, pause, ended).ConfigureAwait(false);
+                }
+                else if (_state?.Segments == progress.Seen?.Segments)
+                {
+                    await next.WaitAsync(ended).ConfigureAwait(false);
+                    continue;
+                }
+
                 ended.ThrowIfCancellationRequested();
                 await CallAsync(listener, progress).ConfigureAwait(false);
             }
@@ -274,13 +282,13 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     }
 
     /// <summary>Waits for a change, or until a failed call is due again.</summary>
-    private async ValueTask WaitForCallAsync(TableListener<T> progress, CancellationToken ended)
+    private async ValueTask WaitForRetryAsync(TableListener<T> progress, TimeSpan pause, CancellationToken ended)
     {
-        using var due = progress.RetryAfter is { } pause ? new CancellationTokenSource(Backoff.Jittered(pause), _time) : null;
-        using var either = due is null ? null : CancellationTokenSource.CreateLinkedTokenSource(due.Token, ended);
+        using var due = new CancellationTokenSource(Backoff.Jittered(pause), _time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(due.Token, ended);
         try
         {
-            await WaitUntilAsync(next => next.Segments != progress.Seen?.Segments, either?.Token ?? ended).ConfigureAwait(false);
+            await WaitUntilAsync(next => next.Segments != progress.Seen?.Segments, either.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!ended.IsCancellationRequested)
         {

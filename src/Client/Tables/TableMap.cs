@@ -18,7 +18,7 @@ internal readonly record struct TableSlot<T>(string? Key, T Value, uint Hash, in
 internal static class TableMap
 {
     /// <summary>Segments of a group. A small map has one group with fewer.</summary>
-    public const int GroupSize = 128;
+    public const int GroupSize = 64;
 
     /// <summary>Random, so that a writer cannot choose keys that collide.</summary>
     private static readonly long s_seed = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long)));

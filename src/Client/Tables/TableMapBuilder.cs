@@ -72,15 +72,17 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
     public TableSlot<T>[][][] Snapshot()
     {
         PlaceScanned();
-        Array.Clear(_isOwn);
         var size = _segments.Length / _groups.Length;
-        var groups = new TableSlot<T>[_groups.Length][][];
-        for (var i = 0; i < groups.Length; i++)
+        for (var i = 0; i < _groups.Length; i++)
         {
-            groups[i] = _groups[i] ??= _segments[(i * size)..((i + 1) * size)];
+            if (_groups[i] is null)
+            {
+                _groups[i] = _segments[(i * size)..((i + 1) * size)];
+                _isOwn.AsSpan(i * size, size).Clear();
+            }
         }
 
-        return groups;
+        return _groups[..]!;
     }
 
     public void Set(string key, T value, int bytes)
@@ -159,7 +161,7 @@ internal sealed class TableMapBuilder<T>(Func<long, bool>? permits = null)
         }
         else if (!_isOwn[number])
         {
-            _segments[number] = [.. segment];
+            _segments[number] = segment[..];
         }
 
         _isOwn[number] = true;
