@@ -64,7 +64,7 @@ public sealed class QuicksilverClientOptions
 
     /// <summary>
     /// Keeps a spare connection to a second node of the same region, at another gateway or behind the same address. Reads that are late
-    /// go there too, and all calls if the first node is silent. Default true.
+    /// go there too, and all calls if the first node is silent. Tables also use a node of another region. Default true.
     /// </summary>
     public bool SecondNode { get; set; } = true;
 

@@ -21,6 +21,8 @@ internal sealed class ProbeLimit(TimeSpan usual, int patience, TimeProvider time
     /// <summary>The time of a busy node, which the caller must enforce.</summary>
     public TimeSpan Longest => usual * MaxPatience;
 
+    public Func<TimeSpan, bool> WasStarvedWithin { get; init; } = ThreadPoolWatch.WasStarvedWithin;
+
     public bool IsOver => _over.IsCancellationRequested;
 
     /// <summary>Returns a token that is cancelled if the address stays silent.</summary>
@@ -46,7 +48,7 @@ internal sealed class ProbeLimit(TimeSpan usual, int patience, TimeProvider time
 
     private void EndIfSilent()
     {
-        if (!_isNodeThere && !ThreadPoolWatch.WasStarvedWithin(usual))
+        if (!_isNodeThere && !WasStarvedWithin(usual))
         {
             _ = _over.CancelAsync();
         }

@@ -51,6 +51,15 @@ public sealed class FrameSessionTests(FrameNode node) : IClassFixture<FrameNode>
         }
     }
 
+    [Theory]
+    [InlineData("127.0.0.1", true)]
+    [InlineData("localhost", false)]
+    public async Task A_client_learns_whether_other_nodes_may_answer_at_its_address(string host, bool isDirect)
+    {
+        await using var client = new Client.QuicksilverClient($"http://{host}:{node.Endpoint.Port}");
+        Assert.Equal(isDirect, (await client.WaitForConnectionAsync(Eventually.Deadline, Stop)).IsDirect);
+    }
+
     [Fact]
     public async Task A_request_that_is_no_upgrade_is_told_what_the_path_needs()
     {

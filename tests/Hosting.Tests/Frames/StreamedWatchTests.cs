@@ -97,6 +97,7 @@ public sealed class StreamedWatchTests(FrameNode node) : IClassFixture<FrameNode
             Assert.Equal(written[^1], await next);
         }
 
+        Assert.NotNull(((GrpcCalls)client.Connection!.Node).Frames!.SinceLastPart);
         Assert.Equal(written[0], await first);
         foreach (var put in written.Skip(1))
         {
