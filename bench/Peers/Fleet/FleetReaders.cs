@@ -122,6 +122,11 @@ internal sealed class FleetReaders(FleetJob job, TimeProvider time)
             await Task.Delay(TimeSpan.FromMilliseconds(20), time, stop);
         }
 
+        if (_arrivals[puts].Min(put => put.Readers) is var fewest && fewest < _started)
+        {
+            await Console.Error.WriteLineAsync($"A put has reached only {fewest} of {_started} readers.");
+        }
+
         return Array.ConvertAll(_arrivals[puts], put => put.At);
     }
 

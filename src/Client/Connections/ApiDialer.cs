@@ -22,6 +22,9 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
 
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>Limits the probes of all clients in this process. With many more handshakes at a time, none would end in its time.</summary>
+    private static readonly SemaphoreSlim s_handshakes = new(64);
+
     private readonly GatewayLinkOptions _options;
     private readonly TokenSource _credentials;
     private readonly TimeProvider _time;
@@ -136,12 +139,20 @@ internal sealed class ApiDialer : IGatewayDialer, IDisposable
         using var limit = IsSecured ? new ProbeLimit(_options.ProbeTimeout, patience, _time, stop) : null;
         var pool = NewPool(gateway, accepted: accepted, limit: limit);
         Probe? probe = null;
+        SemaphoreSlim? entered = null;
         try
         {
+            if (limit is not null)
+            {
+                await s_handshakes.WaitAsync(stop).ConfigureAwait(false);
+                entered = s_handshakes;
+            }
+
             return probe = await SendHelloAsync(gateway, pool, limit, stop).ConfigureAwait(false);
         }
         finally
         {
+            entered?.Release();
             _probed.Keep(probe, pool);
         }
     }
