@@ -76,4 +76,7 @@ internal sealed record ReaderFault(string? Cause, string Text)
 
     /// <summary>A problem starts with this if only health checks fail.</summary>
     public const string FailingChecks = "Failing health checks: ";
+
+    /// <summary>A problem ends with this if it is blamed on a revision that a part of the reader lacks. Receipts rely on it.</summary>
+    public const string CatchingUp = " It is still catching up.";
 }

@@ -128,7 +128,10 @@ internal sealed class ReportSeries(ReaderParts first, TimeSpan period, TimeProvi
 
         // A node notes from the first report with which revision the application starts.
         var reported = _isStarting && !_hasArrived ? newest : _blamed ?? state;
-        return (_reader.With(reported.Cursor, faults) with { IsStarting = _isStarting }, hasNewCause);
+        var report = _reader.With(reported.Cursor, faults) with { IsStarting = _isStarting };
+
+        // Without named causes, a node takes another text for another fault. No receipt counts such a reader anyway.
+        return (isBlamed && report.Causes.Length > 0 ? report.AsCatchingUp() : report, hasNewCause);
     }
 
     /// <summary>Sends what must be sent before the stopped parts close their connections.</summary>

@@ -56,6 +56,10 @@ internal sealed record StateReport(string Id, string Name, string Application, s
         Causes = faults.Any(fault => fault.Cause is null) ? [] : BoundCauses([.. faults.Select(fault => fault.Cause!)]),
     };
 
+    /// <summary>Keeps a receipt from trusting the cursor of a problem. The causes stay the same, so a rollout sees no new fault.</summary>
+    public StateReport AsCatchingUp() =>
+        this with { Problem = Cut(Problem!, MaxProblemLength - ReaderFault.CatchingUp.Length) + ReaderFault.CatchingUp };
+
     /// <summary>A reader with too many prefixes counts as one that reads all keys.</summary>
     public static string[] BoundPrefixes(string[] prefixes) =>
         prefixes.Length > MaxPrefixes || prefixes.Any(string.IsNullOrEmpty) || prefixes.Sum(prefix => prefix.Length) > MaxPrefixesLength

@@ -27,7 +27,8 @@ internal sealed record ReaderReceipt(
             goals.TryAdd(copy, latest);
         }
 
-        bool HasIt(ReaderInstance one) => goals.TryGetValue(one.Keyspace, out var goal) && one.Revision >= goal;
+        bool HasIt(ReaderInstance one) => goals.TryGetValue(one.Keyspace, out var goal) && one.Revision >= goal
+            && (MayReject(one, key) || !one.Problem.EndsWith(ReaderFault.CatchingUp, StringComparison.Ordinal));
         var readers = census.Instances.Where(one => one.Health != ReaderHealth.Crashed && (key is null || one.Reads(key))).ToList();
         var reporting = readers.FindAll(one => one.Health != ReaderHealth.Silent);
         return new(
