@@ -185,18 +185,39 @@ internal sealed class StagedReads(
         return _ring.Number;
     }
 
-    /// <summary>The first key that is not as written in the table's copy; null if there is none.</summary>
-    public async Task<Key?> FindMissingAsync(List<StagedKey> keys)
+    /// <summary>True if a key is not as written in the table's copy.</summary>
+    public ValueTask<bool> LacksAnyAsync(List<StagedKey> keys) => FindMissingAsync(Copy, keys).AnyAsync(stop);
+
+    /// <summary>
+    /// True if a key is not as written, and has certainly not changed since the write, in the table's copy or in the stable one.
+    /// Each differing key costs a request, so only the first ones are examined.
+    /// </summary>
+    public async Task<bool> HasLostAnyAsync(List<StagedKey> keys, Revision written, bool inStable)
+    {
+        const HistoryFlags Flags = HistoryFlags.KeysOnly | HistoryFlags.ValuesOnly;
+        var copy = inStable ? (KeyspaceClient)client.Keyspace(RolloutNames.Stable(Staged)) : Copy;
+        await foreach (var key in FindMissingAsync(copy, keys).Take(MaxKeys).ConfigureAwait(false))
+        {
+            if (IsEmpty(await ReadPastAsync(copy, key.Memory, Flags, written, null).ConfigureAwait(false)))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private async IAsyncEnumerable<Key> FindMissingAsync(KeyspaceClient copy, List<StagedKey> keys)
     {
         var single = keys.FindAll(one => !one.IsPrefix);
         foreach (var part in single.Chunk(MaxKeys))
         {
-            var entries = await Copy.GetManyAsync([.. part.Select(one => one.Key)], s_read, stop).ConfigureAwait(false);
+            var entries = await copy.GetManyAsync([.. part.Select(one => one.Key)], s_read, stop).ConfigureAwait(false);
             for (var i = 0; i < part.Length; i++)
             {
                 if (RolloutClient.HashOf(entries[i]) != part[i].Hash)
                 {
-                    return part[i].Key;
+                    yield return part[i].Key;
                 }
             }
         }
@@ -204,25 +225,14 @@ internal sealed class StagedReads(
         var written = single.Select(one => one.Key).ToHashSet();
         foreach (var deleted in keys.Where(one => one.IsPrefix))
         {
-            await foreach (var row in Copy.ScanAsync(new() { Prefix = deleted.Key.Memory, Read = s_read }, stop).ConfigureAwait(false))
+            await foreach (var row in copy.ScanAsync(new() { Prefix = deleted.Key.Memory, Read = s_read }, stop).ConfigureAwait(false))
             {
                 if (!written.Contains(row.Key))
                 {
-                    return row.Key;
+                    yield return row.Key;
                 }
             }
         }
-
-        return default;
-    }
-
-    /// <summary>True if a key has certainly not changed after a revision, in the table's copy or in the stable one.</summary>
-    public async Task<bool> IsUnchangedAsync(Key key, Revision after, bool inStable)
-    {
-        var copy = inStable ? (KeyspaceClient)client.Keyspace(RolloutNames.Stable(Staged)) : Copy;
-        var answer = await ReadPastAsync(copy, key.Memory, HistoryFlags.KeysOnly | HistoryFlags.ValuesOnly, after, null)
-            .ConfigureAwait(false);
-        return IsEmpty(answer);
     }
 
     /// <summary>Reads the last change after one revision and up to another.</summary>

@@ -12,8 +12,8 @@ internal sealed class StagedWrite(LogPosition position, byte[]? implied)
     /// <summary>Null before they are read, and when the callers no longer need them.</summary>
     private List<StagedKey>? _keys;
 
-    /// <summary>The first key that the copy lacked, with the version of the table that this was found for.</summary>
-    private (long Version, Key? Key) _missing;
+    /// <summary>Whether the copy lacked a key, with the version of the table that this was found for.</summary>
+    private (long Version, bool IsAny) _missing;
 
     public LogPosition Position => position;
 
@@ -46,7 +46,7 @@ internal sealed class StagedWrite(LogPosition position, byte[]? implied)
         var hasPassed = state is not null && await HasPassedAsync(reads, state).ConfigureAwait(false);
         if (_missing.Version != version || hasPassed || state?.Phase == RolloutPhase.Discarding || IsDiscarded(state))
         {
-            _missing = (version, await reads.FindMissingAsync(_keys).ConfigureAwait(false));
+            _missing = (version, await reads.LacksAnyAsync(_keys).ConfigureAwait(false));
         }
 
         var verdict = await DecideAsync(reads, state, hasPassed).ConfigureAwait(false);
@@ -76,7 +76,7 @@ internal sealed class StagedWrite(LogPosition position, byte[]? implied)
     private async Task<StagedVerdict> DecideAsync(StagedReads reads, RolloutState? state, bool hasPassed)
     {
         // A discard also removes the differences from which implied keys are known.
-        if (_missing.Key is not { } missing)
+        if (!_missing.IsAny)
         {
             return implied is not null && _keys is [] && IsDiscarded(state) ? Dropped(reads) : Arrived(reads, state);
         }
@@ -95,9 +95,9 @@ internal sealed class StagedWrite(LogPosition position, byte[]? implied)
 
         if (hasPassed)
         {
-            // A later write has replaced this one, unless the key has never changed: the state names only the last discard.
+            // A later write has replaced this one, unless a key has never changed: the state names only the last discard.
             var inStable = IsFinished(state) && state.ServedRings > 0;
-            var isLost = implied is null && await reads.IsUnchangedAsync(missing, position.Revision, inStable).ConfigureAwait(false);
+            var isLost = implied is null && await reads.HasLostAnyAsync(_keys!, position.Revision, inStable).ConfigureAwait(false);
             return isLost ? Dropped(reads) : Arrived(reads, state);
         }
 
@@ -127,7 +127,8 @@ internal sealed class StagedWrite(LogPosition position, byte[]? implied)
         new(IsFinished(state) && state!.Ring == 0 ? Arrival.Final : Arrival.Present, reads.Position.Revision);
 
     private StagedVerdict Dropped(StagedReads reads) => Refuse(
-        Arrival.Failed, reads, "it was discarded, or reverted or replaced by its writers. Write it again if it is still wanted.");
+        Arrival.Failed, reads,
+        "all or part of it was discarded, or reverted or replaced by its writers. Read its keys, and write again what is still wanted.");
 
     private StagedVerdict Refuse(Arrival arrival, StagedReads reads, string why) => new(
         arrival, Problem: new(QuicksilverErrorCode.NotRolledOut, $"The table does not get revision {Number} of '{reads.Next}': {why}"));
