@@ -20,6 +20,7 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
 
     private volatile Task? _firstReport;
     private volatile StateReporter? _reporter;
+    private KeyspaceReports? _ofTables;
 
     // What the node has said last.
     private WatchCursor _latest;
@@ -154,6 +155,20 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
         if (_rejections.Add(key, hash, reason))
         {
             _reporter?.Wake();
+        }
+
+        Volatile.Read(ref _ofTables)?.Reject(key, hash, reason);
+    }
+
+    /// <summary>
+    /// Passes earlier and later rejections to the client of the tables, which may be the only one that reports. Each client ends its
+    /// own, because their nodes can have different values.
+    /// </summary>
+    public void ShareRejectionsWith(KeyspaceReports ofTables)
+    {
+        if (ofTables != this && Interlocked.Exchange(ref _ofTables, ofTables) is null)
+        {
+            _rejections.CopyTo(ofTables._rejections);
         }
     }
 

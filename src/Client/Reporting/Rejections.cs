@@ -34,6 +34,14 @@ internal sealed class Rejections
         return isNew;
     }
 
+    public void CopyTo(Rejections other)
+    {
+        foreach (var (key, (hash, reason)) in _rejected)
+        {
+            other.Add(key, hash, reason);
+        }
+    }
+
     /// <summary>Ends those whose keys have other values now, even if the application does not read them again.</summary>
     public Task EndChangedAsync(KeyspaceClient keyspace, CancellationToken cancellation) => Task.WhenAll(_rejected.Select(async pair =>
     {

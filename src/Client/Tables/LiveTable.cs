@@ -138,7 +138,13 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
     internal static LiveTable<T> Start(IKeyspace keyspace, TableOptions<T> options)
     {
         var client = (keyspace as IClientKeyspace)?.Client;
-        var table = new LiveTable<T>(client?.ForTables.Keyspace(keyspace.Name.Value) ?? keyspace, keyspace as IClientKeyspace, options.Copy());
+        var watched = client?.ForTables.Keyspace(keyspace.Name.Value) ?? keyspace;
+        if (keyspace is KeyspaceClient { Reports: { } ofApplication } && watched is KeyspaceClient { Reports: { } ofTables })
+        {
+            ofApplication.ShareRejectionsWith(ofTables);
+        }
+
+        var table = new LiveTable<T>(watched, keyspace as IClientKeyspace, options.Copy());
         client?.Requests.Instruments?.Add(table);
         table._loop = Detached.Run(table.RunAsync);
         return table;
@@ -198,8 +204,27 @@ public sealed class LiveTable<T> : ITable<T>, ITableStatus, IAwaitedTable, IAsyn
 
             var hasSameRows = !_follower.IsAtChange && isSameHistory && cursor.Keyspace == _cursor.Keyspace
                 && state.Segments == _state!.Segments && state.Invalid == _state.Invalid;
-            Serve(state, cursor, hasSameRows);
+            Serve(hasSameRows ? state : Backdate(state, cursor), cursor, hasSameRows);
         }
+    }
+
+    /// <summary>Gives a load or a move in a staged keyspace a revision that is not a staged write, if one is known. Needs the lock.</summary>
+    private TableState<T> Backdate(TableState<T> state, WatchCursor cursor)
+    {
+        if (_follower.IsAtChange || _staging?.MayBeStagedAt(state.Position) != true)
+        {
+            return state;
+        }
+
+        var shown = _state?.Position.History == state.Position.History ? _state.Revision : Revision.None;
+        if (_follower.ValidSince is { } since && (since > shown || cursor.Keyspace == _cursor.Keyspace))
+        {
+            _staging.IsWrite.Update(state.Position with { Revision = since }, static _ => false);
+            return state.At(since > shown ? since : shown);
+        }
+
+        // A move that changes rows keeps its own revision, so that a table which catches up with it has moved too.
+        return shown > Revision.None && state.Segments == _state!.Segments ? state.At(shown) : state;
     }
 
     /// <summary>Needs the lock.</summary>

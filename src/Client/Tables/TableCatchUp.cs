@@ -76,7 +76,17 @@ internal sealed class TableCatchUp(KeyspaceClient keyspace, ReportingHost host, 
             var served = Served;
             if (goal?.Keyspace != served.Keyspace || goal?.Position.History != served.Position.History)
             {
-                goal = (await PeekAsync(null, limit).ConfigureAwait(false))?.Cursor;
+                // A node that lacks the revision may still get the keyspace with it.
+                var hasRevision = (keyspace.Client.Session?.Position.Revision ?? Revision.None) >= revision;
+                var (first, error) = await PeekAsync(null, limit).ConfigureAwait(false);
+                if (hasRevision && error is QuicksilverErrorCode.KeyspaceNotFound or QuicksilverErrorCode.KeyspaceNotHeld
+                    or QuicksilverErrorCode.AccessDenied)
+                {
+                    // The node has nothing for this table.
+                    return;
+                }
+
+                goal = first?.Cursor;
             }
 
             if (Suffices(served))
@@ -85,7 +95,7 @@ internal sealed class TableCatchUp(KeyspaceClient keyspace, ReportingHost host, 
             }
 
             // A table hears only after seconds of revisions that do not change its keys.
-            var next = served == outdated ? null : await PeekAsync(served, limit).ConfigureAwait(false);
+            var next = served == outdated ? null : (await PeekAsync(served, limit).ConfigureAwait(false)).First;
             if (next is WatchEvent.Progress && Suffices(next.Cursor))
             {
                 return;
@@ -99,16 +109,16 @@ internal sealed class TableCatchUp(KeyspaceClient keyspace, ReportingHost host, 
     }
 
     /// <summary>The first event of a watch, which comes at once. Null after a failure, which the table meets too.</summary>
-    private async Task<WatchEvent?> PeekAsync(WatchCursor? after, CancellationToken limit)
+    private async Task<(WatchEvent? First, QuicksilverErrorCode? Error)> PeekAsync(WatchCursor? after, CancellationToken limit)
     {
         try
         {
             var watch = new WatchOptions { PrefixText = prefix, From = after, WithLargeValues = false, IsOfTable = true };
-            return await keyspace.WatchAsync(watch, limit).FirstOrDefaultAsync(limit).ConfigureAwait(false);
+            return (await keyspace.WatchAsync(watch, limit).FirstOrDefaultAsync(limit).ConfigureAwait(false), null);
         }
         catch (Exception e) when (e is QuicksilverException or ObjectDisposedException)
         {
-            return null;
+            return (null, (e as QuicksilverException)?.Code);
         }
     }
 }

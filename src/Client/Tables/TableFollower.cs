@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
 
@@ -45,6 +46,9 @@ internal sealed class TableFollower<T>(
 
     /// <summary>True if the revision of that state is a change of the table's keys, unlike that of a load or a move.</summary>
     public bool IsAtChange { get; private set; }
+
+    /// <summary>The <see cref="LoadRevision"/> of that state; null unless it is a load of a staged keyspace.</summary>
+    public Revision? ValidSince { get; private set; }
 
     /// <summary>The time since a load has last received keys, or else since the first answer of a node.</summary>
     public TimeSpan SinceProgress => time.GetElapsedTime(Volatile.Read(ref _progressAt));
@@ -128,6 +132,10 @@ internal sealed class TableFollower<T>(
             if (happened is not WatchEvent.Loading && !happened.HasMore)
             {
                 IsAtChange = happened is WatchEvent.Changed { IsMove: false };
+                ValidSince = happened is WatchEvent.Loaded && keyspace is KeyspaceClient own
+                    ? await new LoadRevision(own, Encoding.UTF8.GetBytes(options.Prefix), happened.Cursor)
+                        .FindAsync(options.StartTimeout, stop).ConfigureAwait(false)
+                    : null;
                 Publish(rows, happened.Cursor);
             }
         }

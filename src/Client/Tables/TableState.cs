@@ -88,7 +88,7 @@ public sealed class TableState<T> : IReadOnlyDictionary<string, T>
     /// <inheritdoc/>
     public override string ToString() => $"TableState {{ Revision = {Revision}, Count = {Count}, InvalidKeys = {Invalid.Count} }}";
 
-    /// <summary>The same keys at a later revision.</summary>
+    /// <summary>The same keys at another revision.</summary>
     internal TableState<T> At(Revision revision) =>
         new(Segments, Count) { Position = Position with { Revision = revision }, InvalidKeys = Invalid };
 }

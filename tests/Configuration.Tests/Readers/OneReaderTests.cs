@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
@@ -116,6 +117,62 @@ public sealed class OneReaderTests(SharedCluster shared) : IClassFixture<SharedC
         proxy.Target = shared.Cluster.HttpPort("eu");
         await QsAsync($"readers {name} --wait 60");
         Assert.Equal(("2", 2), (app.Settings["a"], app.Get<ITable<int>>().Current["a"]));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Client_that_reads_only_through_a_table_reports_earlier_and_later_rejections(int nodes)
+    {
+        var name = $"rejects{nodes}";
+        await QsAsync($"keyspace create {name}", $"rollout set {name} --ring eu,us");
+        using var app = new App("", builder => builder.AddClient("tables", string.Join(',', Regions.Take(nodes).Select(UrlOf))));
+        var keyspace = app.Keyspace("tables", name);
+        keyspace.Reject("earlier", null, "It is required.");
+        await using var table = await keyspace.OpenTableAsync<int>(new() { StartTimeout = Eventually.Deadline }, Stop);
+        keyspace.Reject("later", null, "It is required.");
+        await UntilAsync(name, all => all is [{ Causes.Length: 2 }]);
+
+        await QsAsync($"put {name}.next earlier 1 --now", $"put {name}.next later 1 --now");
+        await UntilAsync(name, all => all is [var only] && only.HealthyAge <= only.Age);
+    }
+
+    [Fact]
+    public async Task Failing_check_does_not_bring_a_receipt_ahead_of_a_table()
+    {
+        await QsAsync("keyspace create ahead", "put ahead a 1", "rollout set ahead --ring eu");
+        using ManualResetEventSlim gate = new(), sick = new();
+        using var app = new App("", builder =>
+        {
+            builder.AddQuicksilverConfiguration("ahead", ReaderApp.Source(UrlOf("eu"), ""));
+            builder.Services.AddHealthChecks().AddCheck("db", () => new(sick.IsSet ? HealthStatus.Unhealthy : HealthStatus.Healthy), ["rollout"]);
+            builder.AddClient("tables", UrlOf("eu"))
+                .AddNumbers("ahead", table => table.Validate = value => value != 2 || gate.Wait(Eventually.Deadline));
+        });
+        await QsAsync("put ahead.next a 2 --now");
+        await app.UntilAsync(() => app.Settings["a"] == "2");
+        sick.Set();
+        await UntilAsync("ahead", all => all is [{ Problem.Length: > 0 }]);
+
+        var early = await shared.Cluster.QsAsync("hub", "readers ahead --wait 0.5".Split(' '));
+        gate.Set();
+
+        Assert.Contains("0 of 1 reporting", early.Errors);
+        await QsAsync("readers ahead --wait 60");
+    }
+
+    [Fact]
+    public async Task Test_waits_for_an_optional_table_only_once_its_keyspace_exists()
+    {
+        await QsAsync("keyspace create present");
+        using var app = new App("", builder => builder.AddClient("tables", UrlOf("eu")).AddNumbers("absent", table => table.Optional = true));
+        var services = app.Get<IServiceProvider>();
+        await services.WaitForQuicksilverAsync(Stop);
+        await services.WaitForQuicksilverAsync((await app.Keyspace("tables", "present").PutAsync("a", "1")).Revision.Value, Stop);
+
+        await QsAsync("keyspace create absent", "put absent a 1");
+        await services.WaitForQuicksilverAsync(Stop);
+        Assert.Equal(1, app.Get<ITable<int>>().Current["a"]);
     }
 
     [Fact]

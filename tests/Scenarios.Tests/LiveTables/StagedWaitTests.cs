@@ -121,6 +121,52 @@ public sealed class StagedWaitTests(StagedReaders readers) : IClassFixture<Stage
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_table_that_loads_after_a_staged_write_does_not_show_its_revision(bool endsWithDelete)
+    {
+        await readers.RunAsync($"rollout set {_name} --freeze true");
+        if (endsWithDelete)
+        {
+            await readers.RunAsync($"put {_name}.next a/gone 1 --now");
+            await Next.DeleteAsync("a/gone");
+            await readers.RunAsync($"rollout push {_name} a/gone");
+        }
+
+        var write = await PutAsync("a/k", 2);
+        await readers.Cluster.LevelAsync("eu", Stop);
+        foreach (var client in readers.Clients.Values)
+        {
+            await client.Keyspace(_name).GetAsync("a/k", ReadOptions.AtLeast(readers.Writer.Session!.Value.Position), Stop);
+            await using var loaded = await OpenAsync(client, "a/");
+            Assert.True(loaded.Current.Revision < write);
+            await ExpectAsync(loaded.Current.Revision, "^a/k=1$");
+        }
+
+        await Task.WhenAll(ExpectAsync(write, "^a/k=2$"), readers.RunAsync($"rollout push {_name} a/k"));
+    }
+
+    [Theory]
+    [InlineData(false, "^a/k=2 a/new=1$")]
+    [InlineData(true, Discarded)]
+    public async Task A_finished_write_is_judged_by_all_its_keys_while_a_later_one_bakes(bool isPartReverted, string expected)
+    {
+        await readers.RunAsync($"rollout set {_name} --freeze true");
+        var write = await Next.CommitAsync([], [Mutation.Put("a/k", isPartReverted ? "3" : "1"), Mutation.Put("a/new", "1")], cancellation: Stop);
+        if (isPartReverted)
+        {
+            await Next.DeleteAsync("a/new");
+        }
+
+        await readers.RunAsync($"rollout set {_name} --freeze false");
+        await PassAsync(1, 2);
+        await readers.RunAsync($"rollout wait {_name}");
+        await Task.WhenAll(ExpectAsync(await PutAsync("a/k", 2), "a/k=2"), PassAsync(1));
+
+        await ExpectAsync(write.Revision, expected);
+    }
+
+    [Theory]
     [InlineData("gateway", false)]
     [InlineData("embedded", false)]
     [InlineData("gateway", true)]
