@@ -37,6 +37,9 @@ internal sealed class PrincipalLimits(TimeProvider time, string place = "node")
 
         public int? OwnLimit { get; init; }
 
+        /// <summary>True if the principal's own limit permits no further request now.</summary>
+        public bool IsAtOwnLimit => _usage?.Calls >= OwnLimit;
+
         /// <summary>How many of its writes are within the limit, and the outcome of those behind them; null if all are.</summary>
         public (int Admitted, CommitOutcome Others)? Limited { get; init; }
 

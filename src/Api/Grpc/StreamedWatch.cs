@@ -16,6 +16,9 @@ internal sealed class StreamedWatch(IApiNode node, NodeCaller caller, ServerCall
         if (context is IPartSender { TakesParts: true } parts && request.After is { } cursor && caller.Node is ILocalWatches watches)
         {
             var wait = new Deadline(parts.Time, request.MaxWait);
+
+            // The consumer of a change may need the watch's place in that limit for a read.
+            var admission = context.GetHttpContext().Features.Get<PrincipalLimits.Admission>();
             using var watch = watches.OpenForRequest(keyspace, request, cancellation);
             while (watch is not null)
             {
@@ -32,7 +35,7 @@ internal sealed class StreamedWatch(IApiNode node, NodeCaller caller, ServerCall
 
                 // If this change is the only new revision, nothing else can have changed what a token stands for.
                 var isOnlyRevision = caller.Principal is not null && answer.Context.Position.Revision == cursor.Revision.Next;
-                if (answer.Changes.Length == 0 || wait.Left <= TimeSpan.Zero
+                if (answer.Changes.Length == 0 || wait.Left <= TimeSpan.Zero || admission?.IsAtOwnLimit == true
                     || !(isOnlyRevision || await IsSameCallerAsync().ConfigureAwait(false))
                     || !parts.TrySend(answer.ToWire((uint)answer.Status)))
                 {

@@ -28,6 +28,15 @@ public sealed class StreamedWatchTests(FrameNode node) : IClassFixture<FrameNode
     }
 
     [Fact]
+    public async Task A_watch_that_fills_the_limit_of_its_principal_gives_its_place_back_with_each_change()
+    {
+        using var credentials = await node.GrantAsync("limited", maxCalls: 1);
+        using var client = await WatchAsync(token: credentials.CreateToken(TimeProvider.System.GetUtcNow()));
+        await Keyspace.PutAsync("a", "1", cancellation: Stop);
+        Assert.Equal(FrameKind.Answer, (await client.ReceiveAsync()).Kind);
+    }
+
+    [Fact]
     public Task Each_change_is_a_part_until_the_parts_reach_their_limit() => Eventually.TrueAsync(
         async () =>
         {
@@ -55,7 +64,7 @@ public sealed class StreamedWatchTests(FrameNode node) : IClassFixture<FrameNode
     public Task A_stream_ends_before_the_first_change_after_a_removal(string removed) => Eventually.TrueAsync(
         async () =>
         {
-            var credentials = await node.GrantAsync("reader");
+            using var credentials = await node.GrantAsync("reader");
             using var client = await WatchAsync(token: credentials.CreateToken(TimeProvider.System.GetUtcNow()));
             await Keyspace.PutAsync("a", "1", cancellation: Stop);
             if ((await client.ReceiveAsync()).Kind != FrameKind.Part)
