@@ -422,7 +422,7 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
 
         var answer = await ReadAsync(
             (node, deadline) => _twoNodes is not null && after is not null && maxWait == MaxWait
-                ? _twoNodes.AskAsync(node, one => Send(one, deadline))
+                ? _twoNodes.AskAsync(node, new(cluster, id, after.Value), one => Send(one, deadline))
                 : Send(node, deadline),
             cancellation).ConfigureAwait(false);
         if (answer.Status != ReadStatus.Ok)

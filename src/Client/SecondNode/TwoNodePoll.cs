@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Quicksilver.Contracts;
+using Quicksilver.Model;
 
 namespace Quicksilver.Client;
 
@@ -17,15 +18,20 @@ internal sealed class TwoNodePoll(LinkPair links)
 
     /// <summary>Returns the answer of the first node, or that of the second node if it comes sooner and is current or has changes.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<WatchAnswer> AskAsync(INodeCalls node, Func<INodeCalls, ValueTask<WatchAnswer>> send)
+    public async ValueTask<WatchAnswer> AskAsync(INodeCalls node, WatchCursor cursor, Func<INodeCalls, ValueTask<WatchAnswer>> send)
     {
         if (links.Current is not { } current || links.SecondForTable(current) is not { } spare || spare == node)
         {
             return await send(node).ConfigureAwait(false);
         }
 
-        var first = _first = Renew(_first, node, send);
-        var second = _second = Renew(_second, spare, send);
+        if (_second?.Node == spare && _second.ChangesAfter(cursor) is { } arrived)
+        {
+            return arrived;
+        }
+
+        var first = _first = Renew(_first, node, cursor, send);
+        var second = _second = Renew(_second, spare, cursor, send);
         while (true)
         {
             await (second is null ? Task.WhenAny(first.Answer) : Task.WhenAny(first.Answer, second.Answer)).ConfigureAwait(false);
@@ -45,18 +51,23 @@ internal sealed class TwoNodePoll(LinkPair links)
                     return other!;
                 }
 
-                second = _second = second.Sender == send ? null : Renew(second, spare, send);
+                if (second.ChangesAfter(cursor) is { } late)
+                {
+                    return late;
+                }
+
+                second = _second = second.Sender == send ? null : Renew(second, spare, cursor, send);
             }
 
             if (first.Sender != send)
             {
-                first = _first = Renew(first, node, send);
+                first = _first = Renew(first, node, cursor, send);
             }
         }
     }
 
     /// <summary>Keeps a request that still waits at that node. It ends at the next change there, or at its time limit.</summary>
-    private static Request Renew(Request? earlier, INodeCalls node, Func<INodeCalls, ValueTask<WatchAnswer>> send)
+    private static Request Renew(Request? earlier, INodeCalls node, WatchCursor cursor, Func<INodeCalls, ValueTask<WatchAnswer>> send)
     {
         if (earlier is { Answer.IsCompleted: false } && earlier.Node == node)
         {
@@ -65,11 +76,24 @@ internal sealed class TwoNodePoll(LinkPair links)
 
         var answer = SendAsync();
         answer.ObserveException();
-        return new(node, send, answer);
+        return new(node, cursor, send, answer);
 
         async Task<WatchAnswer> SendAsync() => await send(node).ConfigureAwait(false);
     }
 
     /// <param name="Sender">Tells the requests of this call from those of earlier calls, which had other cursors.</param>
-    private sealed record Request(INodeCalls Node, Func<INodeCalls, ValueTask<WatchAnswer>> Sender, Task<WatchAnswer> Answer);
+    private sealed record Request(INodeCalls Node, WatchCursor After, Func<INodeCalls, ValueTask<WatchAnswer>> Sender, Task<WatchAnswer> Answer)
+    {
+        /// <summary>
+        /// Returns the changes of its answer that a later cursor lacks, or null. A first node that lags may answer more often than a
+        /// distant second one, all of whose answers are then late.
+        /// </summary>
+        public WatchAnswer? ChangesAfter(WatchCursor cursor)
+        {
+            var continues = (cursor.Cluster, cursor.Keyspace, cursor.Position.History) == (After.Cluster, After.Keyspace, After.Position.History)
+                && cursor.Position.Revision >= After.Position.Revision;
+            return continues && Answer is { IsCompletedSuccessfully: true, Result: { Status: ReadStatus.Ok } answer }
+                && ReceivedChanges.From(answer, cursor.Position.Revision) is { Changes.Length: > 0 } changes ? changes : null;
+        }
+    }
 }

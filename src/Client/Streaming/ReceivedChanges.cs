@@ -74,7 +74,7 @@ internal sealed class ReceivedChanges(LogPosition start)
     }
 
     /// <summary>Returns what the node would have answered to a request with this cursor.</summary>
-    private static WatchAnswer From(WatchAnswer answer, Revision cursor)
+    public static WatchAnswer From(WatchAnswer answer, Revision cursor)
     {
         if (answer.To.Revision < cursor)
         {

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Quicksilver.Client;
 using Quicksilver.Model;
 using Quicksilver.Testing;
@@ -23,6 +24,12 @@ public sealed class StaleNodeContractTests(ReaderCluster cluster) : IClassFixtur
         await using var withFallback = await StartAtOwnNodeAsync("cut");
         await using var sameRing = await StartAtOwnNodeAsync("same-ring");
         await using var otherRing = await StartAtOwnNodeAsync("other-ring");
+
+        // Its own node answers each request before the fallback does.
+        await using var hasty = new QuicksilverClient(
+            new() { ConnectionString = $"{cluster["eu"].Url},{cluster["us"].Url}", Deadline = 2 * FallbackNode.HeadStart },
+            TimeProvider.System, NullLoggerFactory.Instance);
+        await using var table = await hasty.Keyspace("cut").OpenTableAsync<string>(new() { StartTimeout = Eventually.Deadline }, Stop);
         cluster.Live.Network("eu").BlackHole();
         try
         {
@@ -30,6 +37,7 @@ public sealed class StaleNodeContractTests(ReaderCluster cluster) : IClassFixtur
                 cluster.WriteAsync("cut", "new"), cluster.WriteAsync("same-ring.next", "new"), cluster.WriteAsync("other-ring.next", "new"));
 
             await Task.WhenAll(withFallback.ServesAsync("new"), sameRing.ServesAsync("new"));
+            await Eventually.TrueAsync(() => table.Current.ContainsKey("rows/new"), "the change in spite of a short deadline", Stop);
             await Task.WhenAll(alone.KeepsAsync("old", "cut off"), otherRing.KeepsAsync("old", "cut off"));
             await WriteLargeAsync("cut", "padded");
             await withFallback.ServesAsync("new+padded");
