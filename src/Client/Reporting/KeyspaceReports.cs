@@ -150,9 +150,12 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
         }
     }
 
-    public void Reject(Key key, ChainHash? hash, string reason)
+    public void EndRejectionsOf(TableReports table) => _rejections.EndAllOf(table);
+
+    /// <param name="table">Null if the application rejects the value.</param>
+    public void Reject(Key key, ChainHash? hash, string reason, TableReports? table = null)
     {
-        if (_rejections.Add(key, hash, reason))
+        if (_rejections.Add(key, hash, reason, table))
         {
             _reporter?.Wake();
         }

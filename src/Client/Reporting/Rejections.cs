@@ -12,7 +12,8 @@ internal sealed class Rejections
     private static readonly ReadOptions s_read = new() { WithLargeValues = false };
 
     // By hash and not by revision: the same value has another revision in each ring. A missing key has no hash.
-    private readonly ConcurrentDictionary<Key, (ChainHash? Hash, string Reason)> _rejected = new(concurrencyLevel: 1, capacity: 1);
+    private readonly ConcurrentDictionary<Key, (ChainHash? Hash, string Reason, object? Owner)> _rejected =
+        new(concurrencyLevel: 1, capacity: 1);
 
     /// <summary>Includes later rejections.</summary>
     public IEnumerable<ReaderFault> Faults =>
@@ -22,7 +23,8 @@ internal sealed class Rejections
         entry is null ? null : entry.Large?.Reference.Hash ?? ChainHash.DigestOf(entry.Value.Span);
 
     /// <summary>True if the key was not rejected before.</summary>
-    public bool Add(Key key, ChainHash? hash, string reason)
+    /// <param name="owner">If nobody else rejects the value, <see cref="EndAllOf"/> ends the rejection.</param>
+    public bool Add(Key key, ChainHash? hash, string reason, object? owner = null)
     {
         var isNew = !_rejected.ContainsKey(key);
         if (isNew && _rejected.Count >= MaxKeys)
@@ -30,13 +32,22 @@ internal sealed class Rejections
             _rejected.TryRemove(_rejected.Keys.FirstOrDefault(), out _);
         }
 
-        _rejected[key] = (hash, reason);
+        _rejected.AddOrUpdate(
+            key, (hash, reason, owner), (_, known) => (hash, reason, known.Hash == hash && known.Owner != owner ? null : owner));
         return isNew;
+    }
+
+    public void EndAllOf(object owner)
+    {
+        foreach (var pair in _rejected.Where(pair => pair.Value.Owner == owner))
+        {
+            _rejected.TryRemove(pair);
+        }
     }
 
     public void CopyTo(Rejections other)
     {
-        foreach (var (key, (hash, reason)) in _rejected)
+        foreach (var (key, (hash, reason, _)) in _rejected)
         {
             other.Add(key, hash, reason);
         }

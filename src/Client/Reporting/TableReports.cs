@@ -11,6 +11,7 @@ internal sealed class TableReports(KeyspaceReports keyspace, ClientReports repor
     private StateReporter? _reporter;
     private volatile ReaderFault? _fault;
     private volatile bool _isFollowing;
+    private bool _hasPublished;
 
     public ReaderScope Scope => keyspace.Scope;
 
@@ -63,7 +64,7 @@ internal sealed class TableReports(KeyspaceReports keyspace, ClientReports repor
         keyspace.OnWatched(this, cursor, isChange);
         if (!_isFollowing)
         {
-            (_isFollowing, _fault) = (true, null);
+            (_isFollowing, _hasPublished, _fault) = (true, true, null);
             _reporter?.Wake();
         }
         else if (isChange || prefix.Length > 0)
@@ -72,15 +73,21 @@ internal sealed class TableReports(KeyspaceReports keyspace, ClientReports repor
         }
     }
 
-    public void OnInvalid(Change.Put put, string reason) => keyspace.Reject(put.Key, Rejections.HashOf(put.Entry), reason);
+    public void OnInvalid(Change.Put put, string reason) => keyspace.Reject(put.Key, Rejections.HashOf(put.Entry), reason, table: this);
 
     /// <summary>The watch has ended. That alone is not a fault, because a rollout must not blame a change for an outage.</summary>
     public void OnInterrupted() => _isFollowing = false;
 
-    /// <summary>The table cannot take the data. The fault lasts until it publishes a state, and has no name because it holds back all keys.</summary>
+    /// <summary>No row fits the type. The table has judged this revision, so it must not keep a rollout waiting.</summary>
+    public void OnMismatch(WatchCursor cursor) => keyspace.OnWatched(this, cursor, isChange: true);
+
+    /// <summary>
+    /// The table cannot take the data. The fault lasts until it publishes a state. It has a name only if the application has always run
+    /// without the table, because the application's health then still says something about a change.
+    /// </summary>
     public void OnRefused(string problem)
     {
-        var fault = new ReaderFault(null, $"Table '{name}' does not follow its keyspace. {problem}");
+        var fault = new ReaderFault(_hasPublished ? null : $"table {name}", $"Table '{name}' does not follow its keyspace. {problem}");
         if (fault != _fault)
         {
             (_isFollowing, _fault) = (false, fault);
@@ -93,7 +100,8 @@ internal sealed class TableReports(KeyspaceReports keyspace, ClientReports repor
 
     private async Task CloseAsync()
     {
-        await (_reporter?.StopAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        await (_reporter?.CloseAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        keyspace.EndRejectionsOf(this);
         keyspace.OnClosed(this);
     }
 

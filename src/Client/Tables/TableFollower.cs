@@ -187,6 +187,7 @@ internal sealed class TableFollower<T>(
         if (_mismatch is not null)
         {
             Refuse(_mismatch);
+            _reports?.OnMismatch(cursor);
             return;
         }
 

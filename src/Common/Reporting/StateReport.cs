@@ -52,9 +52,19 @@ internal sealed record StateReport(string Id, string Name, string Application, s
     public StateReport With(string cursor, ReaderFault[] faults) => this with
     {
         Cursor = cursor,
-        Problem = faults.Length == 0 ? null : Cut(string.Join(' ', faults.Select(fault => fault.Text).Distinct()), MaxProblemLength),
+        Problem = faults.Length == 0 ? null : TextOf(faults),
         Causes = faults.Any(fault => fault.Cause is null) ? [] : BoundCauses([.. faults.Select(fault => fault.Cause!)]),
     };
+
+    /// <summary>Without named causes a node knows a new fault only by the text, so a fault that is cut off must still change it.</summary>
+    private static string TextOf(ReaderFault[] faults)
+    {
+        var text = string.Join(' ', faults.Select(fault => fault.Text).Distinct());
+        var named = faults.Select(fault => fault.Cause).OfType<string>().Order(StringComparer.Ordinal).ToList();
+        var hidesSome = text.Length > MaxProblemLength && named.Count > 0 && named.Count < faults.Length;
+        var end = hidesSome ? $"... (more: {HashOf(string.Join('\n', named))})" : "";
+        return Cut(text, MaxProblemLength - end.Length) + end;
+    }
 
     /// <summary>Keeps a receipt from trusting the cursor of a problem. The causes stay the same, so a rollout sees no new fault.</summary>
     public StateReport AsCatchingUp() =>

@@ -138,6 +138,17 @@ internal sealed class StateReporter(IReportSource source, StateReport reader, Re
     /// <inheritdoc cref="Stop()"/>
     public async Task StopAsync() => await _ended.Task.WaitAsync(BeginStop(null)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
+    /// <summary>Stops a part that the application may close at any time. During the start of its host, that is no sign of a failure.</summary>
+    public Task CloseAsync()
+    {
+        if (!host.IsStopping)
+        {
+            MarkStopped(crash: null);
+        }
+
+        return StopAsync();
+    }
+
     /// <summary>Returns how long to wait for the last report.</summary>
     private TimeSpan BeginStop(string? crash, bool endsProcess = false)
     {

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Quicksilver.Client;
+using Quicksilver.Model;
 using Quicksilver.Testing;
 
 namespace Quicksilver.Configuration.Tests;
@@ -54,13 +55,31 @@ public sealed class TableReportTests(SecuredNode node) : IClassFixture<SecuredNo
     }
 
     [Fact]
-    public async Task Table_whose_type_fits_no_row_reports_that_it_has_nothing()
+    public async Task Table_whose_type_fits_no_row_says_so_at_the_current_revision()
     {
         await node.PutAsync("words", [.. Enumerable.Range(0, 10).Select(i => ($"words/{i}", "text"))]);
         using var app = await StartAsync("words", table => (table.Prefix, table.Optional) = ("words/", true));
-        await SaysAsync("words", "no +unhealthy .*None of its 10 values");
+        await SaysAsync("words", "yes +unhealthy .*None of its 10 values");
+        Assert.NotEqual(0, (await node.RunQsAsync("readers", "words", "--wait", "0.5")).Item1);
         await node.Keyspace("words").DeletePrefixAsync("words/", cancellation: Stop);
         await SaysAsync("words", "yes +healthy");
+    }
+
+    [Fact]
+    public async Task Table_that_is_closed_during_the_start_leaves_no_crash_and_no_rejection()
+    {
+        await node.PutAsync("closed", ("other", "text"));
+        using var app = await StartAsync(
+            "closed", table => table.Prefix = "bans/", builder => builder.Services.AddHostedService<ReadsOnce>());
+        await SaysAsync("closed", "^region.*\n.*yes +healthy.*\n$");
+    }
+
+    [Fact]
+    public void Failing_check_changes_a_problem_that_is_cut_off_and_has_no_named_causes()
+    {
+        ReaderFault[] faults = [new(null, "The table is too large."), new("key a", new('x', StateReport.MaxProblemLength))];
+        var reader = StateReport.Of("shop", []);
+        Assert.NotEqual(reader.With("", faults).Problem, reader.With("", [.. faults, new("check db", "It fails.")]).Problem);
     }
 
     [Fact]
@@ -133,5 +152,16 @@ public sealed class TableReportTests(SecuredNode node) : IClassFixture<SecuredNo
     {
         var said = "";
         return Eventually.TrueAsync(async () => Regex.IsMatch(said = await node.QsAsync("readers", name), pattern), pattern, Stop, found: () => said);
+    }
+
+    private sealed class ReadsOnce([FromKeyedServices("tables")] IQuicksilverClient client) : IHostedService
+    {
+        public async Task StartAsync(CancellationToken cancellationToken)
+        {
+            var options = new TableOptions<int> { StartTimeout = Eventually.Deadline };
+            await using var table = await client.Keyspace("closed").OpenTableAsync(options, cancellationToken);
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }
