@@ -71,11 +71,6 @@ internal sealed class KeyspaceWatch(KeyspaceName name, KeyspaceClient keyspace, 
                 if (loading.Changes.Count > 0)
                 {
                     yield return loading;
-                    if (options.IsOfTable)
-                    {
-                        // The enumerators keep an event until the next one, so its rows would survive garbage collections.
-                        ((List<Change>)loading.Changes).Clear();
-                    }
                 }
             }
             while (next.Length > 0);

@@ -117,6 +117,11 @@ internal sealed class TableFollower<T>(
                 // The first page may have keys that were deleted during the load.
                 _receivedAt = _receivedAt == default ? loading.ReadAt : _receivedAt;
                 await LoadAsync(rows, heap, loading, stop).ConfigureAwait(false);
+                if (keyspace is KeyspaceClient && loading.Changes is List<Change> page)
+                {
+                    // Only the enumerators still have this page, and they would keep its rows alive until the next one.
+                    page.Clear();
+                }
             }
             else
             {
