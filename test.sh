@@ -52,7 +52,7 @@ packages=(publicsuffix strace curl nginx chromium-headless-shell fonts-liberatio
 if [ "${1:-}" = --soak ]; then
     tier=soak
     packages+=(redis-server buildah podman runc file jq unzip zip wine wine64
-        libhoel1.4 libiddawc1.1 libconfig9 libcbor0.8 liboath0 systemd-container)
+        libhoel1.4 libiddawc1.1 libconfig9 libcbor0.8 liboath0 systemd-container ansible-core)
     shift
     export QS_SOAK=1
     if [[ ${!#} =~ ^([1-9][0-9]*|full)$ ]]; then

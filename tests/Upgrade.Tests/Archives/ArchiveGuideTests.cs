@@ -17,6 +17,9 @@ public sealed class ArchiveGuideTests
     private static readonly string[] s_upgrade = Commands("docs/upgrade.md", "Upgrade a machine");
     private static readonly Lazy<Task> s_built = new(BuildAsync);
 
+    /// <summary>The file that the guide's first command builds.</summary>
+    internal static string Built => Repository.PathOf(s_prepare[1].Split(' ')[1]);
+
     private static string? Existing => Environment.GetEnvironmentVariable("QS_ARCHIVE");
 
     private static string Install => s_upgrade[^1];
@@ -229,6 +232,12 @@ public sealed class ArchiveGuideTests
 
         Assert.Contains(expected, output, StringComparison.Ordinal);
         return output;
+    }
+
+    internal static async Task<string> FindArchiveAsync()
+    {
+        await s_built.Value;
+        return Existing ?? Built;
     }
 
     private static async Task BuildAsync()

@@ -10,6 +10,13 @@ internal sealed class SystemdMachine(TempDirectory folder, ChildProcess containe
     /// <summary>The <c>secure_path</c> of sudo on RHEL.</summary>
     private const string SecurePath = "/sbin:/bin:/usr/sbin:/usr/bin";
 
+    /// <summary>Before the container's first process is systemd, it still has this machine's root, where no command may run.</summary>
+    private const string Enter = """
+        read -r container < "$0"
+        init=$(pgrep -x -P "$container" systemd)
+        exec nsenter --all --root --wd --target "$init" "$@"
+        """;
+
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     /// <summary>A process with a network of its own, in which all addresses of the guides are local.</summary>
@@ -39,6 +46,16 @@ internal sealed class SystemdMachine(TempDirectory folder, ChildProcess containe
     /// <summary>A path of the container, as the test sees it.</summary>
     public string PathOf(string path) => folder.Sub($"root{path}");
 
+    /// <summary>Writes a program that runs its last argument as root in the container, as ssh would.</summary>
+    public void WriteRemoteShell(string path)
+    {
+        File.WriteAllText(path, $$"""
+            #!/bin/bash
+            exec bash -ec '{{Enter}}' '{{folder.Sub("pid")}}' env -i HOME=/root PATH={{SecurePath}} sh -c "${!#}"
+            """);
+        File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+    }
+
     public async Task<string> RunAsync(string command)
     {
         var result = await TryAsync(command);
@@ -48,12 +65,6 @@ internal sealed class SystemdMachine(TempDirectory folder, ChildProcess containe
 
     public async Task<QsResult> TryAsync(string command)
     {
-        // Before the container's first process is systemd, it still has this machine's root, where no command may run.
-        const string Enter = """
-            read -r container < "$0"
-            init=$(pgrep -x -P "$container" systemd)
-            exec nsenter --all --root --wd --target "$init" "$@"
-            """;
         var isRoot = command.StartsWith("sudo ", StringComparison.Ordinal);
         string[] user = isRoot
             ? ["env", "-i", "HOME=/root", $"PATH={SecurePath}"]
