@@ -27,8 +27,56 @@ internal static class PrivateFiles
     /// <summary>
     /// Writes a file whole or not at all, because nodes look at certificate files while they change. It keeps the owner and the mode of
     /// the file that it replaces, so that a node can still read what root has renewed. A secret that others could read becomes private.
+    /// A symbolic link stays, and its target is replaced.
     /// </summary>
     public static void Replace(string path, string text, bool isSecret)
+    {
+        const int ReadOnlyFileSystem = 30;
+        if (FindLinkTarget(path) is { } target)
+        {
+            try
+            {
+                ReplaceEntry(target, text, isSecret);
+                return;
+            }
+            catch (Exception e) when (e is UnauthorizedAccessException or IOException { HResult: ReadOnlyFileSystem })
+            {
+                // A renewed certificate matters more than a link to a folder that this process may not change.
+            }
+        }
+
+        ReplaceEntry(path, text, isSecret);
+    }
+
+    /// <summary>Null if there is no link to follow. A node's user must not be able to point root at the file of another user.</summary>
+    private static string? FindLinkTarget(string path)
+    {
+        if (new FileInfo(path).LinkTarget is null || FileKind.IsSpecial(path))
+        {
+            return null;
+        }
+
+        var target = RunningPrograms.WithoutLinks(Path.GetFullPath(path));
+        return !SystemdHost.IsLinuxRoot || (FindOwner(path) is { } owner && (owner == 0 || owner == FindOwner(target))) ? target : null;
+    }
+
+    /// <summary>The owner of a link itself, and not of its target.</summary>
+    private static uint? FindOwner(string path)
+    {
+        const int CurrentDirectory = -100, NoFollow = 0x100, WantUser = 0x8, UserOffset = 20;
+        var status = new byte[256];
+        try
+        {
+            var isKnown = Libc.Status(CurrentDirectory, Libc.PathOf(path), NoFollow, WantUser, status) == 0;
+            return isKnown ? BitConverter.ToUInt32(status, UserOffset) : null;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            return null;
+        }
+    }
+
+    private static void ReplaceEntry(string path, string text, bool isSecret)
     {
         var partial = $"{path}.partial";
         File.Delete(partial);
