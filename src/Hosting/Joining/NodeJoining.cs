@@ -36,6 +36,9 @@ internal sealed class NodeJoining : IAsyncDisposable
         _renewing = new(LoopKind.Renewal, TimeSpan.FromSeconds(5), time);
     }
 
+    /// <summary>Null on a replica.</summary>
+    public HubEngine? Engine => _engine;
+
     public HubSigner Signer { get; }
 
     public MachineRegistry Machines { get; }
