@@ -204,10 +204,11 @@ public sealed partial class NodeHost : IAsyncDisposable
         app.MapMethods(LoginRoute.Path, Health.Methods, login.AnswerAsync);
         app.MapPost(JoinRequest.Path, ActivatorUtilities.CreateInstance<JoinRoute>(app.Services, engines).AnswerAsync);
         Func<IGrainFactory> grains = () => silo.Services.GetRequiredService<IGrainFactory>();
-        var machines = ActivatorUtilities.CreateInstance<MachineRoutes>(app.Services, settings, engines.Joining, grains);
+        var machines = ActivatorUtilities.CreateInstance<MachineRoutes>(app.Services, settings, engines.Joining, engines.Node, grains);
         app.MapGet(AdmissionRequest.Path, machines.AuthoritiesAsync);
         app.MapPost(AdmissionRequest.Path, machines.AdmitAsync);
         app.MapPost(AdmissionRequest.RenewalPath, machines.RenewAsync);
+        app.MapGet(HubStanding.Path, new StandingRoute(engines, app.Services.GetRequiredService<HttpApi>()).AnswerAsync);
         app.MapMethods(Health.LivePath, Health.Methods, Health.LiveAsync);
         app.MapMethods(Health.ReadyPath, Health.Methods, context => Health.ReadyAsync(context, settings, engines.Monitor.NotReady));
         MetricsRoute.Map(app, settings);

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Api;
 using Quicksilver.Contracts;
+using Quicksilver.Grains;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -11,7 +12,8 @@ namespace Quicksilver.Hosting;
 /// The routes at which a machine joins with a token, and renews with its certificate. See docs/internals/design/joining.md.
 /// </summary>
 internal sealed partial class MachineRoutes(
-    NodeSettings settings, NodeJoining joining, Func<IGrainFactory> grains, HttpApi http, TimeProvider time, ILogger<MachineRoutes> logger)
+    NodeSettings settings, NodeJoining joining, NodeContext own, Func<IGrainFactory> grains, HttpApi http, TimeProvider time,
+    ILogger<MachineRoutes> logger)
 {
     private const int MaxBodyBytes = 16 * 1024;
 
@@ -64,9 +66,10 @@ internal sealed partial class MachineRoutes(
             throw new BadRequestException("This route takes the request of 'quicksilver join', over HTTPS.");
         }
 
+        Invitation invitation;
         try
         {
-            await joining.Machines.FindInvitationAsync(request.Secret, context.RequestAborted);
+            invitation = (await joining.Machines.FindInvitationAsync(request.Secret, context.RequestAborted)).Invitation;
         }
         catch (QuicksilverException e) when (e.IsTransient)
         {
@@ -86,7 +89,29 @@ internal sealed partial class MachineRoutes(
             throw new BadRequestException("The request lacks the proof of the machine's key, or the ports of a hub member.");
         }
 
+        RequireIntended(request, invitation);
         return request;
+    }
+
+    /// <summary>
+    /// Keeps a script with a fresh token from undoing a revocation, or from taking a node into an empty cluster of the same name.
+    /// The machine reports these facts itself, so this guards against mistakes only.
+    /// </summary>
+    private void RequireIntended(AdmissionRequest request, Invitation invitation)
+    {
+        if (request is { WasRevoked: true, Region: not Invitation.HubRegion, Name: { } name } && invitation.Replaces is null)
+        {
+            var advice = CertificateAdvice.AfterRevocationOfMachine(Names.Shown(name)!, invitation.Region, hasToken: true);
+            throw CertificateRights.Denied($"The former key of this machine is revoked. {advice}");
+        }
+
+        var key = KeyId.Of(request.Key.PublicKey);
+        if (request is { HasOtherAuthority: true, WasRevoked: false } && !own.Store.Progress.Position.History.IsRestored
+            && !new AccessGate(own).ForCertificates().Machines.Values.Any(known => known.Key == key))
+        {
+            throw CertificateRights.Denied("The token is of another cluster, which does not have this machine's data. If the hub was "
+                + "lost, it needs 'qs restore' before init: see \"Reinstall the first machine\" in docs/deployment.md");
+        }
     }
 
     /// <summary>As <c>qs hub add</c>. The machine gets its vote when it has copied the data.</summary>

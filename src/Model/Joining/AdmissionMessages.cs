@@ -10,13 +10,39 @@ internal sealed record AdmissionRequest(string Secret, string Region, OwnKey Key
     /// <summary>A POST renews the certificate of its connection.</summary>
     public const string RenewalPath = "/join/renewal";
 
+    /// <summary>The words by which a machine knows that it needs a new key. Hubs of version 0.6 have no other sign for that.</summary>
+    public const string RevokedKey = "The key of this machine is revoked";
+
     /// <summary>Null lets the hub choose the name.</summary>
     public string? Name { get; init; }
 
     /// <summary>The ports of a hub machine.</summary>
     public KnownMember? Member { get; init; }
 
+    /// <summary>True if the key takes the place of a revoked one.</summary>
+    public bool WasRevoked { get; init; }
+
+    /// <summary>True if the machine is a node already, and trusts none of the token's authorities.</summary>
+    public bool HasOtherAuthority { get; init; }
+
     public override string ToString() => $"admission to {Region}";
+}
+
+/// <summary>What a hub member tells a node whose certificate it accepts.</summary>
+internal sealed record HubStanding(KnownHub Hub)
+{
+    public const string Path = "/join/standing";
+
+    public bool IsLeader { get; init; }
+
+    /// <summary>True if the caller is a member, or may become one.</summary>
+    public bool IsApproved { get; init; }
+
+    /// <summary>Null if this hub was never restored.</summary>
+    public DateTimeOffset? RestoredAt { get; init; }
+
+    /// <summary>What the member has heard of a restored hub that replaces its own; null if nothing.</summary>
+    public string? Replacement { get; init; }
 }
 
 /// <summary>What a machine gets when it joins or renews. Certificates and keys are in PEM.</summary>

@@ -49,4 +49,5 @@ internal static class JoinRows
 [JsonSerializable(typeof(KnownHub))]
 [JsonSerializable(typeof(AdmissionRequest))]
 [JsonSerializable(typeof(MachineFiles))]
+[JsonSerializable(typeof(HubStanding))]
 internal sealed partial class JoiningJson : JsonSerializerContext;
