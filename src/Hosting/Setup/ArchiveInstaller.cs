@@ -23,6 +23,8 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
 
     private readonly ProgramFolder _folder = new("/", output);
 
+    public bool HasChangedPrograms => _folder.HasChanged;
+
     public async Task InstallAsync(string[] args)
     {
         if (args is not [_])

@@ -14,6 +14,9 @@ internal sealed class ProgramFolder(string root, TextWriter output)
     /// <summary>The name that every version has, so that units and links still work after going back.</summary>
     public string Node => Path.Combine(Location, "Quicksilver.Orleans.Silo");
 
+    /// <summary>True once the programs were replaced, or a link was made.</summary>
+    public bool HasChanged { get; private set; }
+
     private string Work => Path.Combine(root, "opt/.quicksilver-install");
 
     private string Staged => Path.Combine(Work, "new");
@@ -44,6 +47,7 @@ internal sealed class ProgramFolder(string root, TextWriter output)
         }
 
         Directory.Move(Staged, Location);
+        HasChanged = true;
         DurableNames.Flush(Path.GetDirectoryName(Location)!);
         output.WriteLine($"Installed the programs in {Location}.");
         if (kept is not null)
@@ -79,6 +83,7 @@ internal sealed class ProgramFolder(string root, TextWriter output)
             {
                 PublicFiles.CreateDirectory(Path.GetDirectoryName(link)!);
                 File.CreateSymbolicLink(link, program);
+                HasChanged = true;
             }
             else if (!RunningPrograms.WithoutLinks(link).StartsWith($"{RunningPrograms.WithoutLinks(Location)}/", StringComparison.Ordinal))
             {
