@@ -29,8 +29,16 @@ public sealed class JoinedMachineTests
         await ReadAsync(Eu0, "before", "released");
         Assert.False(await RunsTodaysBuildAsync());
 
-        await machines.KillAsync(Hub0, Hub1, Eu0);
+        // Today's commands ask the released hub, and find nothing to do in the released files.
         machines.Install(Machines.Node, Testing.Hosts.HostPrograms.Qs);
+        foreach (var (machine, command) in new[] { (Hub0, "quicksilver init prod"), (Hub1, "quicksilver init prod"), (Eu0, invitation) })
+        {
+            var repeated = await machines.TryAsync(machine, command);
+            Assert.Equal(("Nothing was changed.", ""), (repeated.Success().Trim().Split('\n')[^1], repeated.Errors.Trim()));
+            Assert.Contains("/bin/quicksilver --config", repeated.Output, StringComparison.Ordinal);
+        }
+
+        await machines.KillAsync(Hub0, Hub1, Eu0);
         await machines.StartAsync(Hub0, Hub1, Eu0);
 
         await machines.RunAsync(Hub1, "qs put shop after today");

@@ -1,4 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using Quicksilver.Model;
 
@@ -22,11 +21,19 @@ internal sealed class MachineLayout(string directory, bool isService)
 
     public string MembersFile => Path.Combine(Certificates, "hub.json");
 
+    /// <summary>The successor of a revoked key, until the hub has signed it and all files are written.</summary>
+    public string NextKey => $"{Files.Key}.next";
+
+    public string NewestKey => File.Exists(NextKey) ? NextKey : Files.Key;
+
+    /// <summary>Exists from before a change that needs a restart until that restart is made, or the operator is told.</summary>
+    public string RestartMark => Path.Combine(Certificates, "restart-due");
+
     public static MachineLayout Choose(string? directory)
     {
         if (directory is not null)
         {
-            return new(Path.GetFullPath(directory), isService: false);
+            return new(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)), isService: false);
         }
 
         if (SystemdHost.IsLinuxRoot)
@@ -40,14 +47,48 @@ internal sealed class MachineLayout(string directory, bool isService)
 
     public string DataOf(string node) => Path.Combine(directory, node);
 
-    public bool HasData(string node) => Directory.Exists(DataOf(node)) && Directory.EnumerateFileSystemEntries(DataOf(node)).Any();
+    /// <summary>A new file system has the folder lost+found.</summary>
+    public static bool HasData(string data) =>
+        Directory.Exists(data) && Directory.EnumerateFileSystemEntries(data).Any(entry => Path.GetFileName(entry) != "lost+found");
+
+    /// <summary>Throws <see cref="SetupException"/> unless the node can take that data directory.</summary>
+    /// <param name="present">Null for a new node.</param>
+    public void RequireUsableData(string data, string? present)
+    {
+        string[] hidden = isService ? ["/home/", "/root/", "/tmp/", "/var/tmp/"] : [];
+        if (!Path.IsPathFullyQualified(data) || hidden.Any(folder => $"{data}/".StartsWith(folder, StringComparison.Ordinal)))
+        {
+            throw new SetupException("DataDirectory must be a full path. A service cannot use one in /home, /root, /tmp or /var/tmp.");
+        }
+
+        // The service's user becomes the owner of all that is in it.
+        if (data != present && HasData(data) && !Storage.DataDirectory.WasTaken(data) && !PreparedRestore.IsIn(data))
+        {
+            throw new SetupException($"{data} has files that are not those of a node. Set DataDirectory to a new folder.");
+        }
+
+        if (present is not null && HasData(present) && !HasData(data))
+        {
+            throw new SetupException($"The node has its data in {present}. Stop it, move the data to {data}, and repeat this command.");
+        }
+    }
 
     public string SettingsOf(string node) => isService ? SystemdHost.SettingsOf(node) : Path.Combine(directory, "settings.json");
 
-    /// <summary>The certificate is written last, so a machine that has one has all its files.</summary>
-    public X509Certificate2? FindCertificate() => File.Exists(Files.Certificate) ? PeerCertificate.ReadAll(Files.Certificate)[0] : null;
+    /// <summary>Null if the file is missing or corrupted.</summary>
+    public KnownHub? FindHub()
+    {
+        try
+        {
+            return HubFile.Read(MembersFile).Current;
+        }
+        catch (ConfigurationException)
+        {
+            return null;
+        }
+    }
 
-    /// <summary>By their keys below <c>Quicksilver</c>.</summary>
+    /// <summary>By their keys below <c>Quicksilver</c>. Empty if the file is missing, or is that of another node.</summary>
     public Dictionary<string, string> ReadSettings(string node)
     {
         const string Section = "Quicksilver:";
@@ -60,19 +101,26 @@ internal sealed class MachineLayout(string directory, bool isService)
         var all = isService
             ? SystemdService.ReadSettings(path)
             : Microsoft.Extensions.Configuration.ConfigurationExtensions.AsEnumerable(SettingsFile.Read(path).Values);
-        return all.Where(setting => setting.Value is not null && setting.Key.StartsWith(Section, StringComparison.OrdinalIgnoreCase))
+        var settings = all
+            .Where(setting => setting.Value is not null && setting.Key.StartsWith(Section, StringComparison.OrdinalIgnoreCase))
             .ToDictionary(setting => setting.Key[Section.Length..], setting => setting.Value!, StringComparer.OrdinalIgnoreCase);
+        return settings.GetValueOrDefault(KnownSettings.NodeId.Key, node) == node ? settings : new(settings.Comparer);
     }
 
-    public void WriteSettings(string node, IReadOnlyDictionary<string, string> settings)
+    /// <summary>The text of a new settings file.</summary>
+    public string FormatSettings(IReadOnlyDictionary<string, string> settings)
     {
         if (isService)
         {
-            SystemdService.WriteSettings(SettingsOf(node), settings);
-            return;
+            return SystemdService.FormatSettings(settings);
         }
 
         var section = new JsonObject(settings.Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)setting.Value)));
-        PrivateFiles.Replace(SettingsOf(node), $"{new JsonObject { ["Quicksilver"] = section }}\n", isSecret: true);
+        return $"{new JsonObject { ["Quicksilver"] = section }}\n";
     }
+
+    /// <summary>The text of the node's settings file, with these values.</summary>
+    public string EditSettings(string node, IEnumerable<KeyValuePair<string, string>> changed) => changed.Aggregate(
+        File.ReadAllText(SettingsOf(node)),
+        (text, setting) => isService ? SettingsText.SetVariable(text, setting) : SettingsText.SetProperty(text, setting));
 }

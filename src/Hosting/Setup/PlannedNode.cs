@@ -1,6 +1,8 @@
+using System.Globalization;
 using System.Net;
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Model;
+using Quicksilver.Sequencing;
 
 namespace Quicksilver.Hosting;
 
@@ -10,65 +12,159 @@ namespace Quicksilver.Hosting;
 /// </summary>
 internal sealed class PlannedNode
 {
+    private const int DefaultRaftPort = 32_000;
+
     private readonly MachineLayout _layout;
     private readonly string _region;
+    private readonly string _name;
+    private readonly Dictionary<string, string> _saved;
     private readonly Dictionary<string, string> _chosen;
+    private readonly int _savedRaftPort;
     private readonly NodeSettings _settings;
 
-    /// <param name="existing">The name of the node, if the machine has one. Its settings are kept, and its ports may be in use.</param>
-    public PlannedNode(SetupArguments arguments, MachineLayout layout, string region, string? existing)
+    /// <param name="name">
+    /// Null if the hub has yet to choose it. What the machine has for that node stays, unless an argument differs.
+    /// </param>
+    public PlannedNode(SetupArguments arguments, MachineLayout layout, string region, string? name)
     {
-        (_layout, _region) = (layout, region);
-        if (arguments.Settings.Keys.FirstOrDefault(key => Fixed("node").ContainsKey(key) || key == KnownSettings.Address.Key) is { } taken)
+        (_layout, _region, _name) = (layout, region, name ?? "node");
+        _saved = layout.ReadSettings(_name);
+        RequireAllowed(arguments.Settings);
+        Address = arguments.Address ?? _saved.GetValueOrDefault(KnownSettings.Address.Key)?.Trim('[', ']') ?? throw arguments.Usage();
+        _chosen = new(_saved, StringComparer.OrdinalIgnoreCase) { [KnownSettings.Address.Key] = Address };
+
+        // A machine that starts anew may have the settings of a former node of that name.
+        var reset = File.Exists(layout.Files.Certificate) ? [] : Fixed(_name).Where(one => one.Key != KnownSettings.DataDirectory.Key);
+        foreach (var (key, value) in reset.Concat(arguments.Settings))
         {
-            throw new SetupException($"This command sets {taken} itself. See --help for --address, --name and --directory.");
+            _chosen[key] = value;
         }
 
-        _chosen = new(arguments.Settings, StringComparer.OrdinalIgnoreCase) { [KnownSettings.Address.Key] = arguments.Address };
-        if (existing is not null && layout.ReadSettings(existing) is { Count: > 0 } saved)
-        {
-            if (_chosen.FirstOrDefault(setting => saved.GetValueOrDefault(setting.Key) != setting.Value).Key is { } changed)
-            {
-                throw new SetupException(
-                    $"This machine is {existing} already, with another {changed}. Change that in {layout.SettingsOf(existing)}, "
-                    + "repeat this command, and restart the node.");
-            }
-
-            _chosen = saved;
-        }
-
-        var raft = FormattableString.Invariant($"{HubFile.InBrackets(arguments.Address)}:{arguments.RaftPort}");
-        _settings = ReadWithoutFiles(raft);
-        Member = new("node", raft, _settings.GatewayText, HubAnnouncer.WithPort(_settings.GatewayText, _settings.Ports.Http));
-        Hosts = [.. arguments.Hosts.Prepend(NodePlaces.HostOf(_settings.GatewayText)).Distinct()];
-        if (existing is null)
-        {
-            RequireFreePorts();
-        }
+        var listed = layout.FindHub()?.Members.FirstOrDefault(member => member.Name == name)?.Raft;
+        _savedRaftPort = listed is null ? DefaultRaftPort : int.Parse(listed.Split(':')[^1], CultureInfo.InvariantCulture);
+        var raftPort = arguments.RaftPort ?? _savedRaftPort;
+        HasNewRaftPort = listed is not null && raftPort != _savedRaftPort;
+        _settings = ReadWithoutFiles(_chosen, RaftAt(raftPort));
+        Member = new(_name, RaftAt(raftPort), _settings.GatewayText, HubAnnouncer.WithPort(_settings.GatewayText, _settings.Ports.Http));
+        NamedHosts = [.. AddressesIn(_chosen), .. arguments.Hosts];
+        string[] resolved = _settings.AdvertisedGateway is null ? [_settings.Address.ToString()] : [];
+        Hosts = [.. resolved.Prepend(NodePlaces.HostOf(_settings.GatewayText)).Union(NamedHosts)];
     }
 
     public bool IsHub => _region == Invitation.HubRegion;
 
-    /// <summary>Its ports, without its name.</summary>
+    /// <summary>An IP address or a DNS name.</summary>
+    public string Address { get; }
+
     public KnownMember Member { get; }
 
+    public bool HasNewRaftPort { get; }
+
+    /// <summary>The hosts that the settings and the arguments name.</summary>
+    public IReadOnlyList<string> NamedHosts { get; }
+
+    /// <summary>For a new certificate: the named hosts, and the IP address that the machine's name has now.</summary>
     public IReadOnlyList<string> Hosts { get; }
+
+    /// <summary>The address and the advertised host in the settings file.</summary>
+    public IEnumerable<string> SavedAddresses => AddressesIn(_saved);
+
+    public string DataDirectory => _settings.DataDirectory;
 
     public TimeSpan CertificateLife => _settings.CertificateLife;
 
     /// <summary>Its HTTP port, as this machine reaches it.</summary>
-    public string LocalHttp => new IPEndPoint(_settings.Address, _settings.Ports.Http).ToString();
+    public string LocalHttp => new IPEndPoint(_settings.LocalAddress, _settings.Ports.Http).ToString();
 
+    /// <summary>Whether this member has that Raft endpoint, in whatever spelling.</summary>
+    public bool IsAt(string raft) => HubMember.TryCreate(_settings.NodeId, raft, out var member) && _settings.HubMembers.Contains(member);
+
+    /// <summary>Null if the settings file is right.</summary>
     /// <param name="life">Of the certificates that the hub signs.</param>
-    public Dictionary<string, string> SettingsOf(string name, TimeSpan life)
+    public string? FindNewSettingsText(TimeSpan life)
     {
-        var all = Fixed(name);
+        if (_saved.Count == 0)
+        {
+            return _layout.FormatSettings(WithFixed(_chosen, life));
+        }
+
+        // A file that was there before the first setup may have only the operator's own settings.
+        var all = File.Exists(_layout.Files.Certificate) ? _chosen : WithFixed(_chosen, life);
+        var changed = all.Where(setting => _saved.GetValueOrDefault(setting.Key) != setting.Value).ToList();
+        return changed is [] ? null : _layout.EditSettings(_name, changed);
+    }
+
+    public void RequireFreePorts() => RequireFree(NodeHost.PortsOf(_settings));
+
+    /// <summary>The node may be running, so its present ports may be in use.</summary>
+    public void RequireChangedPortsFree()
+    {
+        Setting[] addresses = [KnownSettings.Address, KnownSettings.BindAddress];
+        if (addresses.Any(one => _saved.GetValueOrDefault(one.Key) != _chosen.GetValueOrDefault(one.Key)))
+        {
+            try
+            {
+                PortCheck.Require(NodeHost.PortsOf(_settings));
+            }
+            catch (PortInUseException e) when (e.IsTaken)
+            {
+                // The machine has the new address.
+            }
+        }
+
+        try
+        {
+            var before = ReadWithoutFiles(new(_saved, _saved.Comparer) { [KnownSettings.Address.Key] = Address }, RaftAt(_savedRaftPort));
+            var present = NodeHost.PortsOf(before).Select(one => one.Endpoint.Port);
+            RequireFree(NodeHost.PortsOf(_settings).ExceptBy(present, one => one.Endpoint.Port));
+        }
+        catch (ConfigurationException)
+        {
+            // This command corrects an invalid file, which does not tell the present ports.
+        }
+    }
+
+    private static IEnumerable<string> AddressesIn(Dictionary<string, string> settings)
+    {
+        string[] hosts =
+        [
+            settings.GetValueOrDefault(KnownSettings.Address.Key, ""),
+            NodePlaces.HostOf(settings.GetValueOrDefault(KnownSettings.AdvertisedGateway.Key, "")),
+        ];
+        return hosts.Where(host => host.Length > 0);
+    }
+
+    private string RaftAt(int port) => FormattableString.Invariant($"{HubFile.InBrackets(Address)}:{port}");
+
+    private void RequireAllowed(Dictionary<string, string> given)
+    {
+        var dataKey = KnownSettings.DataDirectory.Key;
+        var reserved = Fixed(_name).Keys.Append(KnownSettings.Address.Key).Except([dataKey]);
+        if (reserved.FirstOrDefault(given.ContainsKey) is { } taken)
+        {
+            throw new SetupException($"This command sets {taken} itself. See --help for --address, --name and --directory.");
+        }
+
+        if (_layout.IsService && given.FirstOrDefault(setting => setting.Value.AsSpan().ContainsAny('\'', '\n')).Key is { } quoted)
+        {
+            throw new SetupException($"The value of {quoted} has a single quote or a line break. Set it in the settings file instead.");
+        }
+
+        if (given.TryGetValue(dataKey, out var data))
+        {
+            _layout.RequireUsableData(data, _saved.GetValueOrDefault(dataKey));
+        }
+    }
+
+    private Dictionary<string, string> WithFixed(Dictionary<string, string> chosen, TimeSpan life)
+    {
+        var all = Fixed(_name);
         if (IsHub && life != KnownSettings.CertificateLife.Default)
         {
             all[KnownSettings.CertificateLife.Key] = Durations.Format(life);
         }
 
-        foreach (var (key, value) in _chosen)
+        foreach (var (key, value) in chosen)
         {
             all[key] = value;
         }
@@ -95,33 +191,35 @@ internal sealed class PlannedNode
         return all;
     }
 
-    private NodeSettings ReadWithoutFiles(string raft)
+    private NodeSettings ReadWithoutFiles(Dictionary<string, string> chosen, string raft)
     {
-        var trial = SettingsOf("node", KnownSettings.CertificateLife.Default);
+        var trial = WithFixed(chosen, KnownSettings.CertificateLife.Default);
 
         // The files do not exist yet. These settings are only checked, and no node runs with them.
         trial[KnownSettings.AllowInsecure.Key] = "true";
         trial.Remove(KnownSettings.Certificate.Key);
+        trial.Remove(KnownSettings.CertificateKey.Key);
+        trial.Remove(KnownSettings.Authorities.Key);
+        trial.Remove(KnownSettings.Plain.Key);
         trial.Remove(KnownSettings.Authority.Key);
         trial.Remove(KnownSettings.HubMembersFile.Key);
-        if (IsHub)
+        var (list, standIn) = IsHub
+            ? (KnownSettings.HubMembers.Key, $"{_name}={raft}")
+            : (KnownSettings.Upstreams.Key, "hub.invalid:30000");
+        if (!trial.ContainsKey($"{list}:0"))
         {
-            trial.TryAdd(KnownSettings.HubMembers.Key, $"{trial[KnownSettings.NodeId.Key]}={raft}");
-        }
-        else
-        {
-            trial.TryAdd(KnownSettings.Upstreams.Key, "hub.invalid:30000");
+            trial.TryAdd(list, standIn);
         }
 
         var values = trial.Select(setting => KeyValuePair.Create($"Quicksilver:{setting.Key}", (string?)setting.Value));
         return SettingsReader.Read(new ConfigurationBuilder().AddInMemoryCollection(values).Build(), "Production").Nodes[0];
     }
 
-    private void RequireFreePorts()
+    private static void RequireFree(IEnumerable<(string Setting, IPEndPoint Endpoint)> ports)
     {
         try
         {
-            PortCheck.Require(NodeHost.PortsOf(_settings));
+            PortCheck.Require(ports);
         }
         catch (PortInUseException e) when (e.IsTaken)
         {

@@ -29,16 +29,18 @@ internal sealed class SetupArguments
           --authority-key FILE     With init: the saved ca.key, for a hub that is restored from a backup
           --Quicksilver:KEY=VALUE  A further setting of the node, for example --Quicksilver:Ports:Http=8443
 
-        Both commands can be repeated after an interruption. docs/deployment.md has the whole procedure.
+        Both commands can be repeated. A repeat keeps all earlier options but --directory, changes only what differs, and needs
+        no valid token if there is nothing to do. The last line is "Nothing was changed.", or begins with "Changed: ".
+        docs/deployment.md has the whole procedure.
         """;
 
     private const string SettingPrefix = "--Quicksilver:";
-    private const int DefaultRaftPort = 32_000;
 
     private static readonly string[] s_options = ["--address", "--name", "--host", "--directory", "--raft-port", "--authority-key"];
 
     private readonly List<(string Option, string Value)> _options = [];
     private readonly List<string> _words = [];
+    private JoinToken? _token;
 
     /// <summary>Throws <see cref="SetupException"/>, whose message never quotes a token.</summary>
     /// <param name="args">The command, and what follows it.</param>
@@ -75,7 +77,8 @@ internal sealed class SetupArguments
     /// <summary>The name of the cluster, or the token or its file.</summary>
     public string Subject => _words[0];
 
-    public string Address => Find("--address")!.Trim('[', ']');
+    /// <summary>Null if it is left out, or is still the placeholder that <c>qs invite</c> prints.</summary>
+    public string? Address => Find("--address") is { } address and not "ADDRESS" ? address.Trim('[', ']') : null;
 
     public string? Name => Find("--name");
 
@@ -83,24 +86,40 @@ internal sealed class SetupArguments
 
     public string? AuthorityKey => Find("--authority-key");
 
-    public int RaftPort => Find("--raft-port") is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : DefaultRaftPort;
+    public int? RaftPort => Find("--raft-port") is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
-    public IEnumerable<string> Hosts => _options.Where(given => given.Option == "--host").Select(given => given.Value).Prepend(Address);
+    public IEnumerable<string> Hosts => _options.Where(given => given.Option == "--host").Select(given => given.Value);
 
     /// <summary>By their keys below <c>Quicksilver</c>.</summary>
     public Dictionary<string, string> Settings { get; } = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Reads its file only once, because that may be a pipe. Also throws <see cref="FormatException"/>.</summary>
+    public JoinToken ReadToken()
+    {
+        if (Subject.Contains(JoinToken.Prefix, StringComparison.Ordinal))
+        {
+            return JoinToken.Parse(Subject);
+        }
+
+        return _token ??= File.Exists(Subject)
+            ? JoinToken.Parse(TextFile.Read(Subject, isStrict: false))
+            : throw new SetupException(
+                $"The argument is neither a file nor a token, which begins with {JoinToken.Prefix}. Make one with qs invite.");
+    }
+
+    public SetupException Usage() =>
+        new($"Write 'quicksilver {(IsInit ? "init prod" : "join TOKEN")} --address 10.0.0.1', with the address of this machine.");
 
     private string? Find(string option) => _options.FindLast(given => given.Option == option).Value;
 
     private void Check()
     {
-        if (_words.Count != 1 || Find("--address") is null or "ADDRESS")
+        if (_words.Count != 1)
         {
-            var example = IsInit ? "init prod" : "join TOKEN";
-            throw new SetupException($"Write 'quicksilver {example} --address 10.0.0.1', with the address of this machine.");
+            throw Usage();
         }
 
-        if (Hosts.FirstOrDefault(host => !HubSigner.IsHost(host)) is { } wrong)
+        if (Hosts.Prepend(Address).OfType<string>().FirstOrDefault(host => !HubSigner.IsHost(host)) is { } wrong)
         {
             throw new SetupException($"'{Names.Shown(wrong)}' is not a host name or an IP address. Leave out scheme and port.");
         }

@@ -4,12 +4,17 @@ using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
 
-/// <summary>Installs and starts the unit of infra/systemd. Each step can be repeated. Throws <see cref="SetupException"/>.</summary>
+/// <summary>
+/// Starts a service of the unit of infra/systemd, and waits for it. Each step can be repeated. Throws
+/// <see cref="SetupException"/>.
+/// </summary>
 internal sealed class SystemdService(string node, TextWriter output, TimeProvider time)
 {
     public const string ProgramOfUnit = "ExecStart=/opt/quicksilver/Quicksilver.Orleans.Silo";
 
-    private const string User = "quicksilver";
+    /// <summary>A node that joins may restart once or twice. One that fails more often will not get ready by itself.</summary>
+    private const int MaxRestarts = 5;
+
     private const string Heading = "# Written by quicksilver init or join. After a change, restart the service.";
 
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(500);
@@ -62,18 +67,9 @@ internal sealed class SystemdService(string node, TextWriter output, TimeProvide
         }
     }
 
-    public static void WriteSettings(string path, IReadOnlyDictionary<string, string> settings)
-    {
-        var lines = settings.Select(setting => $"Quicksilver__{setting.Key.Replace(":", "__", StringComparison.Ordinal)}='{setting.Value}'")
-            .ToList();
-        if (Environment.GetEnvironmentVariable("DOTNET_ROOT") is { Length: > 0 } runtime)
-        {
-            lines.Add($"DOTNET_ROOT='{runtime}'");
-        }
-
-        Directory.CreateDirectory(SystemdHost.SettingsDirectory);
-        PrivateFiles.Replace(path, $"{Heading}\n{string.Join('\n', lines)}\n", isSecret: true);
-    }
+    public static string FormatSettings(IReadOnlyDictionary<string, string> settings) =>
+        settings.Aggregate(Heading, SettingsText.SetVariable)
+        + (Environment.GetEnvironmentVariable("DOTNET_ROOT") is { Length: > 0 } runtime ? $"DOTNET_ROOT='{runtime}'\n" : "");
 
     public static IEnumerable<KeyValuePair<string, string?>> ReadSettings(string path) => ParseSettings(File.ReadLines(path));
 
@@ -82,32 +78,6 @@ internal sealed class SystemdService(string node, TextWriter output, TimeProvide
         lines.Reverse().Select(line => line.Split('=', 2, StringSplitOptions.TrimEntries)).Where(parts => parts.Length == 2)
             .DistinctBy(parts => parts[0], StringComparer.OrdinalIgnoreCase)
             .Select(parts => KeyValuePair.Create(parts[0].Replace("__", ":", StringComparison.Ordinal), (string?)parts[1].Trim('\'', '"')));
-
-    /// <param name="program">The command that runs this program.</param>
-    public async Task StartAsync(string program)
-    {
-        if ((await RunAsync("id", User)).Code != 0)
-        {
-            await RequireAsync(
-                "useradd", "--system", "--user-group", "--home-dir", SystemdHost.StateDirectory, "--shell", "/usr/sbin/nologin", User);
-        }
-
-        await RequireAsync("chown", "-RH", $"{User}:", SystemdHost.StateDirectory);
-        if (!File.Exists(SystemdHost.UnitFile))
-        {
-            using var reader = new StreamReader(typeof(SystemdService).Assembly.GetManifestResourceStream("quicksilver.service")!);
-            var unit = await reader.ReadToEndAsync();
-            unit = unit[unit.IndexOf("[Unit]", StringComparison.Ordinal)..].Replace(
-                ProgramOfUnit, $"ExecStart={program}", StringComparison.Ordinal);
-            Directory.CreateDirectory(Path.GetDirectoryName(SystemdHost.UnitFile)!);
-            PrivateFiles.Replace(SystemdHost.UnitFile, unit, isSecret: false);
-        }
-
-        await RequireAsync("systemctl", "daemon-reload");
-        await RunAsync("systemctl", "reset-failed", Unit);
-        await RequireAsync("systemctl", "enable", "--now", Unit);
-        await output.WriteLineAsync($"Started the service {Unit}.");
-    }
 
     /// <summary>systemd also restarts the units that require this one.</summary>
     public async Task BeginRestartAsync()
@@ -131,19 +101,31 @@ internal sealed class SystemdService(string node, TextWriter output, TimeProvide
         using var transport = files is null ? null : new PeerTransport(files, time, static _ => { });
         using var client = HubHttp.Open(transport?.ForClient(static _ => null) ?? new());
         var told = time.GetTimestamp();
+        HashSet<string> restartCounts = [];
         while (await FindNotReadyAsync(client, files is null ? "http" : "https", http) is { } reason)
         {
-            if ((await RunAsync("systemctl", "is-active", Unit)).Text is "failed" or "inactive")
+            if (reason.Contains("'qs hub move", StringComparison.Ordinal))
             {
-                var (_, log) = await RunAsync("journalctl", "--unit", Unit, "--lines", "8", "--output", "cat", "--no-pager");
+                // The operator confirms a move after this command, when all members run at their new addresses.
+                await output.WriteLineAsync($"{node} runs, but is {reason}");
+                return;
+            }
+
+            restartCounts.Add(await Systemctl.ShowAsync(Unit, "NRestarts"));
+            var hasStopped = (await RunAsync("systemctl", "is-active", Unit)).Text is "failed" or "inactive";
+            if (hasStopped || restartCounts.Count > MaxRestarts)
+            {
                 throw new SetupException(
-                    $"{Unit} has stopped. Mend the cause, and run 'systemctl restart {Unit}'. Its log ends with:\n{log}", ExitCode.Error);
+                    $"{Unit} {(hasStopped ? "has stopped" : "keeps failing")}. Mend the cause, and run 'systemctl restart {Unit}'. "
+                    + $"Its log ends with:\n{await ReadLogAsync(8)}", ExitCode.Error);
             }
 
             if (time.GetElapsedTime(told) >= s_progress)
             {
+                // A node that waits for its name, its address or its clock has no open port, and says so only in its log.
                 told = time.GetTimestamp();
-                await output.WriteLineAsync($"Waiting for {node}, which goes on if you press Ctrl-C: {reason}");
+                var why = reason.Length > 0 ? reason : $"it does not answer at {http} yet. Its log ends with:\n{await ReadLogAsync(2)}";
+                await output.WriteLineAsync($"Waiting for {node}, which goes on if you press Ctrl-C: {why}");
             }
 
             await Task.Delay(s_pause, time);
@@ -152,6 +134,10 @@ internal sealed class SystemdService(string node, TextWriter output, TimeProvide
         await output.WriteLineAsync($"{node} is ready.");
     }
 
+    private async Task<string> ReadLogAsync(int lines) =>
+        (await RunAsync("journalctl", "--unit", Unit, "--lines", $"{lines}", "--output", "cat", "--no-pager")).Text;
+
+    /// <summary>Null if the node is ready, and empty if it does not answer.</summary>
     private static async Task<string?> FindNotReadyAsync(HttpClient client, string scheme, string http)
     {
         try
@@ -161,7 +147,7 @@ internal sealed class SystemdService(string node, TextWriter output, TimeProvide
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
         {
-            return $"it does not answer at {http} yet";
+            return "";
         }
     }
 
@@ -172,7 +158,7 @@ internal sealed class SystemdService(string node, TextWriter output, TimeProvide
             $"'{program} {string.Join(' ', arguments)}' has failed: {text}\nMend that, and repeat this command.", ExitCode.Error);
     }
 
-    private static async Task<(int Code, string Text)> RunAsync(string program, params string[] arguments)
+    public static async Task<(int Code, string Text)> RunAsync(string program, params string[] arguments)
     {
         try
         {

@@ -34,7 +34,19 @@ public sealed class SystemdTests
         {
             await SeeAsync("systemctl is-active basic.target");
             Assert.Contains($"{node} is ready.", (await RunAsync(commands)).Success(), StringComparison.Ordinal);
-            Assert.Contains($"{node} is ready.", (await RunAsync(commands.Split('\n')[^1])).Success(), StringComparison.Ordinal);
+            var (repeat, process) = (commands.Split('\n')[^1], $"systemctl show -P MainPID quicksilver@{node}");
+            var before = (await RunAsync(process)).Success();
+            var repeated = await RunAsync($"echo '# A comment.' >> /etc/quicksilver/{node}.env; {repeat}");
+            Assert.EndsWith($"{node} is ready.\nNothing was changed.", repeated.Success().Trim(), StringComparison.Ordinal);
+            Assert.Equal(before, (await RunAsync(process)).Success());
+
+            var edited = await RunAsync($"echo Quicksilver__Ports__Http=8443 >> /etc/quicksilver/{node}.env; {repeat}");
+            Assert.EndsWith("Changed: service restarted.", edited.Success().Trim(), StringComparison.Ordinal);
+            var moved = await RunAsync($"""
+                systemctl stop quicksilver@{node}; mkdir -p /srv; mv /var/lib/quicksilver/{node} /srv/data
+                {repeat} --Quicksilver:DataDirectory=/srv/data
+                """);
+            Assert.EndsWith("Changed: settings, unit, service started.", moved.Success().Trim(), StringComparison.Ordinal);
             var owner = await RunAsync(
                 $"systemctl is-enabled quicksilver@{node}; stat -c %U /proc/$(systemctl show -P MainPID quicksilver@{node})");
             Assert.Equal("enabled\nquicksilver", owner.Success().Trim());

@@ -50,7 +50,6 @@ public sealed class TokenTests(LimitedCluster limited) : IClassFixture<LimitedCl
         Assert.Contains(
             "cannot become a node of region b", (await RunAsync(1, $"join {await InviteAsync("b")}")).Said, StringComparison.Ordinal);
         Assert.Matches("key of this machine is revoked.*--region a --replace a-1", (await RunAsync(2, $"join {valid}")).Said);
-        File.Delete(PathOf(2, "certificates/node.key"));
         Assert.Equal("a-1", await AdmitAsync(2, await InviteAsync("a --replace a-1")));
     }
 

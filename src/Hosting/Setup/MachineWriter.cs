@@ -1,0 +1,114 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>
+/// Writes those files of a <see cref="WantedMachine"/> that differ, in an order that lets a repeat continue after any interruption.
+/// Invariant: <see cref="MachineLayout.RestartMark"/> exists before any change that a running node would not notice.
+/// </summary>
+internal sealed class MachineWriter(MachineLayout layout, SetupReport report, TimeProvider time)
+{
+    /// <param name="isNew">True if the machine has no certificate yet.</param>
+    public void WriteNode(WantedMachine wanted, bool isNew)
+    {
+        var settings = wanted.Node.FindNewSettingsText(wanted.Life);
+        var key = File.Exists(layout.NextKey) ? File.ReadAllText(layout.NextKey) : null;
+        if (isNew ? layout.IsService : wanted.NeedsRestart || settings is not null || key is not null)
+        {
+            PrivateFiles.Replace(layout.RestartMark, "", isSecret: false);
+        }
+
+        if (wanted.Hub is { } hub && !HubFile.AreSame(hub, layout.FindHub()))
+        {
+            HubFile.Write(layout.MembersFile, hub);
+            report.AddChange("hub members");
+        }
+
+        WriteAuthority(wanted);
+
+        // A machine with a certificate counts as set up, so its first one is last. After that, the settings are last, because they
+        // have the old address that must leave the certificate.
+        var settingsFile = layout.SettingsOf(wanted.Name.Name.Value);
+        Directory.CreateDirectory(Path.GetDirectoryName(settingsFile)!);
+        Write("settings", settingsFile, isNew ? settings : null, isSecret: true);
+        Write("certificate", layout.Files.Certificate, wanted.Certificate, isSecret: false);
+        Write("key", layout.Files.Key, key, isSecret: true);
+        Write("settings", settingsFile, settings, isSecret: true);
+    }
+
+    private void WriteAuthority(WantedMachine wanted)
+    {
+        if (wanted.AuthorityKey is not null && File.Exists(layout.AuthorityKey) && File.ReadAllText(layout.AuthorityKey) is var former
+            && former.Trim() != wanted.AuthorityKey.Trim())
+        {
+            // It may be the last copy.
+            Write("authority", $"{layout.AuthorityKey}.old-{KeyId.Of(former)}", former, isSecret: true);
+        }
+
+        Write("authority", layout.Files.Authorities, wanted.Authorities, isSecret: false);
+        Write("authority", layout.AuthorityKey, wanted.AuthorityKey, isSecret: true);
+    }
+
+    /// <summary>
+    /// Each hub machine has an administrator, so none is lost with the first machine. It lasts as the authority beside it does.
+    /// </summary>
+    /// <param name="login">See <see cref="AdminContext.FindLoginPath"/>.</param>
+    public void WriteAdministrator(WantedMachine wanted, string? login)
+    {
+        const string What = "files of qs";
+        var context = new AdminContext(login ?? Path.Combine(layout.Certificates, "login.json"));
+        var (files, own) = (CertificateFiles.Of(context.Certificate), wanted.Node.Member);
+        if (File.Exists(layout.NextKey) && File.Exists(files.Key))
+        {
+            // This key was exposed together with the revoked one.
+            File.Delete(files.Key);
+        }
+
+        using var authority = SigningAuthority.Read(layout.Files.Authorities);
+        var authorities = HubSigner.ReadAuthorities(layout.Files.Authorities);
+        var kept = IsUsable(files, authority) ? File.ReadAllText(files.Certificate) : null;
+        var gateways = HubFile.Read(layout.MembersFile).Current.Members.Where(member => member.Name != own.Name)
+            .Select(member => member.Gateway).Prepend(own.Gateway).Distinct().ToList();
+
+        // qs follows the members by itself, so only a change of this machine is a reason to write the list again.
+        if (kept is null || context.Gateways is [] || (File.Exists(layout.RestartMark) && gateways.Except(context.Gateways).Any()))
+        {
+            var admin = new PeerName(wanted.Name.Cluster, null, NodeId.Parse("admin"));
+            context.Save(
+                key => kept ?? authority.Sign(admin, key, [], time.GetUtcNow(), CertificateAuthority.AuthorityLife, own: null),
+                authorities, gateways);
+            report.AddChange(What);
+        }
+
+        Write(What, files.Authorities, authorities, isSecret: false);
+        report.Say(login is null
+            ? "To administer the cluster, pass these options to qs: "
+                + $"--certificate {SetupAdvice.Quoted(context.Certificate)} --gateway {own.Gateway}"
+            : $"On this machine, when {Environment.UserName} runs qs, it uses the administrator's certificate in {context.Directory}.");
+    }
+
+    /// <summary>After all files are written.</summary>
+    public void Complete() => File.Delete(layout.NextKey);
+
+    private bool IsUsable(CertificateFiles files, SigningAuthority authority)
+    {
+        try
+        {
+            var now = time.GetUtcNow();
+            return authority.HasSigned(PeerCertificate.Load(files with { Authorities = layout.Files.Authorities }, now).Own, now);
+        }
+        catch (CertificateException)
+        {
+            return false;
+        }
+    }
+
+    private void Write(string what, string path, string? text, bool isSecret)
+    {
+        if (text is not null && !(File.Exists(path) && File.ReadAllText(path) == text))
+        {
+            PrivateFiles.Replace(path, text, isSecret);
+            report.AddChange(what);
+        }
+    }
+}

@@ -1,0 +1,137 @@
+using System.Globalization;
+using Quicksilver.Model;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>
+/// Makes systemd run a node with its present files, and takes only the steps that are due. Throws
+/// <see cref="SetupException"/>.
+/// </summary>
+internal sealed class ServiceSetup(string node, MachineLayout layout, SetupReport report, TimeProvider time)
+{
+    private const string User = "quicksilver";
+
+    private readonly SystemdService _service = new(node, report.Output, time);
+
+    private string Unit => _service.Unit;
+
+    public async Task StopAsync()
+    {
+        if (await IsActiveAsync())
+        {
+            await SystemdService.RequireAsync("systemctl", "stop", Unit);
+        }
+    }
+
+    /// <param name="program">The command that runs this program.</param>
+    public async Task ApplyAsync(PlannedNode planned, string program)
+    {
+        var data = Path.TrimEndingDirectorySeparator(Path.GetFullPath(planned.DataDirectory, "/"));
+        var dropIn = UnitFile.MakeDropIn([data, layout.Certificates]);
+        var isActive = await IsActiveAsync();
+        var mustStart = !isActive || File.Exists(layout.RestartMark) || await HasOtherSettingsAsync();
+        if (mustStart || report.HasChanges)
+        {
+            await GiveFilesToUserAsync(dropIn is null ? [] : [data, layout.Certificates], isActive);
+        }
+
+        await InstallUnitAsync(program, dropIn);
+        if ((await SystemdService.RunAsync("systemctl", "is-enabled", Unit)).Text != "enabled")
+        {
+            await SystemdService.RequireAsync("systemctl", "enable", Unit);
+            report.AddChange("service enabled");
+        }
+
+        if (mustStart)
+        {
+            await SystemdService.RunAsync("systemctl", "reset-failed", Unit);
+            await SystemdService.RequireAsync("systemctl", "restart", Unit);
+            File.Delete(layout.RestartMark);
+            report.Say($"{(isActive ? "Restarted" : "Started")} the service {Unit}.");
+            report.AddChange(isActive ? "service restarted" : "service started");
+        }
+
+        report.WriteWarnings();
+        await _service.WaitUntilReadyAsync(planned.LocalHttp, layout.Files);
+    }
+
+    private async Task<bool> IsActiveAsync() => await Systemctl.ShowAsync(Unit, "ActiveState") == "active";
+
+    /// <summary>True if an operator has edited a setting since the node started. A new comment is no reason for a restart.</summary>
+    private async Task<bool> HasOtherSettingsAsync()
+    {
+        return int.TryParse(await Systemctl.ShowAsync(Unit, "MainPID"), CultureInfo.InvariantCulture, out var id)
+            && ProcessFacts.FindStart(id) is { } start
+            && File.GetLastWriteTimeUtc(RunningPrograms.WithoutLinks(_service.SettingsFile)) > start.Time
+            && !SettingsIn(start.Variables).SetEquals(SettingsIn((await Systemctl.ReadListAsync(Unit, "Environment"))
+                .Concat((await Systemctl.FindSettingsFilesAsync(Unit)).SelectMany(File.ReadLines))));
+
+        static HashSet<KeyValuePair<string, string?>> SettingsIn(IEnumerable<string> lines) =>
+            SystemdService.ParseSettings(lines)
+                .Where(one => one.Key.StartsWith($"{Setting.Section}:", StringComparison.OrdinalIgnoreCase)).ToHashSet();
+    }
+
+    /// <param name="folders">Those that may lie outside the state directory, where the node cannot create them.</param>
+    private static async Task GiveFilesToUserAsync(string[] folders, bool isActive)
+    {
+        if ((await SystemdService.RunAsync("id", User)).Code != 0)
+        {
+            await SystemdService.RequireAsync(
+                "useradd", "--system", "--user-group", "--home-dir", SystemdHost.StateDirectory, "--shell", "/usr/sbin/nologin", User);
+        }
+
+        foreach (var folder in folders.Where(folder => !Directory.Exists(folder)))
+        {
+            PublicFiles.CreateDirectory(Path.GetDirectoryName(folder)!);
+            PrivateFiles.CreateDirectory(folder);
+        }
+
+        // chown fails for each file that a running node deletes meanwhile.
+        string[] arguments = ["-RH", $"{User}:", SystemdHost.StateDirectory, .. folders];
+        await (isActive ? SystemdService.RunAsync("chown", arguments) : (Task)SystemdService.RequireAsync("chown", arguments));
+    }
+
+    private async Task InstallUnitAsync(string program, string? dropIn)
+    {
+        var present = UnitFile.ReadInstalled() ?? UnitFile.Make(program);
+        var former = UnitFile.FindProgram(present);
+        var isOutdated = former == InvokedProgram.Resolved() || (IsPlainPath(former) && !File.Exists(former));
+        var unit = UnitFile.Update(present, isOutdated ? program : null);
+        if (UnitFile.FindProgram(unit) is { } kept && IsPlainPath(kept) && IsPlainPath(program) && FolderOf(kept) != FolderOf(program))
+        {
+            report.AddWarning($"The service runs {kept}. To run this program instead, set ExecStart={program} in {SystemdHost.UnitFile}, "
+                + $"and run 'systemctl daemon-reload' and 'systemctl restart {Unit}'.");
+        }
+
+        var dropInFile = $"{Path.GetDirectoryName(SystemdHost.UnitFile)}/{Unit}.service.d/quicksilver-folders.conf";
+        bool[] written = [Write(SystemdHost.UnitFile, unit), Write(dropInFile, dropIn)];
+        if (written.Contains(true) || await Systemctl.ShowAsync(Unit, "NeedDaemonReload") == "yes")
+        {
+            await SystemdService.RequireAsync("systemctl", "daemon-reload");
+            report.AddChange("unit");
+        }
+
+        static bool IsPlainPath(string? command) => command is ['/', ..] && !command.AsSpan().ContainsAny(' ', '%');
+
+        static string? FolderOf(string file) => Path.GetDirectoryName(RunningPrograms.WithoutLinks(file));
+    }
+
+    /// <summary>Returns true if the file has changed. Null deletes it.</summary>
+    private static bool Write(string path, string? text)
+    {
+        if ((File.Exists(path) ? File.ReadAllText(path) : null) == text)
+        {
+            return false;
+        }
+
+        if (text is null)
+        {
+            File.Delete(path);
+            return true;
+        }
+
+        PublicFiles.CreateDirectory(Path.GetDirectoryName(path)!);
+        PrivateFiles.Replace(path, text, isSecret: false);
+        return true;
+    }
+}

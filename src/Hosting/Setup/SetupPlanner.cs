@@ -1,0 +1,57 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Hosting;
+
+/// <summary>
+/// Decides what a machine should have, and gets a certificate if it needs one. It writes only new keys and a new authority, so a
+/// refusal leaves a working node as it is.
+/// </summary>
+internal sealed class SetupPlanner(SetupArguments arguments, MachineLayout layout, SetupReport report, TimeProvider time)
+{
+    /// <param name="machine">Null if it has not been set up.</param>
+    public Task<WantedMachine> PlanAsync(ObservedMachine? machine)
+    {
+        if (machine is not null)
+        {
+            return new RepeatPlanner(arguments, layout, machine, report, time).PlanAsync();
+        }
+
+        return arguments.IsInit ? Task.FromResult(PlanFirstMember()) : PlanFirstJoinAsync();
+    }
+
+    private WantedMachine PlanFirstMember()
+    {
+        var name = new PeerName(arguments.Subject, RegionName.Parse(Invitation.HubRegion), NodeId.Parse(arguments.Name ?? "hub-0"));
+        var node = new PlannedNode(arguments, layout, Invitation.HubRegion, name.Name.Value);
+        node.RequireFreePorts();
+        var setup = new AuthoritySetup(arguments, layout, name, time);
+        setup.Make(node.DataDirectory);
+        using var authority = SigningAuthority.Read(layout.Files.Authorities);
+        setup.WarnIfBackupHasAnother(node.DataDirectory, authority.KeyIdentifier, report);
+        using var key = KeyFile.ReadOrMake(layout.NewestKey);
+        var advice = new SetupAdvice(arguments, layout, name);
+        return new(name, node)
+        {
+            Certificate = authority.Sign(
+                name, key, node.Hosts, time.GetUtcNow(), node.CertificateLife, own: null, CertificateSigning.RenewalMark),
+            Hub = new([node.Member]),
+            NextSteps = (MachineLayout.HasData(node.DataDirectory) ? "" : advice.AfterNewCluster) + advice.AfterFirstInit,
+        };
+    }
+
+    private async Task<WantedMachine> PlanFirstJoinAsync()
+    {
+        var token = arguments.ReadToken();
+        if (File.Exists(layout.AuthorityKey) && !PeerCertificate.ReadAll(layout.Files.Authorities).Any(token.Trusts))
+        {
+            throw new SetupException($"{layout.Certificates} has the authority of another cluster. Move that folder away.");
+        }
+
+        var node = new PlannedNode(arguments, layout, token.Region, arguments.Name);
+        node.RequireFreePorts();
+        var files = await new TokenAdmission(token, layout, report, time).AskAsync(node, arguments.Name, node.Hosts);
+
+        // The machine may still have settings for the name that the hub has chosen.
+        return WantedMachine.Of(new(arguments, layout, token.Region, WantedMachine.NameIn(files).Name.Value), files);
+    }
+}
