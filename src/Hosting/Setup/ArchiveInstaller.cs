@@ -50,6 +50,7 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
             }
 
             await PlaceAsync(archive, services);
+            await UnitFile.UpdateInstalledAsync(output);
         }
 
         foreach (var node in nodes)
