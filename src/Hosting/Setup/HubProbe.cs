@@ -93,10 +93,22 @@ internal sealed class HubProbe(ObservedMachine machine, X509Certificate2Collecti
     /// <summary>That version describes the hub only in a row and with a renewal, whose certificate is dropped here.</summary>
     private async Task<HubStanding?> AskVersion06Async(string endpoint)
     {
-        var hub = machine.Name.IsOfHub
-            ? (await SendAsync(endpoint, $"/v1/{AccessRows.Keyspace}/{JoinRows.Hub}", own)).Read<KnownHub>()
-            : (await TryRenewAsync(endpoint))?.Hub;
+        var hub = machine.Name.IsOfHub ? await ReadRowAsync(endpoint) : (await TryRenewAsync(endpoint))?.Hub;
         return hub is null ? null : new(hub);
+    }
+
+    /// <summary>Reads as qs does on this machine, because the API is not for the certificates of nodes.</summary>
+    private async Task<KnownHub?> ReadRowAsync(string endpoint)
+    {
+        try
+        {
+            var admin = PeerCertificate.Load(CertificateFiles.Of(machine.Administrator.Certificate), time.GetUtcNow());
+            return (await SendAsync(endpoint, $"/v1/{AccessRows.Keyspace}/{JoinRows.Hub}", [admin.Own, .. admin.Between])).Read<KnownHub>();
+        }
+        catch (CertificateException)
+        {
+            return null;
+        }
     }
 
     private async Task<Reply> SendAsync(string endpoint, string path, X509Certificate2Collection? identity)

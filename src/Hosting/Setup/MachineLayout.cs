@@ -45,6 +45,9 @@ internal sealed class MachineLayout(string directory, bool isService)
         return new(Path.GetFullPath(Path.Combine(home, "quicksilver-node")), isService: false);
     }
 
+    /// <param name="login">See <see cref="AdminContext.FindLoginPath"/>.</param>
+    public AdminContext AdministratorOf(string? login) => new(login ?? Path.Combine(Certificates, "login.json"));
+
     public string DataOf(string node) => Path.Combine(directory, node);
 
     /// <summary>A new file system has the folder lost+found.</summary>

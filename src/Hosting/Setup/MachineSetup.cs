@@ -59,7 +59,8 @@ internal static class MachineSetup
         SetupArguments arguments, string? installed, SetupReport report, Func<string, string?> variable, TimeProvider time)
     {
         var layout = MachineLayout.Choose(arguments.Directory);
-        var machine = ObservedMachine.Read(layout);
+        var login = AdminContext.FindLoginPath(variable);
+        var machine = ObservedMachine.Read(layout, layout.AdministratorOf(login));
         if (layout.IsService)
         {
             SystemdService.Check(isNew: machine is null, installed);
@@ -84,7 +85,7 @@ internal static class MachineSetup
 
         if (wanted.Node.IsHub)
         {
-            writer.WriteAdministrator(wanted, AdminContext.FindLoginPath(variable));
+            writer.WriteAdministrator(wanted, login);
         }
 
         writer.Complete();

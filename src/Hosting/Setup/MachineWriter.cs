@@ -56,7 +56,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
     public void WriteAdministrator(WantedMachine wanted, string? login)
     {
         const string What = "files of qs";
-        var context = new AdminContext(login ?? Path.Combine(layout.Certificates, "login.json"));
+        var context = layout.AdministratorOf(login);
         var (files, own) = (CertificateFiles.Of(context.Certificate), wanted.Node.Member);
         if (File.Exists(layout.NextKey) && File.Exists(files.Key))
         {
