@@ -9,6 +9,7 @@ namespace Quicksilver.Model;
 internal static class PrivateFiles
 {
     private const UnixFileMode ReadWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const string StagedSuffix = ".partial";
 
     public static DirectoryInfo CreateDirectory(string path) =>
         OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, ReadWrite | UnixFileMode.UserExecute);
@@ -29,56 +30,37 @@ internal static class PrivateFiles
     /// the file that it replaces, so that a node can still read what root has renewed. A secret that others could read becomes private.
     /// A symbolic link stays, and its target is replaced.
     /// </summary>
-    public static void Replace(string path, string text, bool isSecret)
+    public static void Replace(string path, string text, bool isSecret) => Commit(Stage(path, text, isSecret));
+
+    /// <summary>The first half of <see cref="Replace"/>. Returns the path for <see cref="Commit"/>.</summary>
+    public static string Stage(string path, string text, bool isSecret)
     {
         const int ReadOnlyFileSystem = 30;
-        if (FindLinkTarget(path) is { } target)
-        {
-            try
-            {
-                ReplaceEntry(target, text, isSecret);
-                return;
-            }
-            catch (Exception e) when (e is UnauthorizedAccessException or IOException { HResult: ReadOnlyFileSystem })
-            {
-                // A renewed certificate matters more than a link to a folder that this process may not change.
-            }
-        }
-
-        ReplaceEntry(path, text, isSecret);
-    }
-
-    /// <summary>Null if there is no link to follow. A node's user must not be able to point root at the file of another user.</summary>
-    private static string? FindLinkTarget(string path)
-    {
-        if (new FileInfo(path).LinkTarget is null || FileKind.IsSpecial(path))
-        {
-            return null;
-        }
-
-        var target = RunningPrograms.WithoutLinks(Path.GetFullPath(path));
-        return !SystemdHost.IsLinuxRoot || (FindOwner(path) is { } owner && (owner == 0 || owner == FindOwner(target))) ? target : null;
-    }
-
-    /// <summary>The owner of a link itself, and not of its target.</summary>
-    private static uint? FindOwner(string path)
-    {
-        const int CurrentDirectory = -100, NoFollow = 0x100, WantUser = 0x8, UserOffset = 20;
-        var status = new byte[256];
+        var target = LinkTargets.ToWrite(path);
         try
         {
-            var isKnown = Libc.Status(CurrentDirectory, Libc.PathOf(path), NoFollow, WantUser, status) == 0;
-            return isKnown ? BitConverter.ToUInt32(status, UserOffset) : null;
+            return StageBeside(target, text, isSecret);
         }
-        catch (EntryPointNotFoundException)
+        catch (Exception e) when (target != path && e is UnauthorizedAccessException or IOException { HResult: ReadOnlyFileSystem })
         {
-            return null;
+            // The systemd unit makes most directories read-only. It is better to lose the link than to let a certificate expire.
+            return StageBeside(path, text, isSecret);
         }
     }
 
-    private static void ReplaceEntry(string path, string text, bool isSecret)
+    public static void Commit(string staged)
     {
-        var partial = $"{path}.partial";
+        LocalDisk.Replace(staged, staged[..^StagedSuffix.Length]);
+        DurableNames.Flush(Path.GetDirectoryName(Path.GetFullPath(staged))!);
+    }
+
+    /// <summary>What <see cref="Stage"/> has left for a file, which may be incomplete.</summary>
+    public static string? FindStaged(string path) =>
+        Array.Find([LinkTargets.ToWrite(path) + StagedSuffix, path + StagedSuffix], File.Exists);
+
+    private static string StageBeside(string path, string text, bool isSecret)
+    {
+        var partial = path + StagedSuffix;
         File.Delete(partial);
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Options = FileOptions.WriteThrough };
         using (var file = Open(partial, options, isSecret))
@@ -92,8 +74,7 @@ internal static class PrivateFiles
             file.Write(System.Text.Encoding.UTF8.GetBytes(text));
         }
 
-        LocalDisk.Replace(partial, path);
-        DurableNames.Flush(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        return partial;
     }
 
     /// <summary>Only root can give a file away. Another user can keep the group, if it is a member.</summary>
