@@ -167,11 +167,11 @@ public sealed class CertificateTests : IDisposable
     public void The_end_of_a_certificate_is_told_once_a_day_also_after_the_clock_was_ahead()
     {
         _authority.IssueNode("hub-0", "hub", [], TimeSpan.FromDays(20)).Dispose();
-        var clock = new SetClock { Now = _time.GetUtcNow().AddDays(10) };
+        var clock = new SetClock { Now = _time.GetUtcNow().AddDays(19) };
         var told = 0;
         using var hub = new PeerTransport(Files("hub-0"), clock, _problems.Add, _ => told++);
         hub.Look();
-        clock.Now = _time.GetUtcNow();
+        clock.Now = _time.GetUtcNow().AddDays(16);
         hub.Look();
         Assert.Equal(1, told);
         clock.Passed = TimeSpan.FromDays(1);

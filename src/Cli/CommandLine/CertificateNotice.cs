@@ -24,7 +24,7 @@ internal static class CertificateNotice
             var end = new DateTimeOffset(certificate.NotAfter);
             if (now < end && now >= CertificateEnd.AnnouncedFrom(certificate, end))
             {
-                run.Warn($"the certificate {path} is valid only until {end:u}. Renew it before then.");
+                run.Warn($"the certificate {path} is valid only until {end:u}. {CertificateAdvice.BeforeExpiry(certificate, path)}.");
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)

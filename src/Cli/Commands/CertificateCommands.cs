@@ -113,9 +113,9 @@ internal static class CertificateCommands
         ? Directory.EnumerateFiles(directory, "*.pem").Order(StringComparer.Ordinal)
         : throw new IOException($"The directory '{directory}' does not exist. Make an authority with qs certificates init, or name its directory with --directory.");
 
-    private static Task<int> Tell(Invocation run, string directory, X509Certificate2 certificate, string what)
+    private static Task<int> Tell(Invocation run, string directory, X509Certificate2 certificate, string what, string? name = null)
     {
-        var file = Path.Combine(directory, $"{certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false)}.pem");
+        var file = Path.Combine(directory, $"{name ?? certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false)}.pem");
         if (run.Json)
         {
             Show(run, file);
@@ -128,10 +128,35 @@ internal static class CertificateCommands
         return Task.FromResult(ExitCodes.Ok);
     }
 
+    /// <summary>Without the authority's key, it throws with the way in which the directory's certificate is renewed.</summary>
+    private static CertificateAuthority OpenToRenew(string directory, string[] names, Func<X509Certificate2, string?, string> advise)
+    {
+        if (Directory.Exists(directory) && !File.Exists(Path.Combine(directory, CertificateAuthority.KeyFile)))
+        {
+            var named = names.Select(name => Path.Combine(directory, $"{name}.pem")).Where(File.Exists);
+            if (named.Concat(Files(directory)).FirstOrDefault(file => NameIn(file) is not null) is { } held)
+            {
+                throw new IOException(
+                    $"{held} was not renewed, because its directory has no ca.key. {advise(CertificateAuthority.ReadAll(held)[0], held)}.");
+            }
+        }
+
+        return CertificateAuthority.Open(directory, TimeProvider.System);
+    }
+
+    /// <summary>On a machine of <c>quicksilver init</c>, the node reads node.pem, whatever its name is.</summary>
+    private static string FileNameOf(string directory, string name) =>
+        RenewedFiles.FindCertificates(Path.Combine(directory, "node.pem")) is [var own, ..]
+        && CertificateSigning.RenewsItself(own) && PeerName.Of(own)?.Name.Value == name
+            ? "node"
+            : name;
+
     private static int Renew(string directory, string[] names, TimeSpan life, Invocation run)
     {
-        var authority = CertificateAuthority.Open(directory, TimeProvider.System);
-        var files = names.Length > 0 ? names.Select(name => Path.Combine(directory, $"{name}.pem")) : Files(directory).Where(file => Path.GetFileName(file) == CertificateAuthority.CertificateFile || NameIn(file) is not null);
+        var authority = OpenToRenew(directory, names, CertificateAdvice.AfterExpiry);
+        var files = names.Length > 0
+            ? names.Select(name => Path.Combine(directory, $"{FileNameOf(directory, name)}.pem"))
+            : Files(directory).Where(file => Path.GetFileName(file) == CertificateAuthority.CertificateFile || NameIn(file) is not null);
 
         // The authority first: nothing that it makes outlives it.
         foreach (var file in files.OrderBy(file => Path.GetFileName(file) != CertificateAuthority.CertificateFile))
@@ -148,10 +173,14 @@ internal static class CertificateCommands
                 using var renewed = CertificateAuthority.ReadAll(file)[0];
                 run.WriteLine($"renewed {file}, valid until {renewed.NotAfter.ToUniversalTime():yyyy-MM-dd}. Copy it to all nodes and applications");
             }
+            else if (names.Length == 0 && authority.FindRefusal(Path.GetFileName(file), withNewKey: false) is { } refusal)
+            {
+                run.Warn(refusal);
+            }
             else
             {
                 using var renewed = authority.Renew(Path.GetFileName(file), life);
-                Tell(run, directory, renewed, "renewed");
+                Tell(run, directory, renewed, "renewed", Path.GetFileNameWithoutExtension(file));
             }
         }
 
@@ -165,11 +194,11 @@ internal static class CertificateCommands
             throw new ArgumentException("--new-key needs the names of nodes or applications. To replace the authority, use qs certificates init --from.");
         }
 
-        var authority = CertificateAuthority.Open(directory, TimeProvider.System);
-        foreach (var name in names)
+        var authority = OpenToRenew(directory, names, CertificateAdvice.AfterRevocation);
+        foreach (var name in names.Select(name => FileNameOf(directory, name)))
         {
             using var renewed = authority.ReplaceKey($"{name}.pem", life, out var archived);
-            Tell(run, directory, renewed, "made a new key and");
+            Tell(run, directory, renewed, "made a new key and", name);
             run.Errors.WriteLine($"The old certificate is valid until you run: qs certificates revoke {archived}");
         }
 
@@ -237,15 +266,6 @@ internal static class CertificateCommands
         }
     }
 
-    private static X509Certificate2Collection AuthoritiesBeside(string file)
-    {
-        try
-        {
-            return PeerCertificate.ReadAll(CertificateFiles.Of(file).Authorities);
-        }
-        catch (CertificateException)
-        {
-            return [];
-        }
-    }
+    private static X509Certificate2Collection AuthoritiesBeside(string file) =>
+        RenewedFiles.FindCertificates(CertificateFiles.Of(file).Authorities);
 }

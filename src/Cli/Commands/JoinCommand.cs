@@ -45,27 +45,33 @@ internal static class JoinCommand
             var named = parsed.GetValue(hosts) is [_, ..] given ? given
                 : File.Exists(file) ? CertificateSigning.HostsOf(CertificateAuthority.ReadAll(file)[0])
                 : [];
+            using var old = RenewedFiles.FindCertificates(file).FirstOrDefault();
             var ownKey = OwnKeyFor(key, credentials);
             using var machine = (ECDsa)Pem.ReadKey(ownKey);
             using var endorser = (ECDsa)Pem.ReadKey(credentials.PrivateKeyPem);
             var request = new JoinRequest([holder], named, parsed.GetValue(days))
             {
-                Key = OwnKey.Of(machine, KeyId.Of(credentials.PublicKey), endorser),
+                Key = OwnKey.Of(machine, KeyId.Of(credentials.PublicKey), endorser), ValidFrom = old?.NotBefore,
             };
             var answer = await new JoinClient(credentials, run.Gateways, run.Deadline, TimeProvider.System)
                 .AskAsync(request, run.Cancellation);
 
             // For an application, and below feature level 8, the hub signs for the key of the credentials.
-            var isOwn = CertificateSigning.IsOf(Pem.RequireCertificates(answer.Certificates[holder])[0], machine);
+            using var made = Pem.RequireCertificates(answer.Certificates[holder])[0];
+            var isOwn = CertificateSigning.IsOf(made, machine);
             var signed = isOwn ? ownKey : credentials.PrivateKeyPem;
             PrivateFiles.CreateDirectory(place);
-            PrivateFiles.Replace(Path.Combine(place, CertificateAuthority.CertificateFile), answer.Authorities, isSecret: false);
-            if (!File.Exists(key) || File.ReadAllText(key) != signed)
+            var notes = isOwn
+                ? CertificateNotes.Line(CertificateNotes.Credentials, Path.GetFullPath(run.Credentials))
+                    + CertificateNotes.Line(CertificateNotes.Gateway, string.Join(',', run.Gateways))
+                : "";
+            new RenewedFiles(notes + answer.Certificates[holder], answer.Authorities, signed).Install(CertificateFiles.Of(file));
+            if (old is not null && CertificateSigning.FindMissingHosts(made, CertificateSigning.HostsOf(old)) is [_, ..] lost)
             {
-                PrivateFiles.Replace(key, signed, isSecret: true);
+                run.Warn(
+                    $"the certificate no longer names {string.Join(", ", lost)}. To keep a host, repeat this with a --host for each one.");
             }
 
-            PrivateFiles.Replace(file, answer.Certificates[holder], isSecret: false);
             if (named.Length == 0 && JoinRequest.RegionOf(credentials.Principal) is not null)
             {
                 run.Warn("the certificate names no host, so curl, browsers and Prometheus will refuse it. To name one, repeat this with --host.");

@@ -26,22 +26,30 @@ internal sealed class JoinClient(Credentials credentials, IReadOnlyList<string> 
                 QuicksilverErrorCode.InvalidRequest, "The credentials lack the cluster's authority. Append ca.pem to their file.");
         }
 
-        List<string> problems = [];
-        foreach (var member in members)
-        {
-            var (answer, problem) = await TryAsync(new($"https://{member}{JoinRequest.Path}"), request, cancellation).ConfigureAwait(false);
-            if (answer is not null)
-            {
-                return answer;
-            }
+        return await SigningMembers.AskInTurnAsync(members, AskOneAsync, cancellation).ConfigureAwait(false);
 
-            problems.Add($"{member}: {problem.TrimEnd('.')}.");
-        }
-
-        throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"No hub member has signed. {string.Join(' ', problems)}");
+        async Task<JoinAnswer> AskOneAsync(string member) =>
+            Check(await SendAsync(new($"https://{member}{JoinRequest.Path}"), request, cancellation).ConfigureAwait(false), request);
     }
 
-    private async Task<(JoinAnswer? Answer, string Problem)> TryAsync(Uri address, JoinRequest request, CancellationToken cancellation)
+    private JoinAnswer Check(JoinAnswer? answer, JoinRequest request)
+    {
+        if (answer is not { Certificates: not null, Authorities: not null })
+        {
+            throw new IOException("its answer cannot be read");
+        }
+
+        string[] keys = [KeyId.Of(credentials.PublicKey), KeyId.Of(request.Key?.PublicKey ?? credentials.PublicKey)];
+        foreach (var name in request.Names)
+        {
+            var files = new RenewedFiles(answer.Certificates.GetValueOrDefault(name, ""), answer.Authorities);
+            files.Check(name, keys, request.Hosts, time.GetUtcNow()).Dispose();
+        }
+
+        return answer;
+    }
+
+    private async Task<JoinAnswer?> SendAsync(Uri address, JoinRequest request, CancellationToken cancellation)
     {
         using var token = new FixedToken(credentials.CreateToken(time.GetUtcNow()), address.Scheme, new(credentials.Authorities, time));
         using var http = new NodeHttp { ProblemOfServer = ProblemOfServer }.Open(address, token);
@@ -52,29 +60,31 @@ internal sealed class JoinClient(Credentials credentials, IReadOnlyList<string> 
             using var response = await http.PostAsync(address, content, cancellation).ConfigureAwait(false);
             if (response.StatusCode == HttpStatusCode.NotFound)
             {
-                return (null, "it runs a version before 0.5, which signs nothing. Upgrade the hub");
+                throw new IOException("it runs a version before 0.5, which signs nothing. Upgrade the hub");
             }
 
-            var body = JsonElement.Parse(await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false));
-            var detail = body.TryGetProperty("detail", out var said) ? $"{said}" : $"it answers {(int)response.StatusCode}";
+            var body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
+            var detail = response.IsSuccessStatusCode
+                ? $"it answers {(int)response.StatusCode}"
+                : SigningMembers.DetailOf(body) ?? throw new HttpRequestException($"it answers {(int)response.StatusCode}");
             return response.StatusCode switch
             {
-                HttpStatusCode.OK => (body.Deserialize(JoinJson.Default.JoinAnswer), ""),
+                HttpStatusCode.OK => JsonSerializer.Deserialize(body, JoinJson.Default.JoinAnswer),
                 HttpStatusCode.BadRequest => throw new QuicksilverException(QuicksilverErrorCode.InvalidRequest, detail),
                 HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => throw new QuicksilverException(QuicksilverErrorCode.AccessDenied, detail),
-                _ => (null, detail),
+                _ => throw new IOException(detail),
             };
         }
         catch (HttpRequestException e) when (e.GetBaseException() is UntrustedNodeException untrusted)
         {
-            return (null, untrusted.Problem == ChainProblems.OtherAuthority
+            throw new IOException(untrusted.Problem == ChainProblems.OtherAuthority
                 ? "its certificate is not from an authority in the credentials. Check the address, or append the hub's ca.pem to their file"
                 : untrusted.Problem);
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
             var cause = e is OperationCanceledException ? $"no answer within {timeout.TotalSeconds:0.#} s" : e.GetBaseException().Message;
-            return (null, $"it does not respond as the HTTP port of a node, by default 8080 ({cause})");
+            throw new IOException($"it does not respond as the HTTP port of a node, by default 8080 ({cause})");
         }
     }
 

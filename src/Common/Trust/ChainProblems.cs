@@ -39,7 +39,7 @@ internal static class ChainProblems
                 return status.Status switch
                 {
                     X509ChainStatusFlags.NotTimeValid => $"{which} is valid from {from:u} to {to:u}, and it is {now.UtcDateTime:u}: "
-                        + (now.UtcDateTime < from ? "it is not valid yet. Check the clocks" : "it has expired. Renew it, for example with qs certificates renew"),
+                        + (now.UtcDateTime < from ? "it is not valid yet. Check the clocks" : "it has expired"),
                     X509ChainStatusFlags.InvalidBasicConstraints or X509ChainStatusFlags.NotValidForUsage =>
                         $"{which} does not permit this chain: an authority needs CA:true, the key usage keyCertSign, and a sufficient path length",
                     X509ChainStatusFlags.HasNotSupportedCriticalExtension => $"{which} has a critical extension that is not supported",

@@ -6,16 +6,18 @@ namespace Quicksilver.Hosting;
 
 /// <summary>
 /// Renews the certificate of a node that has joined with a token. It only replaces the files, which the transport then loads. The key
-/// stays, so a crash between two files leaves a usable pair, and one revocation covers all renewals.
+/// stays, so one revocation covers all renewals.
 /// </summary>
 internal sealed partial class CertificateRenewal(
     NodeSettings settings, HubFile hub, HubSigner signer, TimeProvider time, ILogger<CertificateRenewal> logger)
 {
-    /// <summary>A certificate of a year is renewed after a month, so eleven months without the hub expire nothing.</summary>
-    private const int RenewalsPerLife = 12;
+    /// <summary>If this node's clock is ahead of the hub's, each new certificate seems due at once.</summary>
+    private static readonly TimeSpan s_longestPause = TimeSpan.FromHours(1);
 
     /// <summary>While the authority is being replaced, the member that signs can have other files than the leader has announced.</summary>
     private static readonly TimeSpan s_pauseForAuthority = TimeSpan.FromSeconds(15);
+
+    private long? _renewedAt;
 
     public async Task StepAsync(CancellationToken cancellation)
     {
@@ -28,34 +30,54 @@ internal sealed partial class CertificateRenewal(
 
         if (transport.IsRevoked(KeyId.Of(own)))
         {
-            throw CertificateRights.Denied("The certificate of this node is revoked");
+            throw CertificateRights.Denied(
+                $"The certificate of this node is revoked. {CertificateAdvice.AfterRevocation(own, files.Certificate)}");
         }
 
-        if (settings.Authority is not null)
-        {
-            PrivateFiles.Replace(files.Certificate, signer.Renew(own), isSecret: false);
-        }
-        else
-        {
-            var renewed = await HubHttp.RenewAsync(transport, hub.Current, cancellation);
-            PrivateFiles.Replace(files.Authorities, renewed.Authorities, isSecret: false);
-            PrivateFiles.Replace(files.Certificate, renewed.Certificate, isSecret: false);
-        }
+        var renewed = settings.Authority is null ? await AskHubAsync(transport, cancellation) : SignOwn(transport.Current);
 
+        // A command may have written a certificate with other hosts or another key in the meantime.
         transport.Look();
+        if (transport.Current.Own.Thumbprint != own.Thumbprint
+            || (RenewedFiles.FindCertificates(files.Certificate) is [var written, ..] && KeyId.Of(written) != KeyId.Of(own)))
+        {
+            return;
+        }
+
+        renewed.Install(files);
+        transport.Look();
+        if (transport.Problem is { } problem)
+        {
+            throw new IOException(problem);
+        }
+
+        _renewedAt = time.GetTimestamp();
         LogRenewed(logger, transport.Current.Expires.UtcDateTime);
+    }
+
+    private async Task<RenewedFiles> AskHubAsync(PeerTransport transport, CancellationToken cancellation)
+    {
+        var answer = await HubHttp.RenewAsync(transport, hub.Current, cancellation);
+        return new(answer.Certificate, answer.Authorities);
+    }
+
+    private RenewedFiles SignOwn(PeerCertificate current)
+    {
+        var certificate = signer.Renew(current.Own, keepsStart: true);
+        new RenewedFiles(certificate, signer.ReadAuthorities()).CheckReplaces(current, time.GetUtcNow());
+        return new(certificate);
     }
 
     private bool IsDue(X509Certificate2 own)
     {
-        var issued = CertificateSigning.IssuedAt(own);
-        var age = time.GetUtcNow() - issued;
-        if (age >= (new DateTimeOffset(own.NotAfter) - issued) / RenewalsPerLife)
+        var (term, now) = (CertificateTerm.Of(own), time.GetUtcNow());
+        var paused = _renewedAt is { } last ? time.GetElapsedTime(last) : TimeSpan.MaxValue;
+        if (term.IsDueAt(now) && (paused >= term.RenewalPeriod || paused >= s_longestPause || now >= term.End))
         {
             return true;
         }
 
-        if (age.Duration() < s_pauseForAuthority)
+        if (paused < s_pauseForAuthority || (now - term.IssuedAt).Duration() < s_pauseForAuthority)
         {
             return false;
         }

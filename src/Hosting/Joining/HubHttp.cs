@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using System.Text.Json;
 using Quicksilver.Model;
 
 namespace Quicksilver.Hosting;
@@ -14,14 +13,20 @@ namespace Quicksilver.Hosting;
 /// </summary>
 internal sealed class HubHttp(TimeProvider time)
 {
+    /// <summary>The query by which a node asks for a renewal that is valid from the start of its certificate.</summary>
+    public const string KeepStart = "keep-start";
+
     private const int MaxAnswerBytes = 1 << 20;
 
     private static readonly TimeSpan s_connectLimit = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_answerLimit = TimeSpan.FromSeconds(30);
 
-    public Task<MachineFiles> AdmitAsync(JoinToken token, AdmissionRequest request, CancellationToken cancellation) => AskEachAsync(
-        token.Hubs,
-        async member =>
+    public Task<MachineFiles> AdmitAsync(JoinToken token, AdmissionRequest request, CancellationToken cancellation)
+    {
+        var foreign = 0;
+        return SigningMembers.AskInTurnAsync(token.Hubs, AskAsync, cancellation);
+
+        async Task<MachineFiles> AskAsync(string member)
         {
             // The certificate of this first connection is not checked, because the hash in the token vouches for the answer.
             var offered = await SendAsync(
@@ -29,21 +34,37 @@ internal sealed class HubHttp(TimeProvider time)
             X509Certificate2Collection authorities = [.. Pem.ReadCertificates(Encoding.UTF8.GetString(offered)).Where(token.Trusts)];
             if (authorities.Count == 0)
             {
-                throw new OtherClusterException();
+                throw ++foreign < token.Hubs.Count
+                    ? new IOException("it belongs to another cluster than the token")
+                    : CertificateRights.Denied(
+                        $"The token is of another cluster than the hub at {string.Join(", ", token.Hubs)}. Make a new one with qs invite");
             }
 
             var tls = Trusting(
                 (certificate, between) => IsOf(authorities, certificate, between) && PeerName.Of(certificate) is { IsOfHub: true });
-            return await SendAsync(tls, member, AdmissionRequest.Path, JoinRows.Write(request), cancellation);
-        },
-        cancellation);
+            var files = Parse(await SendAsync(tls, member, AdmissionRequest.Path, JoinRows.Write(request), cancellation));
+            new RenewedFiles(files.Certificate, files.Authorities)
+                .Check(request.Name, [KeyId.Of(request.Key.PublicKey)], request.Hosts, time.GetUtcNow()).Dispose();
+            return files;
+        }
+    }
 
-    public static Task<MachineFiles> RenewAsync(PeerTransport transport, KnownHub hub, CancellationToken cancellation) => AskEachAsync(
-        [.. hub.Members.Select(member => member.Http)],
-        member => SendAsync(
-            transport.ForClient(peer => peer.IsOfHub ? null : $"{peer} is not a hub member"), member, AdmissionRequest.RenewalPath, [],
-            cancellation),
-        cancellation);
+    /// <summary>Returns the first answer that can replace the certificate in use.</summary>
+    public static Task<MachineFiles> RenewAsync(PeerTransport transport, KnownHub hub, CancellationToken cancellation)
+    {
+        return SigningMembers.AskInTurnAsync(hub.Members.Select(member => member.Http), AskAsync, cancellation);
+
+        async Task<MachineFiles> AskAsync(string member)
+        {
+            var tls = transport.ForClient(peer => peer.IsOfHub ? null : $"{peer} is not a hub member");
+            var files = Parse(await SendAsync(tls, member, $"{AdmissionRequest.RenewalPath}?{KeepStart}", [], cancellation));
+            new RenewedFiles(files.Certificate, files.Authorities).CheckReplaces(transport.Current, transport.Time.GetUtcNow());
+            return files;
+        }
+    }
+
+    private static MachineFiles Parse(byte[] answer) =>
+        JoinRows.Read<MachineFiles>(answer) ?? throw new IOException("its answer cannot be read");
 
     private bool IsOf(X509Certificate2Collection authorities, X509Certificate2 certificate, X509Certificate2Collection between)
     {
@@ -70,32 +91,6 @@ internal sealed class HubHttp(TimeProvider time)
             Timeout = s_answerLimit, MaxResponseContentBufferSize = MaxAnswerBytes,
         };
 
-    private static async Task<MachineFiles> AskEachAsync(
-        IReadOnlyList<string> members, Func<string, Task<byte[]>> ask, CancellationToken cancellation)
-    {
-        var (problems, foreign) = (new List<string>(), 0);
-        foreach (var member in members)
-        {
-            try
-            {
-                return JoinRows.Read<MachineFiles>(await ask(member)) ?? throw new IOException("its answer cannot be read");
-            }
-            catch (Exception e) when (e is HttpRequestException or IOException or FormatException or OperationCanceledException
-                && !cancellation.IsCancellationRequested)
-            {
-                foreign += e is OtherClusterException ? 1 : 0;
-                problems.Add(
-                    $"{member}: {(e is OperationCanceledException ? "it does not answer" : e.GetBaseException().Message.TrimEnd('.'))}.");
-            }
-        }
-
-        throw foreign == members.Count
-            ? CertificateRights.Denied(
-                $"The token is of another cluster than the hub at {string.Join(", ", members)}. Make a new one with qs invite")
-            : new QuicksilverException(
-                QuicksilverErrorCode.Unavailable, $"No hub member has signed at its HTTP port. {string.Join(' ', problems)}");
-    }
-
     /// <param name="body">Null for a GET.</param>
     /// <param name="isBelieved">False if the other side is not known, so its words are not shown, and its refusal is not final.</param>
     private static async Task<byte[]> SendAsync(
@@ -112,7 +107,7 @@ internal sealed class HubHttp(TimeProvider time)
             return answer;
         }
 
-        if (!isBelieved || DetailOf(answer) is not { } detail)
+        if (!isBelieved || SigningMembers.DetailOf(answer) is not { } detail)
         {
             throw new IOException($"it answers {(int)response.StatusCode}, so it is starting, or is no hub member of version 0.6 or later");
         }
@@ -121,20 +116,4 @@ internal sealed class HubHttp(TimeProvider time)
             ? new QuicksilverException(QuicksilverErrorCode.AccessDenied, detail)
             : new IOException(detail);
     }
-
-    private static string? DetailOf(byte[] problem)
-    {
-        try
-        {
-            return JsonElement.Parse(problem) is { ValueKind: JsonValueKind.Object } body && body.TryGetProperty("detail", out var detail)
-                ? detail.ToString()
-                : null;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
-
-    private sealed class OtherClusterException() : IOException("it belongs to another cluster than the token");
 }

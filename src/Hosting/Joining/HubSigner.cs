@@ -19,8 +19,7 @@ internal sealed partial class HubSigner(NodeSettings settings, NodeContext node,
     /// <summary>The file <c>ca.pem</c> of this node, without anything but its certificates.</summary>
     public string ReadAuthorities() => ReadAuthorities(settings.Certificate!.Authorities);
 
-    public static string ReadAuthorities(string file) =>
-        string.Concat(PeerCertificate.ReadAll(file).Select(one => one.ExportCertificatePem() + "\n"));
+    public static string ReadAuthorities(string file) => SigningAuthority.PemOf(PeerCertificate.ReadAll(file));
 
     public static bool IsHost(string? host) =>
         host is { Length: <= 253 }
@@ -65,17 +64,20 @@ internal sealed partial class HubSigner(NodeSettings settings, NodeContext node,
     }
 
     /// <summary>Returns a certificate that its node renews by itself.</summary>
-    public string SignRenewing(PeerName name, ECDsa key, IReadOnlyCollection<string> hosts)
+    public string SignRenewing(PeerName name, ECDsa key, IReadOnlyCollection<string> hosts, CertificateTerm? replaced = null)
     {
         var life = name.IsOfHub ? settings.CertificateLife : LifeOf(name.Principal, settings.CertificateLife);
-        return With(authority => authority.Sign(name, key, hosts, time.GetUtcNow(), life, Own, CertificateSigning.RenewalMark));
+        return With(authority => authority.Sign(
+            name, key, hosts, time.GetUtcNow(), life, Own, CertificateSigning.RenewalMark, replaced: replaced));
     }
 
     /// <summary>Returns a certificate with the same name, region, hosts and key.</summary>
-    public string Renew(X509Certificate2 certificate)
+    /// <param name="keepsStart">False for a node of version 0.6, which counts the age from the start and would renew without end.</param>
+    public string Renew(X509Certificate2 certificate, bool keepsStart = false)
     {
         using var key = certificate.GetECDsaPublicKey()!;
-        return SignRenewing(PeerName.Of(certificate)!, key, CertificateSigning.HostsOf(certificate));
+        return SignRenewing(
+            PeerName.Of(certificate)!, key, CertificateSigning.HostsOf(certificate), keepsStart ? CertificateTerm.Of(certificate) : null);
     }
 
     /// <inheritdoc cref="SigningAuthority.HasSigned"/>

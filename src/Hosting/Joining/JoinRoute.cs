@@ -63,9 +63,14 @@ internal sealed partial class JoinRoute(NodeEngines engines, IApiNode api, HttpA
         var chosen = await ChooseKeyAsync(request, names, publicKey, life, context.RequestAborted).ConfigureAwait(false);
         var mark = chosen == publicKey ? null : CertificateSigning.SourceMark + KeyId.Of(publicKey);
         using var key = OwnKey.Import(chosen);
+
+        // The caller may choose an earlier start, but never a later end.
+        var now = time.GetUtcNow();
+        CertificateTerm? replaced = request.ValidFrom is { } start ? new(start, now, now) : null;
         var answer = signer.With(authority => new JoinAnswer(
             names.ToDictionary(
-                name => name.Name.Value, name => authority.Sign(name, key, request.Hosts, time.GetUtcNow(), life, own, mark)),
+                name => name.Name.Value,
+                name => authority.Sign(name, key, request.Hosts, now, life, own, mark, CertificateOrigin.Credentials, replaced)),
             signer.ReadAuthorities(), authority.Thumbprint));
         if (names.Count > 0)
         {

@@ -48,7 +48,8 @@ public sealed class CertificateAuthority
         // A key alone is what an interrupted call has left: it is used.
         using var key = authority.ReadOrMakeKey(KeyFile);
         authority.Write(KeyFile, key.ExportPkcs8PrivateKeyPem(), isSecret: true);
-        authority.WriteAuthority(cluster, key);
+        using var certificate = CertificateSigning.MakeAuthority(cluster, key, time.GetUtcNow());
+        authority.WriteAuthority(certificate);
         return authority;
     }
 
@@ -78,8 +79,7 @@ public sealed class CertificateAuthority
     {
         get
         {
-            using var issuer = ReadIssuer();
-            var name = issuer.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+            var name = With(authority => authority.Name);
             return Names.IsValid(name) ? name : throw new IOException(
                 $"The authority in '{PathOf(CertificateFile)}' is named '{name}', which is not the name of a cluster. Make certificates with the tool that made this authority.");
         }
@@ -95,15 +95,11 @@ public sealed class CertificateAuthority
     /// <summary>Makes the authority's own certificate anew, with the same key: certificates that it has made stay good, also where it was over.</summary>
     public void RenewAuthority()
     {
-        using var key = ReadKey(KeyFile);
-        using var issuer = ReadIssuer();
-        if (issuer.Subject != $"CN={Cluster}" || issuer.Issuer != issuer.Subject)
-        {
-            // It would come back under another name, or without its own issuer.
-            throw new IOException($"The authority in '{PathOf(CertificateFile)}' was not made by qs. Renew it with the tool that made it, and name the certificates to renew.");
-        }
-
-        WriteAuthority(Cluster, key);
+        using var renewed = With(authority => SigningAuthority.CanRenewItself(authority.Issuer)
+            ? authority.RenewItself(_time.GetUtcNow())
+            : throw new IOException($"The authority in '{PathOf(CertificateFile)}' was not made by qs. "
+                + "Renew it with the tool that made it, and name the certificates to renew."));
+        WriteAuthority(renewed);
     }
 
     /// <summary>Makes a certificate anew, with the same key and names. Throws <see cref="IOException"/> where it is none of a node or application.</summary>
@@ -116,6 +112,7 @@ public sealed class CertificateAuthority
     /// <param name="archived">Path of the old certificate.</param>
     internal X509Certificate2 ReplaceKey(string file, TimeSpan life, out string archived)
     {
+        ThrowIfNotRenewable(file, withNewKey: true);
         using var old = ReadAll(PathOf(file))[0];
         var copy = Path.Combine("replaced", $"{Path.GetFileNameWithoutExtension(file)}-{KeyId.Of(old)}.pem");
         archived = PathOf(copy);
@@ -124,42 +121,85 @@ public sealed class CertificateAuthority
         return Renew(file, life, withNewKey: true);
     }
 
-    /// <param name="file">In the authority's directory, or a full path.</param>
+    /// <param name="file">In the authority's directory, where it is replaced. A file elsewhere is only the model for a new one.</param>
     internal X509Certificate2 Renew(string file, TimeSpan life, bool withNewKey)
     {
         using var old = ReadAll(PathOf(file))[0];
         var name = PeerName.Of(old) ?? throw new IOException($"'{PathOf(file)}' does not name a node or application.");
-        return Issue(name, CertificateSigning.HostsOf(old), life, withNewKey);
+        var (files, hosts) = (CertificateFiles.Of(PathOf(file)), CertificateSigning.HostsOf(old));
+        if (Path.GetFullPath(files.Authorities) != Path.GetFullPath(PathOf(CertificateFile)))
+        {
+            return Issue(name, hosts, life, withNewKey);
+        }
+
+        ThrowIfNotRenewable(file, withNewKey);
+        using var key = withNewKey ? NewKey() : FindKey(files, old);
+
+        // The private key may have been moved to its node. A new one would not fit there.
+        using var shown = (AsymmetricAlgorithm?)old.GetECDsaPublicKey() ?? old.GetRSAPublicKey();
+        var mark = CertificateSigning.RenewsItself(old) ? CertificateSigning.RenewalMark : null;
+        var signed = With(authority => authority.Sign(
+            name, key ?? shown ?? throw new IOException($"'{files.Certificate}' needs an ECDSA or RSA key. Add --new-key."), hosts,
+            _time.GetUtcNow(), life, own: null, mark, CertificateOrigin.ByHand, CertificateTerm.Of(old)));
+        return Install(files, signed, key);
     }
 
-    private void WriteAuthority(string cluster, AsymmetricAlgorithm key)
+    /// <summary>Why a renewal of this file would not give its holder a working certificate, with what does; or null.</summary>
+    internal string? FindRefusal(string file, bool withNewKey)
     {
-        using var certificate = CertificateSigning.MakeAuthority(cluster, key, _time.GetUtcNow());
+        var files = CertificateFiles.Of(PathOf(file));
+        using var old = ReadAll(files.Certificate)[0];
+        var (origin, hasKey) = (CertificateStamp.Of(old).Origin, File.Exists(files.Key));
+        if (origin is CertificateOrigin.Token or CertificateOrigin.Credentials || (origin == CertificateOrigin.HubMachine && !hasKey))
+        {
+            var advice = withNewKey ? CertificateAdvice.AfterRevocation(old, path: null) : CertificateAdvice.AfterExpiry(old, path: null);
+            return $"{files.Certificate} was not renewed, because the hub has signed it. {advice}.";
+        }
 
+        var name = PeerName.Of(old)?.Name.Value;
+        var isCopy = !hasKey && name is not null && Path.GetFileName(file) != $"{name}.pem";
+        if (isCopy && File.Exists(PathOf($"{name}.pem")))
+        {
+            return $"{files.Certificate} was not renewed, because it is a copy without a key file. Renew {name} instead.";
+        }
+
+        return File.ReadAllText(files.Certificate).Contains("PRIVATE KEY", StringComparison.Ordinal) && !hasKey
+            ? $"{files.Certificate} was not renewed, because it also has the private key. Move that key to {files.Key} first."
+            : null;
+    }
+
+    private void ThrowIfNotRenewable(string file, bool withNewKey)
+    {
+        if (FindRefusal(file, withNewKey) is { } refusal)
+        {
+            throw new IOException(refusal);
+        }
+    }
+
+    private static AsymmetricAlgorithm? FindKey(CertificateFiles files, X509Certificate2 certificate) =>
+        PeerCertificate.FindStagedKey(files.Key, certificate) ?? (File.Exists(files.Key) ? Read(files.Key, Pem.ReadKey) : null);
+
+    private void WriteAuthority(X509Certificate2 certificate)
+    {
         // While the authority changes, the other one is in the file, too.
-        var others = File.Exists(PathOf(CertificateFile)) ? ReadAll(PathOf(CertificateFile)).Where(other => !CertificateSigning.IsOf(other, key)) : [];
+        var present = File.Exists(PathOf(CertificateFile)) ? ReadAll(PathOf(CertificateFile)) : [];
+        var others = present.Where(other => KeyId.Of(other) != KeyId.Of(certificate));
         Write(CertificateFile, string.Join('\n', others.Prepend(certificate).Select(one => one.ExportCertificatePem())), isSecret: false);
     }
 
     private X509Certificate2 Issue(PeerName name, IReadOnlyCollection<string> hosts, TimeSpan life, bool withNewKey = false)
     {
         ThrowIfTaken(name);
-        using var issuer = ReadIssuer();
-        using var issuerKey = ReadKey(KeyFile);
-        var keyFile = $"{name.Name}.key";
-        using var key = withNewKey ? ECDsa.Create(ECCurve.NamedCurves.nistP256) : ReadOrMakeKey(keyFile);
-        var now = _time.GetUtcNow();
-        if (new DateTimeOffset(issuer.NotAfter) <= now)
-        {
-            throw new IOException($"The authority in '{PathOf(CertificateFile)}' has expired. Renew it with qs certificates renew ca.");
-        }
+        using var key = withNewKey ? NewKey() : ReadOrMakeKey($"{name.Name}.key");
+        var signed =
+            With(authority => authority.Sign(name, key, hosts, _time.GetUtcNow(), life, own: null, origin: CertificateOrigin.ByHand));
+        return Install(CertificateFiles.Of(PathOf($"{name.Name}.pem")), signed, key);
+    }
 
-        var certificate = CertificateSigning.Sign(issuer, issuerKey, name, key, hosts, now, life);
-
-        // The key first: a certificate without one would be taken for a fault by who looks at the files now.
-        Write(keyFile, key.ExportPkcs8PrivateKeyPem(), isSecret: true);
-        Write($"{name.Name}.pem", certificate.ExportCertificatePem(), isSecret: false);
-        return certificate;
+    private static X509Certificate2 Install(CertificateFiles files, string signed, AsymmetricAlgorithm? key)
+    {
+        new RenewedFiles(signed, Key: key is null ? null : key.ExportPkcs8PrivateKeyPem() + Environment.NewLine).Install(files);
+        return Pem.RequireCertificates(signed)[0];
     }
 
     /// <summary>Files are called by the last part of a name: two must not share them.</summary>
@@ -187,18 +227,29 @@ public sealed class CertificateAuthority
         }
     }
 
-    /// <summary>The certificate of the authority's key; others may be in the file, too.</summary>
-    private X509Certificate2 ReadIssuer()
+    /// <summary>
+    /// Unlike a node, it accepts a key that others can read: an offline authority is often on a stick without file modes.
+    /// </summary>
+    private T With<T>(Func<SigningAuthority, T> use)
     {
-        using var key = ReadKey(KeyFile);
-        return ReadAll(PathOf(CertificateFile)).FirstOrDefault(one => CertificateSigning.IsOf(one, key))
-            ?? throw new IOException($"'{PathOf(KeyFile)}' is not the key of a certificate in '{PathOf(CertificateFile)}'.");
+        try
+        {
+            var file = PathOf(CertificateFile);
+            using var authority = SigningAuthority.Of([.. ReadAll(file)], ReadKey(KeyFile), file, PathOf(KeyFile));
+            return use(authority);
+        }
+        catch (CertificateException e)
+        {
+            throw new IOException(e.Message, e);
+        }
     }
 
     /// <summary>The certificates in a file, one at least. Throws <see cref="IOException"/>.</summary>
     public static IReadOnlyList<X509Certificate2> ReadAll(string file) => [.. Read(file, Pem.RequireCertificates)];
 
-    private AsymmetricAlgorithm ReadOrMakeKey(string file) => File.Exists(PathOf(file)) ? ReadKey(file) : ECDsa.Create(ECCurve.NamedCurves.nistP256);
+    private AsymmetricAlgorithm ReadOrMakeKey(string file) => File.Exists(PathOf(file)) ? ReadKey(file) : NewKey();
+
+    private static ECDsa NewKey() => ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
     private AsymmetricAlgorithm ReadKey(string file) => Read(PathOf(file), Pem.ReadKey);
 

@@ -14,10 +14,18 @@ internal static class CertificateEnd
     /// </summary>
     public static DateTimeOffset AnnouncedFrom(X509Certificate2 certificate, DateTimeOffset end)
     {
-        var life = certificate.NotAfter - certificate.NotBefore;
-        var least = life > TimeSpan.FromDays(1) ? TimeSpan.TicksPerDay : 0;
+        var life = CertificateTerm.Of(certificate).Life;
+        var isByHand = CertificateStamp.Of(certificate).Origin is CertificateOrigin.ByHand or CertificateOrigin.Unspecified;
+        var least = isByHand && life >= TimeSpan.FromDays(1) ? TimeSpan.TicksPerDay : 0;
         return end.AddTicks(-Math.Clamp(life.Ticks / 4, least, Notice.Ticks));
     }
+
+    /// <summary>
+    /// The lifetime by which the end of a chain is judged. If an authority ends it, that is the authority's: the renewals below it get
+    /// ever shorter, and none of them would reach its last quarter.
+    /// </summary>
+    public static TimeSpan LifeOf(X509Certificate2 certificate, IEnumerable<X509Certificate2> authorities, DateTimeOffset end) =>
+        authorities.Where(authority => EndOf(authority) == end).Append(certificate).Max(one => CertificateTerm.Of(one).Life);
 
     /// <summary>The earliest end in its chain.</summary>
     public static DateTimeOffset Of(

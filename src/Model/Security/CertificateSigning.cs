@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -15,23 +16,24 @@ internal static class CertificateSigning
     /// <summary>The key ID of credentials follows. Their revocation then covers a machine whose row a restore has lost.</summary>
     public const string SourceMark = "OU=admitted-by-";
 
-    // Clocks of two machines differ; a certificate that is not valid yet is refused.
-    private static readonly TimeSpan ClockSlack = TimeSpan.FromHours(1);
-
-    public static X509Certificate2 MakeAuthority(string cluster, AsymmetricAlgorithm key, DateTimeOffset now)
+    /// <param name="replaced">The result is valid whenever this one is, even if the clock is wrong.</param>
+    public static X509Certificate2 MakeAuthority(
+        string cluster, AsymmetricAlgorithm key, DateTimeOffset now, X509Certificate2? replaced = null)
     {
         var request = RequestFor(cluster, key);
         var extensions = request.CertificateExtensions;
         extensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, 0, critical: true));
         extensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         extensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        return request.CreateSelfSigned(now - ClockSlack, now + CertificateAuthority.AuthorityLife);
+        var fresh = CertificateTerm.From(now, CertificateAuthority.AuthorityLife);
+        CertificateTerm[] terms = replaced is null ? [fresh] : [fresh, CertificateTerm.Of(replaced)];
+        return request.CreateSelfSigned(terms.Min(term => term.Start), terms.Max(term => term.End));
     }
 
     /// <summary>The certificate of a node or an application. It ends with its issuer at the latest.</summary>
     public static X509Certificate2 Sign(
         X509Certificate2 issuer, AsymmetricAlgorithm issuerKey, PeerName name, AsymmetricAlgorithm key, IReadOnlyCollection<string> hosts,
-        DateTimeOffset now, TimeSpan life, string? mark = null)
+        DateTimeOffset now, TimeSpan life, string? mark = null, CertificateOrigin origin = default, CertificateTerm? replaced = null)
     {
         var request = RequestFor(mark is null ? name.Name.Value : $"{name.Name}, {mark}", key);
         var names = new SubjectAlternativeNameBuilder();
@@ -64,8 +66,11 @@ internal static class CertificateSigning
         var signer = issuerKey is RSA rsa
             ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1)
             : X509SignatureGenerator.CreateForECDsa((ECDsa)issuerKey);
-        var (end, last) = (now + life, new DateTimeOffset(issuer.NotAfter));
-        return request.Create(issuer.SubjectName, signer, now - ClockSlack, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
+        var isUnattended = mark == RenewalMark || origin == CertificateOrigin.Operator;
+        var (start, _, end) = replaced?.Renew(now, life, isUnattended) ?? CertificateTerm.From(now, life);
+        var last = new DateTimeOffset(issuer.NotAfter);
+        return request.Create(
+            issuer.SubjectName, signer, start, end < last ? end : last, new CertificateStamp(origin, now).NewSerialNumber());
     }
 
     public static bool RenewsItself(X509Certificate2 certificate) => certificate.Subject.Split(", ").Contains(RenewalMark);
@@ -74,12 +79,22 @@ internal static class CertificateSigning
     public static string? FindSource(X509Certificate2 certificate) =>
         Array.Find(certificate.Subject.Split(", "), part => part.StartsWith(SourceMark, StringComparison.Ordinal))?[SourceMark.Length..];
 
-    public static DateTimeOffset IssuedAt(X509Certificate2 certificate) => new DateTimeOffset(certificate.NotBefore) + ClockSlack;
+    public static DateTimeOffset IssuedAt(X509Certificate2 certificate) => CertificateStamp.Of(certificate).IssuedAt;
 
     public static string[] HostsOf(X509Certificate2 certificate) =>
     [
         .. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
             .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString()))),
+    ];
+
+    /// <summary>Those of the hosts that the certificate does not name, in any spelling.</summary>
+    public static string[] FindMissingHosts(X509Certificate2 certificate, IEnumerable<string> hosts) =>
+    [
+        .. hosts.ExceptBy(
+            HostsOf(certificate),
+            host =>
+                IPAddress.TryParse(host, out var address) ? $"{new IPAddress(address.GetAddressBytes())}" : new IdnMapping().GetAscii(host),
+            StringComparer.OrdinalIgnoreCase),
     ];
 
     public static bool IsOf(X509Certificate2 certificate, AsymmetricAlgorithm key) =>

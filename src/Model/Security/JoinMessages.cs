@@ -10,6 +10,9 @@ internal sealed record JoinRequest(IReadOnlyList<string> Names, IReadOnlyList<st
     /// <summary>For one node. Below feature level 8 the hub ignores it, and signs for the key of the credentials.</summary>
     public OwnKey? Key { get; init; }
 
+    /// <summary>The start of the certificates that are renewed, which the new ones keep. A hub of version 0.6 ignores it.</summary>
+    public DateTimeOffset? ValidFrom { get; init; }
+
     /// <summary>The region whose nodes a principal may get certificates for; null for the principal of an application.</summary>
     public static string? RegionOf(string principal) =>
         principal.StartsWith($"{CertificateRow.Regions}.", StringComparison.Ordinal) ? principal[(CertificateRow.Regions.Length + 1)..] : null;

@@ -50,6 +50,13 @@ internal sealed class PeerCertificate
     /// <inheritdoc cref="CertificateEnd.Of"/>
     public DateTimeOffset Expires { get; private init; }
 
+    /// <inheritdoc cref="CertificateEnd.LifeOf"/>
+    public TimeSpan Life => CertificateEnd.LifeOf(Own, Between.Concat(_authorities), Expires);
+
+    /// <summary>True in the last quarter of its life, by when every program has renewed it. The alert has the same rule.</summary>
+    /// <param name="notice">The longest time before the end for which it is true.</param>
+    public bool EndsSoon(DateTimeOffset now, TimeSpan notice) => Expires - now < notice && Expires - now < Life / 4;
+
     /// <summary>
     /// Reads the files. Throws <see cref="CertificateException"/> with the file, what is wrong and what to do: also where others may read the key, or where
     /// the certificate is of none of the authorities, or over.
@@ -75,8 +82,13 @@ internal sealed class PeerCertificate
             ChainProblems.OtherAuthority => throw new CertificateException(
                 files.Certificate,
                 $"{ChainProblems.OtherAuthority}: it was issued by '{chain[^1].Issuer}', whose key is not in {files.Authorities}. If that is an intermediate authority, append its certificate to this file."),
+            var problem when loaded.Expires <= now => throw Advised($"{problem}."),
+            var problem when now < new DateTimeOffset(own.NotBefore) => throw Advised($"{problem}. If they are right, it must be renewed."),
             var problem => throw new CertificateException(files.Certificate, $"{problem}. The authorities are those in {files.Authorities}."),
         };
+
+        CertificateException Advised(string problem) =>
+            new(files.Certificate, $"{problem} {CertificateAdvice.AfterExpiry(own, files.Certificate)}.") { HasAdvice = true };
     }
 
     private static void ThrowIfReadable(string key)
@@ -109,9 +121,29 @@ internal sealed class PeerCertificate
         }
     }
 
+    /// <summary>The certificate's key, if <see cref="RenewedFiles.Install"/> was interrupted before it could rename that file.</summary>
+    public static AsymmetricAlgorithm? FindStagedKey(string keyFile, X509Certificate2 certificate)
+    {
+        try
+        {
+            var key = PrivateFiles.FindStaged(keyFile) is { } staged ? ReadPrivateKey(staged) : null;
+            if (key is null || CertificateSigning.IsOf(certificate, key))
+            {
+                return key;
+            }
+
+            key.Dispose();
+            return null;
+        }
+        catch (Exception e) when (e is CertificateException or IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
     private static X509Certificate2 ReadKey(CertificateFiles files, X509Certificate2 certificate)
     {
-        using var key = Read(files.Key, Pem.ReadKey);
+        using var key = FindStagedKey(files.Key, certificate) ?? Read(files.Key, Pem.ReadKey);
         if (key is RSA { KeySize: < MinRsaBits })
         {
             throw new CertificateException(files.Key, $"this RSA key has {key.KeySize} bits, and TLS needs at least {MinRsaBits}. Make a new key and certificate.");
@@ -130,8 +162,18 @@ internal sealed class PeerCertificate
 
     /// <summary>What is wrong with a certificate that another process shows, or null: it is of one of our authorities, not over, not revoked, and names somebody of this cluster.</summary>
     /// <param name="between">What it was sent with.</param>
-    public string? ProblemOf(X509Certificate2? certificate, X509Certificate2Collection between, DateTimeOffset now) =>
-        certificate is null ? "no certificate was sent" : ProblemOfChain(certificate, between, now) ?? RevocationOf(certificate);
+    public string? ProblemOf(X509Certificate2? certificate, X509Certificate2Collection between, DateTimeOffset now)
+    {
+        if (certificate is null)
+        {
+            return "no certificate was sent";
+        }
+
+        var problem = ProblemOfChain(certificate, between, now);
+        return problem is not (null or ChainProblems.OtherAuthority) && new DateTimeOffset(certificate.NotAfter) <= now
+            ? $"{problem}. {CertificateAdvice.AfterExpiry(certificate, path: null)}"
+            : problem ?? RevocationOf(certificate);
+    }
 
     /// <summary>Why a connection with this certificate must not stay open, or null. It may have expired: a missed renewal stops no running cluster.</summary>
     public string? ProblemOfOpen(X509Certificate2 certificate, X509Certificate2Collection between, DateTimeOffset now) =>
@@ -175,4 +217,10 @@ internal sealed class PeerCertificate
 internal sealed class CertificateException(string file, string problem, Exception? inner = null) : Exception($"Cannot use '{file}': {problem}", inner)
 {
     public string File { get; } = file;
+
+    /// <summary>The message without the file.</summary>
+    public string Problem { get; } = problem;
+
+    /// <summary>True if the message ends with the <see cref="CertificateAdvice"/>.</summary>
+    public bool HasAdvice { get; init; }
 }

@@ -15,7 +15,7 @@ internal sealed class PeerTransport : IDisposable
     /// <summary>How often files are read again. Well below the 5 s within which the certificates of a removed authority are rejected.</summary>
     public static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(2);
 
-    /// <summary>From so long before its end on, a certificate that expires is told of, once a day.</summary>
+    /// <summary>At most so long before its end, a certificate that expires is told of, once a day.</summary>
     private static readonly TimeSpan TellBefore = TimeSpan.FromDays(30);
 
     private static readonly TimeSpan TellPeriod = TimeSpan.FromDays(1);
@@ -34,6 +34,7 @@ internal sealed class PeerTransport : IDisposable
     private volatile PeerCertificate _current;
     private string _fingerprint;
     private volatile string? _problem;
+    private volatile string? _advice;
 
     /// <param name="onProblem">Told once of each thing that is wrong with files that were to replace those in use.</param>
     /// <param name="onExpires">Told when the certificate in use ends soon.</param>
@@ -61,6 +62,9 @@ internal sealed class PeerTransport : IDisposable
     internal string? Problem => _problem;
 
     public string KeyFile => _files.Key;
+
+    /// <summary>How the certificate in use is renewed. It is kept, because it needs files, and a node's status is read often.</summary>
+    public string RenewalAdvice => _advice ??= CertificateAdvice.BeforeExpiry(_current.Own, _files.Certificate);
 
     /// <summary>What is in use now.</summary>
     public PeerCertificate Current => _current;
@@ -189,7 +193,9 @@ internal sealed class PeerTransport : IDisposable
             var now = _time.GetUtcNow();
             _connections.Close(_outdated.Where(one => one.At <= now).SelectMany(one => one.Connections));
             _outdated.RemoveAll(one => one.At <= now);
-            if (_current.Expires - now < TellBefore && (_toldAt is not { } last || _time.GetElapsedTime(last) >= TellPeriod))
+            var endsSoon = _current.EndsSoon(now, TellBefore)
+                || (!_current.Name.IsNode && now >= CertificateEnd.AnnouncedFrom(_current.Own, _current.Expires));
+            if (endsSoon && (_toldAt is not { } last || _time.GetElapsedTime(last) >= TellPeriod))
             {
                 // Not by the wall clock: one that was ahead would keep it from being told.
                 _toldAt = _time.GetTimestamp();
@@ -216,7 +222,9 @@ internal sealed class PeerTransport : IDisposable
                 _outdated.Add((announced, _connections.ToList()));
             }
 
-            (_current, _fingerprint, _problem) = (replaced, fingerprint, null);
+            // A short-lived certificate can end within a day of the warning for its predecessor.
+            _toldAt = replaced.Expires == _current.Expires ? _toldAt : null;
+            (_current, _fingerprint, _problem, _advice) = (replaced, fingerprint, null, null);
             CloseUntrusted();
         }
         catch (Exception e) when (e is not OutOfMemoryException)

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Quicksilver.Model;
+using static Quicksilver.Model.SigningAuthority;
 
 namespace Quicksilver.Operator;
 
@@ -15,10 +16,9 @@ internal sealed class Authority : IDisposable
     /// <summary>The authority above may be that of a company, whose renewal takes weeks.</summary>
     private static readonly TimeSpan WarnBefore = TimeSpan.FromDays(90);
 
-    private readonly X509Certificate2 _issuer;
-    private readonly AsymmetricAlgorithm _key;
+    private readonly SigningAuthority _signing;
 
-    private Authority(X509Certificate2 issuer, AsymmetricAlgorithm key) => (_issuer, _key) = (issuer, key);
+    private Authority(SigningAuthority signing) => _signing = signing;
 
     public required string Cluster { get; init; }
 
@@ -26,7 +26,7 @@ internal sealed class Authority : IDisposable
     public required string Trusted { get; init; }
 
     /// <summary>The intermediate authorities, in PEM. They follow each certificate in its file.</summary>
-    public required string Chain { get; init; }
+    public string Chain => PemOf(_signing.Intermediates);
 
     /// <summary>The keys of the roots that this authority leads to, without those that are only also trusted.</summary>
     public required IReadOnlyList<string> RootKeys { get; init; }
@@ -41,12 +41,11 @@ internal sealed class Authority : IDisposable
     public static Dictionary<string, byte[]> Generate(string cluster, DateTimeOffset now, Authority? earlier = null)
     {
         using var fresh = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var key = earlier?._key ?? fresh;
-        using var certificate = CertificateSigning.MakeAuthority(earlier is null ? cluster : NameOf(earlier._issuer), key, now);
+        using var certificate = earlier?._signing.RenewItself(now) ?? CertificateSigning.MakeAuthority(cluster, fresh, now);
         return new()
         {
             [CertificateKey] = Encoding.ASCII.GetBytes(PemOf([certificate])),
-            [PrivateKey] = Encoding.ASCII.GetBytes(key.ExportPkcs8PrivateKeyPem() + "\n"),
+            [PrivateKey] = Encoding.ASCII.GetBytes(earlier?._signing.ExportKey() ?? fresh.ExportPkcs8PrivateKeyPem() + "\n"),
         };
     }
 
@@ -66,25 +65,25 @@ internal sealed class Authority : IDisposable
         }
 
         var certificates = Parse(CertificateKey, Pem.RequireCertificates);
-        var (issuer, key) = (certificates[0], Parse(PrivateKey, Pem.ReadKey));
         List<X509Certificate2> roots = [.. certificates.Where(IsRoot), .. secret.ContainsKey(RootKey) ? Parse(RootKey, Pem.ReadCertificates) : []];
         X509Certificate2Collection trusted = [.. roots.Concat(AlsoTrusted(tls)).DistinctBy(root => root.Thumbprint)];
-        var end = CertificateEnd.Of(issuer, certificates, trusted, now);
+        var signing = Load(certificates, Parse(PrivateKey, Pem.ReadKey), tls);
+        var end = CertificateEnd.Of(signing.Issuer, certificates, trusted, now);
         var expiry = end > now ? null : $"it has expired on {end:u}, the earliest end in its chain. {AdviceOnRenewal(tls)}";
-        if ((ProblemOf(issuer, key, roots) ?? expiry) is { } problem)
+        var missingRoot = roots.Count == 0 ? $"it is an intermediate authority, and its root is missing. Add that as {RootKey}" : null;
+        if ((missingRoot ?? expiry) is { } problem)
         {
-            key.Dispose();
+            signing.Dispose();
             throw Unusable(tls, problem);
         }
 
-        return new(issuer, key)
+        return new(signing)
         {
             // 'qs certificates init' names an authority after its cluster.
-            Cluster = tls.Cluster ?? (Names.IsValid(NameOf(issuer)) ? NameOf(issuer) : tls.DefaultCluster),
+            Cluster = tls.Cluster ?? (Names.IsValid(signing.Name) ? signing.Name : tls.DefaultCluster),
             Trusted = PemOf(trusted),
             Expires = end,
             RootKeys = KeysOf(roots),
-            Chain = PemOf(certificates.Where(certificate => !IsRoot(certificate))),
         };
     }
 
@@ -94,20 +93,20 @@ internal sealed class Authority : IDisposable
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var name = new PeerName(Cluster, null, NodeId.Parse(CertificateKeeper.OwnName));
-        using var signed = CertificateSigning.Sign(_issuer, _key, name, key, hosts, now, TimeSpan.FromDays(1));
-        using var chain = NodeTrust.ChainOf(Pem.ReadCertificates(Chain), Pem.ReadCertificates(Trusted), now);
-        if (!chain.Build(signed))
+        using var signed =
+            _signing.Make(name, key, hosts, now, TimeSpan.FromDays(1), mark: null, CertificateOrigin.Operator, replaced: null);
+        if (_signing.FindProblem(signed, Pem.ReadCertificates(Trusted), now, out var lacksRoot) is { } problem)
         {
-            var remedy = chain.ChainStatus.Any(one => one.Status == X509ChainStatusFlags.PartialChain)
+            var remedy = lacksRoot
                 ? $"{CertificateKey} and {RootKey} must lead to a root. Give the issuer its whole chain, or put the root into tls.alsoTrust"
                 : "The issuer must permit one more authority below it, and the names of the nodes";
-            throw Unusable(tls, $"nodes would refuse what it signs, because {ChainProblems.Of(chain, now)}. {remedy}");
+            throw Unusable(tls, $"nodes would refuse what it signs, because {problem}. {remedy}");
         }
     }
 
     /// <summary>Null while the end is far. cert-manager renews an authority when a third of its life is left.</summary>
     public string? WarningAt(DateTimeOffset now, TlsSpec tls) =>
-        Expires - now < WarnBefore && Expires - now < (_issuer.NotAfter - _issuer.NotBefore) / 4
+        Expires - now < WarnBefore && Expires - now < CertificateTerm.Of(_signing.Issuer).Life / 4
             ? $"The authority in the Secret {tls.AuthoritySecret} expires on {Expires:u}, the earliest end in its chain. "
                 + $"From then on no node starts, and new connections fail. {AdviceOnRenewal(tls)}."
             : null;
@@ -117,10 +116,12 @@ internal sealed class Authority : IDisposable
         + $"with cert-manager, run 'cmctl renew {tls.AuthoritySecret}'";
 
     /// <summary>The file of a certificate.</summary>
-    public string Sign(PeerName name, AsymmetricAlgorithm key, IReadOnlyCollection<string> hosts, DateTimeOffset now, TimeSpan life)
+    public string Sign(
+        PeerName name, AsymmetricAlgorithm key, IReadOnlyCollection<string> hosts, DateTimeOffset now, TimeSpan life,
+        CertificateTerm? replaced = null)
     {
-        using var certificate = CertificateSigning.Sign(_issuer, _key, name, key, hosts, now, life);
-        return PemOf([certificate]) + Chain;
+        using var certificate = _signing.Make(name, key, hosts, now, life, mark: null, CertificateOrigin.Operator, replaced);
+        return _signing.FileOf(certificate);
     }
 
     /// <summary>Says why running nodes and applications would lose each other if this authority began to sign; null if they would not.</summary>
@@ -143,24 +144,21 @@ internal sealed class Authority : IDisposable
     }
 
     /// <summary>The file with which a hub member signs.</summary>
-    public string WithKey => (IsRoot(_issuer) ? PemOf([_issuer]) : "") + Chain + _key.ExportPkcs8PrivateKeyPem() + "\n";
+    public string WithKey => (IsRoot(_signing.Issuer) ? PemOf([_signing.Issuer]) : "") + Chain + _signing.ExportKey();
 
     /// <summary>Differs for two authorities, and after a renewal of one.</summary>
-    public string Thumbprint => _issuer.Thumbprint;
+    public string Thumbprint => _signing.Thumbprint;
 
-    private static string? ProblemOf(X509Certificate2 issuer, AsymmetricAlgorithm key, List<X509Certificate2> roots)
+    private static SigningAuthority Load(X509Certificate2Collection certificates, AsymmetricAlgorithm key, TlsSpec tls)
     {
-        if (issuer.Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault() is not { CertificateAuthority: true })
+        try
         {
-            return $"the first certificate in {CertificateKey} is not that of an authority";
+            return SigningAuthority.Of(certificates, key, CertificateKey, PrivateKey);
         }
-
-        if (!CertificateSigning.IsOf(issuer, key))
+        catch (CertificateException e)
         {
-            return $"{PrivateKey} is not the key of the first certificate in {CertificateKey}";
+            throw Unusable(tls, $"{CertificateKey}: {e.Problem.TrimEnd('.')}", e);
         }
-
-        return roots.Count == 0 ? $"it is an intermediate authority, and its root is missing. Add that as {RootKey}" : null;
     }
 
     private static X509Certificate2Collection AlsoTrusted(TlsSpec tls)
@@ -187,16 +185,5 @@ internal sealed class Authority : IDisposable
 
     private static List<string> KeysOf(IEnumerable<X509Certificate2> certificates) => [.. certificates.Select(one => $"{KeyId.Of(one)}")];
 
-    private static bool IsRoot(X509Certificate2 certificate) => certificate.Subject == certificate.Issuer;
-
-    private static string NameOf(X509Certificate2 certificate) => certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
-
-    private static string PemOf(IEnumerable<X509Certificate2> certificates) =>
-        string.Concat(certificates.Select(certificate => certificate.ExportCertificatePem() + "\n"));
-
-    public void Dispose()
-    {
-        _issuer.Dispose();
-        _key.Dispose();
-    }
+    public void Dispose() => _signing.Dispose();
 }

@@ -13,13 +13,13 @@ namespace Quicksilver.Operator;
 internal sealed record CertificateBundle(string? Region, IReadOnlyList<string> Holders, IReadOnlyList<string> Hosts, TimeSpan Life)
 {
     /// <summary>A file that says what the certificates were made from, and when they are to be renewed.</summary>
-    public const string IssuedFile = "issued";
+    public const string IssuedFile = HeldCertificate.OperatorFile;
 
     /// <summary>The authority with its key, for <c>Security:Authority</c>. It is never removed: a pod with that setting may still run.</summary>
     private const string AuthorityFile = "authority";
 
     /// <summary>Starts the <see cref="IssuedFile"/> if the key is that of credentials. It is revoked with them, so the authority makes a new one.</summary>
-    public const string JoinedMark = "joined-";
+    public const string JoinedMark = HeldCertificate.JoinedOperatorMark;
 
     public bool HasAuthority { get; init; }
 
@@ -31,6 +31,21 @@ internal sealed record CertificateBundle(string? Region, IReadOnlyList<string> H
     public static bool IsDue(IDictionary<string, byte[]> files, string origin, DateTimeOffset now) =>
         !files.TryGetValue(IssuedFile, out var issued) || Encoding.ASCII.GetString(issued).Split(' ') is not [var from, var until]
         || from != origin || !long.TryParse(until, out var seconds) || seconds <= now.ToUnixTimeSeconds();
+
+    /// <summary>Null if the holder has no certificate, or a corrupted one, which a renewal repairs.</summary>
+    public static CertificateTerm? FindTerm(IDictionary<string, byte[]> files, string holder)
+    {
+        try
+        {
+            return files.TryGetValue($"{holder}.pem", out var bytes)
+                ? CertificateTerm.Of(Pem.RequireCertificates(Encoding.ASCII.GetString(bytes))[0])
+                : null;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
 
     public static string Hash(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 
@@ -57,7 +72,7 @@ internal sealed record CertificateBundle(string? Region, IReadOnlyList<string> H
         foreach (var holder in toIssue)
         {
             var name = new PeerName(authority.Cluster, Region is null ? null : RegionName.Parse(Region), NodeId.Parse(holder));
-            Set($"{holder}.pem", authority.Sign(name, key, Hosts, now, Life));
+            Set($"{holder}.pem", authority.Sign(name, key, Hosts, now, Life, FindTerm(files, holder)));
             Set($"{holder}.key", key.ExportPkcs8PrivateKeyPem() + "\n");
         }
 

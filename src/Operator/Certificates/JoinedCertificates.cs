@@ -36,7 +36,8 @@ internal sealed class JoinedCertificates(IReadOnlyList<string> members, int days
             return null;
         }
 
-        var signed = await hub.AskAsync(new(all, hosts, days), cancellation);
+        var start = CertificateBundle.FindTerm(files, all[0])?.Start;
+        var signed = await hub.AskAsync(new(all, hosts, days) { ValidFrom = start }, cancellation);
         _described = (signed, credentials.PublicKey, time.GetTimestamp());
         var updated = new Dictionary<string, byte[]>(files);
         void Set(string name, string text) => updated[name] = Encoding.ASCII.GetBytes(text);

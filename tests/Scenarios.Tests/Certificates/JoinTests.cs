@@ -32,7 +32,7 @@ public sealed class JoinTests(LimitedCluster limited) : IClassFixture<LimitedClu
         Assert.Equal(["sa.example.com"], CertificateSigning.HostsOf(renewed.Own));
         Assert.True(renewed.Expires < TimeProvider.System.GetUtcNow().AddDays(3));
         var key = KeyId.Of(renewed.Own);
-        await Eventually.TrueAsync(() => limited.Log.Has("or repeat qs certificates join"), "advice that works on this machine", Stop);
+        Assert.StartsWith("Run 'qs certificates join sa ", Cluster["sa"].Settings.Transport!.RenewalAdvice, StringComparison.Ordinal);
 
         // The revocation of a neighbour ends the admission of new machines, and nothing else.
         Assert.Equal(0, (await JoinAsync("region.sa", "sa-1")).ExitCode);

@@ -1,0 +1,47 @@
+using System.Text.Json;
+
+namespace Quicksilver.Model;
+
+/// <summary>Asks the members of the hub in turn for a certificate. Each caller has its own rule for which server it believes.</summary>
+internal static class SigningMembers
+{
+    /// <summary>Returns the first answer. Throws <see cref="QuicksilverException"/>: Unavailable with each member's problem.</summary>
+    /// <param name="ask">
+    /// Throws <see cref="IOException"/> if the next member may do better, and <see cref="QuicksilverException"/> for a final refusal.
+    /// </param>
+    public static async Task<T> AskInTurnAsync<T>(IEnumerable<string> members, Func<string, Task<T>> ask, CancellationToken cancellation)
+    {
+        List<string> problems = [];
+        foreach (var member in members)
+        {
+            try
+            {
+                return await ask(member).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is HttpRequestException or IOException or FormatException or OperationCanceledException
+                && !cancellation.IsCancellationRequested)
+            {
+                problems.Add(
+                    $"{member}: {(e is OperationCanceledException ? "it does not answer" : e.GetBaseException().Message.TrimEnd('.'))}.");
+            }
+        }
+
+        throw new QuicksilverException(
+            QuicksilverErrorCode.Unavailable, $"No hub member has signed at its HTTP port. {string.Join(' ', problems)}");
+    }
+
+    /// <summary>The reason in the body of a refusal; null if it has none.</summary>
+    public static string? DetailOf(byte[] problem)
+    {
+        try
+        {
+            return JsonElement.Parse(problem) is { ValueKind: JsonValueKind.Object } body && body.TryGetProperty("detail", out var detail)
+                ? detail.ToString()
+                : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}
