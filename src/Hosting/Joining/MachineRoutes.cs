@@ -148,7 +148,7 @@ internal sealed partial class MachineRoutes(
         }
 
         await joining.Machines.RecordAsync(certificate, http: null, context.RequestAborted);
-        await WriteAsync(context, FilesWith(joining.Signer.Renew(certificate)));
+        await WriteAsync(context, FilesWith(joining.Signer.Renew(certificate, context.Request.Query.ContainsKey(HubHttp.KeepStart))));
     });
 
     private MachineFiles FilesWith(string certificate) =>
