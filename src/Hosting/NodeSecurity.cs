@@ -35,10 +35,9 @@ internal static partial class NodeSecurity
         PeerTransport? transport = null;
         void OnExpires(DateTimeOffset end)
         {
-            // A node that renews by itself logs each failure to do so.
-            if (settings.KnownHub is null || transport is null || !CertificateSigning.RenewsItself(transport.Current.Own))
+            if (transport is not null)
             {
-                LogExpires(logger, files.Certificate, end.UtcDateTime);
+                LogExpires(logger, files.Certificate, end.UtcDateTime, transport.RenewalAdvice);
             }
         }
 
@@ -55,10 +54,7 @@ internal static partial class NodeSecurity
             {
                 if (!hasRun || (start is { } first && time.GetElapsedTime(first) >= Patience))
                 {
-                    var advice = settings.KnownHub is null
-                        ? ""
-                        : " This machine gets new files if you run 'quicksilver join' with a new token, "
-                        + "or 'quicksilver init' on a hub machine.";
+                    var advice = settings.KnownHub is null || e.HasAdvice ? "" : $" {CertificateAdvice.ForMachine(files.Certificate)}.";
                     throw new ConfigurationException("Quicksilver:Security", e.File, e.Message + advice);
                 }
 
@@ -218,8 +214,8 @@ internal static partial class NodeSecurity
     [LoggerMessage(4, LogLevel.Warning, "A connection to the {Port} port from {Address} does not use TLS. It will be refused without Security:Plain. Give that caller a certificate first")]
     private static partial void LogPlain(ILogger logger, string port, string address);
 
-    [LoggerMessage(3, LogLevel.Warning, "The certificate {File} expires on {Date:yyyy-MM-dd}. Renew it with qs certificates renew where ca.key is, or repeat qs certificates join if that has made it")]
-    private static partial void LogExpires(ILogger logger, string file, DateTime date);
+    [LoggerMessage(3, LogLevel.Warning, "The certificate {File} expires on {Date:yyyy-MM-dd}. Renew it before then. {Advice}")]
+    private static partial void LogExpires(ILogger logger, string file, DateTime date, string advice);
 
     [LoggerMessage(5, LogLevel.Warning, "The certificate of this node cannot be used yet, trying again for {Seconds} s: {Why}. No action is needed while its files are being replaced")]
     private static partial void LogNotUsable(ILogger logger, int seconds, string why);

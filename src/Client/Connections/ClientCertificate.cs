@@ -23,7 +23,7 @@ internal static partial class ClientCertificate
             {
                 if (transport is not null && time.GetUtcNow() >= CertificateEnd.AnnouncedFrom(transport.Current.Own, end))
                 {
-                    LogExpires(logger, certificate, $"{end:u}");
+                    LogExpires(logger, certificate, $"{end:u}", transport.RenewalAdvice);
                 }
             });
         }
@@ -33,8 +33,8 @@ internal static partial class ClientCertificate
         }
     }
 
-    [LoggerMessage(2, LogLevel.Warning, "The certificate {Path} of this client is valid only until {End}. Renew it, or new connections fail from then on")]
-    private static partial void LogExpires(ILogger logger, string path, string end);
+    [LoggerMessage(2, LogLevel.Warning, "The certificate {Path} of this client is valid only until {End}. Renew it, or new connections fail from then on. {Advice}")]
+    private static partial void LogExpires(ILogger logger, string path, string end, string advice);
 
     [LoggerMessage(1, LogLevel.Error, "The new certificate of this client cannot be used, the old one stays in use: {Why}. Correct the file before the old certificate expires")]
     private static partial void LogNotReplaced(ILogger logger, string why);
