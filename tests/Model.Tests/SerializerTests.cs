@@ -99,7 +99,7 @@ public sealed class SerializerTests : IDisposable
         new AccessVersion(Cluster, Position, Chain), new AccessPage(new(Cluster, Position, Chain), Bytes, Bytes),
         Requirement with { Credential = "id", Region = "eu" }, new CommitManyRequest(Bytes) { Credentials = ["id", null], Token = "token" },
         Status with { IsLagPlanned = true, AccessEnds = [], AllKeyspaces = ["flags", "flags.ring1"], CopyProblems = ["eu-0 serves the stable copy"] },
-        Failing, Status with { FailingLoops = [Failing], CertificateEnd = DateTimeOffset.UnixEpoch, CertificateKey = "key" },
+        Failing, Status with { FailingLoops = [Failing], CertificateEnd = DateTimeOffset.UnixEpoch, RenewalAdvice = "Run", CertificateKey = "key" },
         Status with { FeatureLevel = 8 },
         Restore, Status with { Restore = Restore, DismissedRestores = [Position.History], AccessPosition = Position },
         Status with { Holds = ["routes why"] },

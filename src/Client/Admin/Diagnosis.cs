@@ -275,7 +275,7 @@ internal static class Diagnosis
         {
             yield return Say(
                 2, $"{node.Node}: its certificate, or an authority in its chain, is valid only until {end:u}. "
-                + "Renew it, or new connections fail from then on.", "quicksilvercertificateexpires");
+                + $"New connections fail from then on. {node.RenewalAdvice ?? "Renew it"}.", "quicksilvercertificateexpires");
         }
 
         foreach (var loop in node.FailingLoops ?? [])

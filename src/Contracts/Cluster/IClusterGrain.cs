@@ -223,6 +223,10 @@ public sealed record NodeStatus(
     [Id(96)]
     internal DateTimeOffset? CertificateEnd { get; init; }
 
+    /// <summary>How the certificate is renewed. Null without a <see cref="CertificateEnd"/>, and from older nodes.</summary>
+    [Id(97)]
+    internal string? RenewalAdvice { get; init; }
+
     /// <summary>Null if no background loop keeps failing, and from older nodes.</summary>
     [Id(110)]
     internal FailingLoop[]? FailingLoops { get; init; }

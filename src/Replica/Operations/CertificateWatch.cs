@@ -12,14 +12,13 @@ internal static class CertificateWatch
     /// <summary>Long enough for an operator to copy a certificate and then its key.</summary>
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(10);
 
-    /// <summary>As the alert.</summary>
-    private static readonly TimeSpan s_near = TimeSpan.FromDays(14);
-
     /// <summary>Null while the end is far. A certificate with a short life is not reported before its renewal is overdue.</summary>
     public static DateTimeOffset? NearEndOf(PeerCertificate? certificate, DateTimeOffset now) =>
-        certificate is { Expires: var end, Own: var own } && end - now < s_near && end - now < (own.NotAfter - own.NotBefore) / 4
-            ? end
-            : null;
+        certificate?.EndsSoon(now, CertificateEnd.Notice) == true ? certificate.Expires : null;
+
+    /// <summary>Null while the end is far.</summary>
+    public static string? FindAdvice(PeerTransport? transport, DateTimeOffset now) =>
+        NearEndOf(transport?.Current, now) is null ? null : transport!.RenewalAdvice;
 
     /// <summary>The loop stops with the store.</summary>
     public static void Start(NodeStore store, PeerTransport transport) =>

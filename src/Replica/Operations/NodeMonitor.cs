@@ -51,6 +51,7 @@ internal sealed class NodeMonitor(
                 AccessPosition = _node.Store.Access.EnforcedAt(progress),
                 FailingLoops = FindFailingLoops().ToArray() is [_, ..] failing ? failing : null,
                 CopyProblems = _copies.Find(),
+                RenewalAdvice = CertificateWatch.FindAdvice(Transport, time.GetUtcNow()),
                 CertificateEnd = CertificateWatch.NearEndOf(Transport?.Current, time.GetUtcNow()),
                 AccessEnds = AccessEnds is [_, ..] ends ? ends : null,
                 TakesPlain = Transport?.AllowsPlain != false, CertificateKey = Transport is null ? null : KeyId.Of(Transport.Current.Own),
