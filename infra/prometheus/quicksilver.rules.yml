@@ -115,7 +115,10 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.otel_scope_node }} does not reach its membership store. It serves, but does not learn of new nodes in its region." }
       - alert: QuicksilverCertificateExpires
-        expr: quicksilver_certificate_expires_seconds < 14 * 24 * 3600
+        # Programs renew a certificate before the last quarter of its lifetime. Nodes of version 0.6 report no lifetime.
+        expr: >-
+          quicksilver_certificate_expires_seconds < 14 * 24 * 3600
+          unless quicksilver_certificate_expires_seconds > quicksilver_certificate_lifetime_seconds / 4
         labels: { severity: warning }
         annotations: { summary: "The certificate of {{ $labels.otel_scope_node }} expires in {{ $value | humanizeDuration }}." }
       - alert: QuicksilverRequestsRejected

@@ -211,6 +211,9 @@ internal sealed class NodeEngines : IAsyncDisposable
             _runtime.Meter.CreateObservableGauge(
                 "quicksilver.certificate.expires", () => (_transport.Current.Expires - _time.GetUtcNow()).TotalSeconds, unit: "s",
             description: "Time until the node's certificate expires; absent without one.");
+            _runtime.Meter.CreateObservableGauge(
+                "quicksilver.certificate.lifetime", () => _transport.Current.Life.TotalSeconds, unit: "s",
+                description: "Time from the signing to the expiry of the node's certificate, or of the authority with which it expires.");
         }
 
         HealthGauges.AddTo(Meter, Monitor, _time);

@@ -44,7 +44,7 @@ public sealed class RuleLayoutTests
         ":revision=1+1", "hub:raft_leader=0", "hub-0:raft_leader=1", "hub:raft_has_leader=1", "hub:raft_members=3", "hub:raft_term=900",
         "hub:raft_members_answering=0", "hub-0:raft_members_answering=3", "hub-eu:backup_age_seconds=600", "hub:rollouts_held=0",
         "us:shards_count=32", "us:shards_copies=1", "us:shards_complete=32", "us:shards_settled=1", "us:degraded=0", "us:lag_seconds=1",
-        ":logs_dropped_total=0",
+        ":logs_dropped_total=0", "hub:certificate_expires_seconds=40000", "hub:certificate_lifetime_seconds=86400",
     ];
 
     private static readonly Fault[] Faults =

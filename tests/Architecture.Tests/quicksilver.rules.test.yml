@@ -320,3 +320,23 @@ tests:
         eval_time: 1h
         exp_samples: [{ labels: '{job="production"}', value: 2 }, { labels: '{job="vanished"}', value: 1 }]
       - { expr: *down, eval_time: 3h, exp_samples: [{ labels: '{job="production"}', value: 2 }] }
+
+  # Certificates of an hour that are renewed after 40 minutes or never, two of a year, and a node that reports no lifetime.
+  - interval: 1m
+    input_series:
+      - { series: 'quicksilver_certificate_expires_seconds{otel_scope_node="renewed"}', values: "3600-60x39 3600-60x39" }
+      - { series: 'quicksilver_certificate_lifetime_seconds{otel_scope_node="renewed"}', values: "3600x79" }
+      - { series: 'quicksilver_certificate_expires_seconds{otel_scope_node="failing"}', values: "3600-60x79" }
+      - { series: 'quicksilver_certificate_lifetime_seconds{otel_scope_node="failing"}', values: "3600x79" }
+      - { series: 'quicksilver_certificate_expires_seconds{otel_scope_node="far"}', values: "1300000x79" }
+      - { series: 'quicksilver_certificate_lifetime_seconds{otel_scope_node="far"}', values: "31536000x79" }
+      - { series: 'quicksilver_certificate_expires_seconds{otel_scope_node="near"}', values: "1200000x79" }
+      - { series: 'quicksilver_certificate_lifetime_seconds{otel_scope_node="near"}', values: "31536000x79" }
+      - { series: 'quicksilver_certificate_expires_seconds{otel_scope_node="old"}', values: "1200000x79" }
+    promql_expr_test:
+      - expr: group by (otel_scope_node) (last_over_time(ALERTS{alertstate="firing", alertname="QuicksilverCertificateExpires"}[1h]))
+        eval_time: 50m
+        exp_samples:
+          - { labels: '{otel_scope_node="failing"}', value: 1 }
+          - { labels: '{otel_scope_node="near"}', value: 1 }
+          - { labels: '{otel_scope_node="old"}', value: 1 }

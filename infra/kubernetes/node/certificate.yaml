@@ -8,6 +8,6 @@ spec:
   # For monitoring, as its server_name, for HTTP as eu-gateway.quicksilver.svc, and for port-forward.
   # Nodes and clients look at the URI only.
   dnsNames: [quicksilver, "*.quicksilver.svc", localhost]
-  # A node warns in the last 30 days.
+  # A node warns in the last quarter of the duration.
   duration: 2160h
   renewBefore: 1080h
