@@ -25,6 +25,9 @@ internal sealed record Machine(string Region, IReadOnlyList<string> Hosts, DateT
     /// <summary>Of a hub machine, as HOST:PORT.</summary>
     public string? Http { get; init; }
 
+    /// <summary>The gateway of its name in the roster at the admission. Any other one there is newer than this row.</summary>
+    public string? FormerGateway { get; init; }
+
     /// <summary>The version of its name in the roster at the admission. Only a later retirement is that of this machine.</summary>
     public long RosterVersion { get; init; }
 
