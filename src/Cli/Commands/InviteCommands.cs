@@ -88,11 +88,12 @@ internal static class InviteCommands
             throw new ArgumentException("A token has the hash of the cluster's authority. Set --authorities to the cluster's ca.pem.");
         }
 
-        var secret = JoinToken.NewSecret();
+        var administrator = wanted.Region == Invitation.HubRegion ? AdministratorOf(run) : null;
+        var secret = administrator is null ? JoinToken.NewSecret() : InvitationSeal.NewSecret();
         var invitation = wanted with { Hash = JoinToken.HashOf(secret), History = run.Client.Session!.Value.Position.History.ToString() };
-        if (invitation.Region == Invitation.HubRegion)
+        if (administrator is not null)
         {
-            invitation = invitation.SignedBy(AdministratorOf(run));
+            invitation = invitation.SignedBy(administrator);
         }
 
         await (invitation.Replaces is null ? Task.CompletedTask : CutOffNodes.WarnOfReplacedAsync(run, invitation));
@@ -100,7 +101,14 @@ internal static class InviteCommands
         var kept = invitation.Expires - TimeProvider.System.GetUtcNow() + Invitation.KeptFor;
         try
         {
-            await rows.CommitAsync([], [Mutation.Put(row, JoinRows.Write(invitation), default, kept)], cancellation: run.Cancellation);
+            var written = await rows.CommitAsync(
+                [], [Mutation.Put(row, JoinRows.Write(invitation), default, kept)], cancellation: run.Cancellation);
+            if (administrator is not null)
+            {
+                var seal = InvitationSeal.Make(invitation, written.Revision, administrator);
+                await rows.CommitAsync(
+                    [], [Mutation.Put(InvitationSeal.RowOf(JoinToken.IdOf(secret)), seal, null, kept)], cancellation: run.Cancellation);
+            }
         }
         catch (QuicksilverException e) when (e.Message.Contains(AccessRows.RolePrefix + "NAME", StringComparison.Ordinal))
         {
@@ -195,9 +203,8 @@ internal static class InviteCommands
             }
 
             var id = key[JoinRows.InvitationPrefix.Length..];
-            var state = StateOf(invitation, ledger.FindRevokedOf(id), run.Client.Session!.Value.Position.History);
-            var admitted = ledger.Machines.Where(row => row.Id.Source == id).Select(row => row.Id.Name).Order(StringComparer.Ordinal)
-                .ToList();
+            var state = StateOf(invitation, ledger.FindRevokedOf(id, invitation), run.Client.Session!.Value.Position.History);
+            var admitted = ledger.HoldersOf(id, invitation).Select(machine => machine.Name).Order(StringComparer.Ordinal).ToList();
             table.Add(id, Names.Shown(invitation.Region)!, $"{invitation.Expires:u}", state, string.Join(", ", admitted));
             if (run.Json)
             {

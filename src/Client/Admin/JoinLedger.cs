@@ -10,8 +10,20 @@ internal sealed record JoinLedger(IReadOnlyList<(MachineKey Id, Machine Machine)
     public IEnumerable<(MachineKey Id, Machine Machine)> Unrevoked => Machines.Where(row => !Revoked.Contains(row.Id.Key));
 
     /// <summary>A token or credentials admit nobody once a machine that had them is revoked. Returns the name of such a machine.</summary>
-    public string? FindRevokedOf(string source) =>
-        Machines.Select(row => row.Id).FirstOrDefault(id => id.Source == source && Revoked.Contains(id.Key))?.Name;
+    public string? FindRevokedOf(string source, Invitation? invitation = null) =>
+        HoldersOf(source, invitation).FirstOrDefault(id => Revoked.Contains(id.Key))?.Name;
+
+    /// <summary>One row of each machine that has had a token or credentials. A replaced machine has no rows.</summary>
+    /// <param name="invitation">That of the token; null for credentials.</param>
+    public IEnumerable<MachineKey> HoldersOf(string source, Invitation? invitation)
+    {
+        var holders = (invitation?.Holders ?? []).ToHashSet();
+        return Machines.Select(row => row.Id).Where(id => id.Source == source || holders.Contains(id.Key)).DistinctBy(id => id.Key);
+    }
+
+    /// <summary>The newest row of each node. The older ones only serve revocation.</summary>
+    public IEnumerable<(MachineKey Id, Machine Machine)> Newest =>
+        Machines.GroupBy(row => (row.Id.Name, row.Machine.Region)).Select(rows => rows.MaxBy(row => row.Machine.AdmittedAt));
 
     /// <param name="rows">The keyspace of the access rights.</param>
     public static async Task<JoinLedger> ReadAsync(IKeyspace rows, CancellationToken cancellation)

@@ -22,6 +22,11 @@ internal sealed class MachineRegistry(
     private const int MaxPruned = 100;
     private const string NewToken = "Make a new one with qs invite";
 
+    /// <summary>What <see cref="RecordAsync"/> has last compared with the row of this member.</summary>
+    private string? _recordedSelf;
+
+    public HubTokens HubTokens { get; } = new(node, client, members, signer, time);
+
     private IKeyspace Rows => client.Keyspace(AccessRows.Keyspace.Value);
 
     private string History => node.Store.Progress.Position.History.ToString();
@@ -45,33 +50,71 @@ internal sealed class MachineRegistry(
     }
 
     /// <summary>Returns the name of the machine.</summary>
-    public Task<string> AdmitByTokenAsync(AdmissionRequest request, CancellationToken cancellation) => CommitAsync(
-        async ledger =>
+    public Task<string> AdmitByTokenAsync(AdmissionRequest request, CancellationToken cancellation) =>
+        CommitAsync(ledger => PlanAsync(request, ledger, cancellation), cancellation);
+
+    private async Task<Plan> PlanAsync(AdmissionRequest request, JoinLedger ledger, CancellationToken cancellation)
+    {
+        var (invitation, revision) = await FindInvitationAsync(request.Secret, cancellation);
+        var (source, key) = (JoinToken.IdOf(request.Secret), KeyId.Of(request.Key.PublicKey));
+        var isHub = request.Region == Invitation.HubRegion;
+        var own = ledger.Machines.Where(row => row.Id.Key == key && row.Machine.End is null)
+            .OrderByDescending(row => row.Machine.AdmittedAt).ToList();
+        var isRepeated = own.Count > 0 && ledger.HoldersOf(source, invitation).Any(id => id.Key == key);
+        var isSame = isRepeated && HasHosts(own[0], request.Hosts);
+
+        // Other hosts need a token that would also admit a new machine with them.
+        Judge(invitation, request, ledger, isSame || own.Exists(row => row.Id.Source == source && HasHosts(row, request.Hosts)));
+        if (isHub && isRepeated)
         {
-            var (invitation, revision) = await FindInvitationAsync(request.Secret, cancellation);
-            var (source, key) = (JoinToken.IdOf(request.Secret), KeyId.Of(request.Key.PublicKey));
-            var own = ledger.Machines.Where(row => row.Id.Key == key && row.Machine.End is null).ToList();
-            var isRepeated = own.Exists(row => row.Id.Source == source);
-            Judge(invitation, request, ledger, isRepeated);
+            await HubTokens.RequireRepeatAsync(request, own[0].Id.Name, invitation, cancellation);
+        }
 
-            var name = NameOf(request, invitation, ledger, own);
-            var row = JoinRows.InvitationPrefix + source;
-            var plan = new Plan(name, [Condition.RevisionIs(row, revision), .. StillUnrevoked(ledger, source)], []);
-            if (!isRepeated)
+        var places = await ReadPlacesAsync(ledger, cancellation);
+        var name = NameOf(request, invitation, ledger, places, own);
+        if (isSame && own[0].Machine.Http == request.Member?.Http && places.IsAt(request.Region, name, request.Hosts.Take(1)))
+        {
+            return new(name, [], []);
+        }
+
+        var (id, row) = (new MachineKey(source, key, name), JoinRows.InvitationPrefix + source);
+        var (conditions, changes) = await SupersededRows.PruneAsync(Rows, ledger, id, History, time.GetUtcNow(), cancellation);
+        changes.Add(Put(id, NewMachine(ledger, name, request.Region, request.Hosts) with
+        {
+            Http = request.Member?.Http, FormerGateway = roster.Entries.FirstOrDefault(entry => entry.Node.Value == name)?.Gateway,
+        }));
+        if (!isRepeated)
+        {
+            RequireRoom(ledger, source, invitation);
+            var used = isHub ? await HubTokens.UseAsync(request, name, invitation, revision, cancellation) : invitation;
+            var kept = invitation.Expires - time.GetUtcNow() + Invitation.KeptFor;
+            changes.Add(Mutation.Put(row, JoinRows.Write(used with { Uses = invitation.Uses + 1 }), default, kept));
+            changes.AddRange(!isHub && (own is [] || invitation.Replaces == name) ? Replaced(ledger, request.Region, name, key) : []);
+        }
+
+        return new(name, [Condition.RevisionIs(row, revision), .. StillUnrevoked(ledger, source, invitation), .. conditions], changes);
+    }
+
+    /// <summary>The first host is the address, unless the row was made from a certificate.</summary>
+    private static bool HasHosts((MachineKey Id, Machine Machine) row, IReadOnlyList<string> hosts) =>
+        row.Machine.Hosts.ToHashSet(StringComparer.OrdinalIgnoreCase).SetEquals(hosts)
+        && (row.Id.Source == MachineKey.NoSource || row.Machine.Hosts.Take(1).SequenceEqual(hosts.Take(1)));
+
+    private async Task<NodePlaces> ReadPlacesAsync(JoinLedger ledger, CancellationToken cancellation)
+    {
+        var (approved, now) = (new HashSet<string>(), time.GetUtcNow());
+        foreach (var (id, _) in ledger.Newest.Where(row => NodePlaces.MayAwaitApproval(row.Machine, History, now)))
+        {
+            if (await HubTokens.IsApprovedAsync(id.Source, cancellation))
             {
-                RequireRoom(ledger, source);
-                var kept = invitation.Expires - time.GetUtcNow() + Invitation.KeptFor;
-                plan.Changes.Add(Mutation.Put(row, JoinRows.Write(invitation with { Uses = invitation.Uses + 1 }), default, kept));
-                plan.Changes.Add(
-                    Put(new(source, key, name), NewMachine(name, request.Region, request.Hosts) with { Http = request.Member?.Http }));
-                plan.Changes.AddRange(
-                    own is [] && request.Region != Invitation.HubRegion ? Replaced(ledger, request.Region, name, key) : []);
+                approved.Add(id.Source);
             }
+        }
 
-            return plan;
-        },
-        cancellation);
+        return new(ledger, roster.Entries, members(), History, now, approved);
+    }
 
+    /// <param name="isRepeated">True if the machine has had this token, and asks for no new hosts.</param>
     private void Judge(Invitation invitation, AdmissionRequest request, JoinLedger ledger, bool isRepeated)
     {
         if (invitation.History != History)
@@ -104,7 +147,7 @@ internal sealed class MachineRegistry(
             throw Denied($"The key of this machine is revoked. Delete node.key in its folder 'certificates', and join with {token}");
         }
 
-        if (!isRepeated && ledger.FindRevokedOf(JoinToken.IdOf(request.Secret)) is { } revoked)
+        if (!isRepeated && ledger.FindRevokedOf(JoinToken.IdOf(request.Secret), invitation) is { } revoked)
         {
             throw Denied($"The token has ended, because {revoked} had it and is revoked. {NewToken}");
         }
@@ -128,36 +171,40 @@ internal sealed class MachineRegistry(
     }
 
     /// <summary>One token or one key of credentials must not take the room of all others.</summary>
-    private static void RequireRoom(JoinLedger ledger, string source)
+    private static void RequireRoom(JoinLedger ledger, string source, Invitation? invitation = null)
     {
-        if (ledger.Machines.Count(row => row.Id.Source == source) >= MaxOfSource)
+        if (Math.Max(ledger.Machines.Count(row => row.Id.Source == source), ledger.HoldersOf(source, invitation).Count()) >= MaxOfSource)
         {
             throw Denied($"One token, or one key of credentials, admits at most {MaxOfSource} machines. Make a new one");
         }
     }
 
-    /// <param name="own">The rows of the machine's key, if it has joined before.</param>
-    private string NameOf(AdmissionRequest request, Invitation invitation, JoinLedger ledger, List<(MachineKey Id, Machine Machine)> own)
+    /// <param name="own">The rows of the machine's key, newest first, if it has joined before.</param>
+    private string NameOf(
+        AdmissionRequest request, Invitation invitation, JoinLedger ledger, NodePlaces places, List<(MachineKey Id, Machine Machine)> own)
     {
-        var given = invitation.Replaces;
-        foreach (var (id, machine) in own)
+        var (id, machine) = own.FirstOrDefault();
+        if (machine is not null && machine.Region != request.Region)
         {
-            given = id.Name;
-            var isSameToken = id.Source == JoinToken.IdOf(request.Secret);
-            if (machine.Region != request.Region || (isSameToken && !machine.Hosts.SequenceEqual(request.Hosts)))
-            {
-                throw Denied($"This machine has joined region {machine.Region} as {id.Name}, at {string.Join(", ", machine.Hosts)}. "
-                    + "To change the addresses or names in its certificate, use a new token of that region");
-            }
+            throw Denied($"This machine has joined region {machine.Region} as {id.Name}. Use a token of that region");
         }
 
+        var given = id?.Name ?? invitation.Replaces;
         if (given is not null && request.Name is not null && request.Name != given)
         {
             throw Denied($"With this token, the name of this machine is {Names.Shown(given)}. Leave out --name");
         }
 
-        var places = new NodePlaces(ledger, roster.Entries, members(), History, time.GetUtcNow());
-        var name = places.Choose(request.Region, given ?? request.Name, request.Hosts, given);
+        // A restore drops the row of a machine that has joined after the backup, and its running node still holds its place.
+        if (node.Store.Progress.Position.History.IsRestored && request.Name is { } asked && !places.IsRecorded(asked)
+            && places.IsAt(request.Region, asked, request.Hosts))
+        {
+            given = asked;
+        }
+
+        // A removed hub machine is not revoked when another one takes its name.
+        var hasSuccessor = request.Region == Invitation.HubRegion && id is not null && !ledger.Newest.Any(row => row.Id.Key == id.Key);
+        var name = places.Choose(request.Region, given ?? request.Name, request.Hosts, hasSuccessor ? null : given);
         return Names.IsValid(name) && name != signer.Own.Name.Cluster && name != MachineLayout.CertificatesName
             ? name
             : throw new BadRequestException($"A node cannot have the name '{Names.Shown(name)}'. Choose another --name.");
@@ -200,7 +247,8 @@ internal sealed class MachineRegistry(
                 JudgeNewKey(ledger, name, id.Source);
             }
 
-            var machine = (known ?? NewMachine(id.Name, name.Region!.Value.Value, hosts)) with { End = known?.End > end ? known.End : end };
+            var current = known?.Hosts.SequenceEqual(hosts) == true ? known : NewMachine(ledger, id.Name, name.Region!.Value.Value, hosts);
+            var machine = current with { End = known?.End > end ? known.End : end };
             var ended = ledger.Unrevoked.Where(other => other.Id != id && other.Machine.End + Invitation.KeptFor < time.GetUtcNow());
             return new(
                 id.Name,
@@ -239,24 +287,40 @@ internal sealed class MachineRegistry(
 
     /// <summary>
     /// Records a machine that has a certificate and no row: the first hub member, or one whose row a restore has dropped.
+    /// A hub member also records the hosts that it has signed for itself.
     /// </summary>
+    /// <param name="http">The HTTP port of this member if the certificate is its own; null for a replica.</param>
     public async Task RecordAsync(X509Certificate2 certificate, string? http, CancellationToken cancellation)
     {
-        var (name, key) = (PeerName.Of(certificate)!, KeyId.Of(certificate));
-        if (!Knows(certificate))
+        var (name, key, hosts) = (PeerName.Of(certificate)!, KeyId.Of(certificate), CertificateSigning.HostsOf(certificate));
+        var self = http is null ? null : $"{History} {http} {string.Join(' ', hosts)}";
+        if (Knows(certificate) && (self is null || self == _recordedSelf))
         {
-            var machine = NewMachine(name.Name.Value, name.Region!.Value.Value, CertificateSigning.HostsOf(certificate));
+            return;
+        }
+
+        var ledger = await JoinLedger.ReadAsync(Rows, cancellation);
+        if (!ledger.Newest.Any(row => (row.Id.Key, row.Id.Name, row.Machine.Http) == (key, name.Name.Value, http)
+            && row.Machine.Hosts.ToHashSet().SetEquals(hosts)))
+        {
+            var machine = NewMachine(ledger, name.Name.Value, name.Region!.Value.Value, hosts);
             var row = Put(new(MachineKey.NoSource, key, name.Name.Value), machine with { Http = http, RosterVersion = 0, History = "" });
             await Rows.CommitAsync([], [row], cancellation: cancellation);
         }
+
+        _recordedSelf = self ?? _recordedSelf;
     }
 
     /// <summary>A revocation that commits during an admission must end the source as well.</summary>
-    private static IEnumerable<Condition> StillUnrevoked(JoinLedger ledger, string source) =>
-        ledger.Unrevoked.Where(row => row.Id.Source == source).Select(row => row.Id.Key).Distinct().Take(MaxOfSource)
-            .Select(key => Condition.Absent(RevocationRows.Prefix + key));
+    private static IEnumerable<Condition> StillUnrevoked(JoinLedger ledger, string source, Invitation? invitation = null) =>
+        ledger.HoldersOf(source, invitation).Where(id => !ledger.Revoked.Contains(id.Key)).Take(MaxOfSource)
+            .Select(id => Condition.Absent(RevocationRows.Prefix + id.Key));
 
-    private Machine NewMachine(string name, string region, IReadOnlyList<string> hosts) => new(region, hosts, time.GetUtcNow(), History)
+    /// <summary>It is the newest row of its name, whatever the clocks of the members say.</summary>
+    private Machine NewMachine(JoinLedger ledger, string name, string region, IReadOnlyList<string> hosts) => new(
+        region, hosts,
+        ledger.Machines.Where(row => row.Id.Name == name).Select(row => row.Machine.AdmittedAt.AddTicks(1)).Append(time.GetUtcNow()).Max(),
+        History)
     {
         RosterVersion = roster.Entries.FirstOrDefault(entry => entry.Node.Value == name && entry.IsRetired)?.Version ?? 0,
     };

@@ -16,39 +16,76 @@ internal sealed class NodePlaces
     private readonly HashSet<string> _everUsed;
 
     /// <summary>Regions may share the name of a load balancer, but none of them may pose as the hub.</summary>
-    private readonly List<string> _hostsOfHub;
+    private readonly List<string> _hostsOfHub = [];
+
+    /// <summary>The names that the registry has rows for.</summary>
+    private readonly HashSet<string> _recorded;
 
     private sealed record Place(string Name, string Region, IReadOnlyList<string> Hosts);
 
     /// <param name="members">Of the hub, with the approved ones.</param>
+    /// <param name="approved">The tokens of recent hub machines whose approval <paramref name="members"/> reflects.</param>
     public NodePlaces(
-        JoinLedger ledger, IReadOnlyList<RosterEntry> roster, IEnumerable<HubMember> members, string history, DateTimeOffset now)
+        JoinLedger ledger, IReadOnlyList<RosterEntry> roster, IEnumerable<HubMember> members, string history, DateTimeOffset now,
+        IReadOnlySet<string>? approved = null)
     {
         _taken.AddRange(members.Select(member => new Place(member.Node.Value, Invitation.HubRegion, [HostOf(member.EndpointText)])));
         _taken.AddRange(roster.Where(entry => entry.IsExpected)
             .Select(entry => new Place(entry.Node.Value, entry.Region.Value, [HostOf(entry.Gateway)])));
         var retired = roster.Where(entry => entry.IsRetired).ToDictionary(entry => entry.Node.Value, entry => entry.Version);
-        foreach (var (id, machine) in ledger.Unrevoked)
+        var gateways = roster.ToDictionary(entry => (entry.Node.Value, entry.Region.Value), entry => entry.Gateway);
+        foreach (var (id, machine) in ledger.Newest.Where(row => !ledger.Revoked.Contains(row.Id.Key) && !(row.Machine.End < now)))
         {
             var holdsPlace = machine.Region == Invitation.HubRegion
-                ? machine.History == history && now - machine.AdmittedAt < s_untilApproved
+                ? MayAwaitApproval(machine, history, now) && approved?.Contains(id.Source) != true
                 : retired.GetValueOrDefault(id.Name) <= machine.RosterVersion;
+
+            // Each can be outdated: the roster until a moved node restarts, and the row after a restore or a move without a token.
+            var gateway = gateways.GetValueOrDefault((id.Name, machine.Region));
+            var isRowNewer = gateway is null || (gateway == machine.FormerGateway && machine.History == history);
+            var recorded = AddressOf(id, machine);
+            var place = new Place(id.Name, machine.Region, isRowNewer || machine.End is not null ? recorded : [HostOf(gateway!)]);
+            bool IsOfNode(Place other) => (other.Name, other.Region) == (place.Name, place.Region);
             if (holdsPlace)
             {
-                _taken.Add(new(id.Name, machine.Region, [.. machine.Hosts.Take(1)]));
+                if (gateway is not null && isRowNewer && machine.Region != Invitation.HubRegion)
+                {
+                    _taken.RemoveAll(IsOfNode);
+                }
+
+                _taken.Add(place);
+            }
+
+            if (machine.Region == Invitation.HubRegion && _taken.Exists(IsOfNode))
+            {
+                _hostsOfHub.AddRange(machine.Hosts.Except(recorded).Concat(place.Hosts));
             }
         }
 
         // A former node may come back, or may still have to be revoked by its name. So that name is given again only on request.
-        _everUsed = [.. _taken.Select(place => place.Name), .. retired.Keys, .. ledger.Machines.Select(row => row.Id.Name)];
-        _hostsOfHub =
-        [
-            .. from row in ledger.Unrevoked
-               where row.Machine.Region == Invitation.HubRegion && _taken.Exists(place => place.Name == row.Id.Name)
-               from host in row.Machine.Hosts
-               select host,
-        ];
+        _recorded = [.. ledger.Machines.Select(row => row.Id.Name)];
+        _everUsed = [.. _taken.Select(place => place.Name), .. retired.Keys, .. _recorded];
     }
+
+    public static bool MayAwaitApproval(Machine machine, string history, DateTimeOffset now) =>
+        machine.Region == Invitation.HubRegion && machine.History == history && now - machine.AdmittedAt < s_untilApproved;
+
+    /// <summary>Empty if it is unknown: a row that was made from a certificate may begin with the name of a load balancer.</summary>
+    private static string[] AddressOf(MachineKey id, Machine machine)
+    {
+        if (machine.Http is { } http)
+        {
+            return [HostOf(http)];
+        }
+
+        return id.Source == MachineKey.NoSource && machine.Hosts.Count > 1 ? [] : [.. machine.Hosts.Take(1)];
+    }
+
+    /// <summary>True if a node of that name and region holds one of these addresses.</summary>
+    public bool IsAt(string region, string name, IEnumerable<string> hosts) => _taken.Exists(
+        place => (place.Name, place.Region) == (name, region) && place.Hosts.Any(held => hosts.Any(host => AreSame(host, held))));
+
+    public bool IsRecorded(string name) => _recorded.Contains(name);
 
     public static string HostOf(string endpoint) => endpoint[..Math.Max(0, endpoint.LastIndexOf(':'))].Trim('[', ']');
 
@@ -95,5 +132,6 @@ internal sealed class NodePlaces
 
     private static string HowToReplace(Place place) => place.Region == Invitation.HubRegion
         ? $"If this machine replaces {place.Name}, run 'qs hub remove {place.Name}' first"
-        : $"If this machine replaces {place.Name}, use a token of 'qs invite --region {place.Region} --replace {place.Name}'";
+        : $"If this machine replaces {place.Name}, use a token of 'qs invite --region {place.Region} --replace {place.Name}'. "
+            + $"If {place.Name} is gone for good, run 'qs node retire {place.Name}' on a hub machine";
 }

@@ -25,6 +25,15 @@ internal sealed record Invitation(string Region, string Hash, DateTimeOffset Exp
     /// </summary>
     public IReadOnlyList<string>? Proof { get; init; }
 
+    /// <summary>For the hub: its own proof of which machine has used the token. Version 0.6 writes none.</summary>
+    public string? Receipt { get; init; }
+
+    /// <summary>The revision of the <see cref="InvitationSeal"/> when the token was used. The receipt covers it.</summary>
+    public long SealRevision { get; init; }
+
+    /// <summary>The keys of machines that have had this token, and whose rows for it were deleted after later joins.</summary>
+    public IReadOnlyList<string>? Holders { get; init; }
+
     public Invitation SignedBy(PeerCertificate administrator)
     {
         var proof = PeerProof.Sign(administrator, SignedText());
@@ -32,15 +41,21 @@ internal sealed record Invitation(string Region, string Hash, DateTimeOffset Exp
     }
 
     /// <param name="own">Of the node that checks.</param>
-    public bool IsSignedWithAllRights(PeerCertificate own, DateTimeOffset now)
+    public bool IsSignedWithAllRights(PeerCertificate own, DateTimeOffset now) => IsSigned(Proof, SignedText(), own, now);
+
+    /// <summary>True if the certificate of <see cref="Proof"/> has all rights, and has also signed this text.</summary>
+    public bool IsOfSameSigner(string text, string signature, PeerCertificate own, DateTimeOffset now) =>
+        Proof is not null && IsSigned([.. Proof.SkipLast(1), signature], text, own, now);
+
+    private static bool IsSigned(IReadOnlyList<string>? proof, string text, PeerCertificate own, DateTimeOffset now)
     {
-        if (Proof is not [_, _, ..] || !Proof.All(part => part is not null && System.Buffers.Text.Base64.IsValid(part)))
+        if (proof is not [_, _, ..] || !proof.All(part => part is not null && System.Buffers.Text.Base64.IsValid(part)))
         {
             return false;
         }
 
-        Payload[] parts = [.. Proof.Select(part => new Payload(Convert.FromBase64String(part)))];
-        return PeerProof.ProblemOf(new(parts[..^1], parts[^1]), SignedText(), own, now, out var signer) is null && signer!.HasAllRights;
+        Payload[] parts = [.. proof.Select(part => new Payload(Convert.FromBase64String(part)))];
+        return PeerProof.ProblemOf(new(parts[..^1], parts[^1]), text, own, now, out var signer) is null && signer!.HasAllRights;
     }
 
     private string SignedText() =>
