@@ -44,6 +44,7 @@ internal sealed partial class MachineRoutes(
         {
             var member = request.Member! with { Name = node.Value };
             await ApproveAsync(new(node, member.Raft));
+            await joining.Machines.HubTokens.RecordApprovalAsync(request.Secret, context.RequestAborted);
             files = files with
             {
                 AuthorityKey = joining.Signer.With(authority => authority.ExportKey()),
