@@ -89,10 +89,13 @@ internal sealed class NodeJoining : IAsyncDisposable
             && _node.Store.Progress.FeatureLevel >= FeatureLevels.Machines)
         {
             await Hub.AnnounceAsync(stop);
-            if (_settings.KnownHub is not null)
-            {
-                await Machines.RecordAsync(Signer.Own.Own, HubAnnouncer.WithPort(_settings.GatewayText, _settings.Ports.Http), stop);
-            }
+        }
+
+        // 'quicksilver init' changes the hosts of a member without an admission.
+        if (_settings is { KnownHub: not null, Authority: not null } && _engine.HasCaughtUp && _engine.Agreed.Has(_settings.NodeId)
+            && !_node.Store.Fence.IsReplaced && Hub.Announced is not null)
+        {
+            await Machines.RecordAsync(Signer.Own.Own, HubAnnouncer.WithPort(_settings.GatewayText, _settings.Ports.Http), stop);
         }
     }
 
