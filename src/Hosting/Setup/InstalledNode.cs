@@ -9,6 +9,9 @@ namespace Quicksilver.Hosting;
 /// <param name="Certificate">Null without TLS.</param>
 internal sealed record InstalledNode(SystemdService Service, string Http, CertificateFiles? Certificate)
 {
+    /// <summary>Null unless it is a hub node.</summary>
+    public LocalMember? Member { get; init; }
+
     /// <summary>Throws <see cref="SetupException"/> if the node would not run with the new programs in that folder.</summary>
     public static async Task<InstalledNode> ReadAsync(SystemdService service, ArchiveFolder archive, string folder)
     {
@@ -34,7 +37,10 @@ internal sealed record InstalledNode(SystemdService Service, string Http, Certif
             }
 
             var settings = SettingsReader.Read(configuration, "Production").Nodes[0];
-            return new(service, new IPEndPoint(settings.LocalAddress, settings.Ports.Http).ToString(), settings.Certificate);
+            return new(service, new IPEndPoint(settings.LocalAddress, settings.Ports.Http).ToString(), settings.Certificate)
+            {
+                Member = LocalMember.Of(settings),
+            };
         }
         catch (Exception e) when (e is ConfigurationException or CertificateException)
         {
