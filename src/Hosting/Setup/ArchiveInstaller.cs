@@ -16,6 +16,9 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
         Usage:
           sudo FOLDER/quicksilver install    FOLDER is the unpacked archive of the version that you want
 
+        Options:
+          --force    Restarts a hub member even if a hub of three or more members then loses its majority
+
         The command can be repeated after an interruption. docs/upgrade.md has the whole procedure.
         """;
 
@@ -27,9 +30,10 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
 
     public async Task InstallAsync(string[] args)
     {
-        if (args is not [_])
+        if (args is not ([_] or [_, "--force"]))
         {
-            throw new SetupException("install takes no arguments. Unpack the archive, and run 'sudo FOLDER/quicksilver install'.");
+            throw new SetupException(
+                "install takes no arguments but --force. Unpack the archive, and run 'sudo FOLDER/quicksilver install'.");
         }
 
         var archive = FindUnpacked() ?? throw new SetupException(
@@ -49,7 +53,7 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
                 nodes.Add(await InstalledNode.ReadAsync(service, archive, _folder.Location));
             }
 
-            await PlaceAsync(archive, services);
+            await PlaceAsync(archive, services, guarded: args is [_] ? nodes : []);
             await UnitFile.UpdateInstalledAsync(output);
         }
 
@@ -85,7 +89,7 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
                 + $"run 'sudo {archive.Root}/quicksilver install'. To keep its build, repeat this command with the installed quicksilver.");
         }
 
-        await PlaceAsync(archive, []);
+        await PlaceAsync(archive, [], []);
         return _folder.Node;
     }
 
@@ -114,7 +118,8 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
         }
     }
 
-    private async Task PlaceAsync(ArchiveFolder archive, List<SystemdService> services)
+    /// <param name="guarded">The nodes whose restart must not cost the hub its majority.</param>
+    private async Task PlaceAsync(ArchiveFolder archive, List<SystemdService> services, List<InstalledNode> guarded)
     {
         try
         {
@@ -126,6 +131,7 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
             else
             {
                 _folder.Stage(archive);
+                await RequireMajorityAsync(archive, guarded);
                 await ReplaceAsync(services);
             }
         }
@@ -135,6 +141,24 @@ internal sealed class ArchiveInstaller(TextWriter output, TimeProvider time)
         }
 
         _folder.Link();
+    }
+
+    private async Task RequireMajorityAsync(ArchiveFolder archive, List<InstalledNode> nodes)
+    {
+        List<LocalMember> running = [];
+        foreach (var node in nodes)
+        {
+            if (node.Member is { } member && await Systemctl.ShowAsync(node.Service.Unit, "MainPID") != "0")
+            {
+                running.Add(member);
+            }
+        }
+
+        if (await new MajorityCheck(output, time).FindObstacleAsync(running) is { } obstacle)
+        {
+            throw new SetupException($"Nothing was installed, because {obstacle} To install regardless, "
+                + $"run 'sudo {archive.Root}/quicksilver install --force' on this machine.", ExitCode.Error);
+        }
     }
 
     private async Task ReplaceAsync(List<SystemdService> services)
