@@ -71,6 +71,12 @@ internal sealed class Reconciler(Spec spec, KubernetesApi api, string certificat
             findings.Lines.AddRange(await _backup.KeepAsync(sets, signer, cancellation));
             findings.Warnings.AddRange(_backup.Warnings);
         }
+
+        // Last, because nodes that do not answer would slow down all other steps.
+        if (findings.IsReady && sets.Exists(set => set.Spec.Role == SetRole.Hub))
+        {
+            findings.Add(await restore.AwaitRegionsAsync(() => _cluster.InspectAllAsync(cancellation), cancellation));
+        }
     }
 
     private async Task SteerNodesAsync(OperatorState state, List<NodeSet> sets, Findings findings, CancellationToken cancellation)

@@ -6,6 +6,9 @@ internal sealed class FirstStartGuard(Spec spec, KubernetesApi api, OperatorStat
     private const string HubKey = "hub";
     private const string Elsewhere = "elsewhere";
 
+    /// <summary>True if this release has had only regions so far.</summary>
+    public bool IsHubElsewhere => state[HubKey] == Elsewhere;
+
     /// <summary>Throws <see cref="OperatorException"/> if an empty hub would form beside regions with the data of another one.</summary>
     public async Task RefuseEmptyHubAsync(IReadOnlyList<NodeSet> sets, CancellationToken cancellation)
     {
@@ -14,7 +17,7 @@ internal sealed class FirstStartGuard(Spec spec, KubernetesApi api, OperatorStat
         {
             await state.WriteAsync([(HubKey, hub?.Spec.Name ?? state[HubKey] ?? Elsewhere)], cancellation);
         }
-        else if (state[HubKey] == Elsewhere && spec.Restore is null && !hub.Spec.IsSpread && sets.Any(set => set.HasReadyPod))
+        else if (IsHubElsewhere && spec.Restore is null && !hub.Spec.IsSpread && sets.Any(set => set.HasReadyPod))
         {
             throw new OperatorException($"{hub.Spec.Name} would start empty, as another cluster than the regions of this release. "
                 + "Set restore.name to take the hub over, hub.spread to join it, or hub.enabled to false.");

@@ -49,6 +49,10 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
         };
     }
 
+    /// <summary>As <c>qs status</c>, with the regions of other releases. It begins at the gateways of the last read.</summary>
+    public Task<Inspection> InspectAllAsync(CancellationToken cancellation) =>
+        new ClusterInspector(HubGateways, time, NullLoggerFactory.Instance) { Certificate = certificate }.StatusAsync(cancellation);
+
     private bool IsOwn(NodeId node) => _own.Exists(set => set.OrdinalOf(node.Value) is not null);
 
     private async Task<ClusterWalk?> TryWalkAsync(CancellationToken cancellation)
@@ -79,13 +83,18 @@ internal sealed class ClusterObserver(Spec spec, string certificate, TimeProvide
         var leader = hubNodes.Where(node => node.RaftRole == RaftRole.Leader && hub?.AllMembers.Intersect(node.Members).Any() != false)
             .MaxBy(node => node.Term.Value);
         var answering = walk.Nodes.Select(node => node.Node).ToHashSet();
+        var absent = walk.Roster.Where(entry => entry.IsExpected && !answering.Contains(entry.Node)).Select(entry => entry.Node.Value);
+
+        // After a restore, a node can be expected although no roster has it.
+        var unseen = walk.ToInspection().Unseen.Where(name => NodeId.TryParse(name, out _) && hub?.OrdinalOf(name) is null);
         return new()
         {
             Leader = leader?.Node.Value,
             Members = leader?.Members,
             HubNodes = hubNodes.DistinctBy(node => node.Node).ToDictionary(node => node.Node.Value, MemberOf),
             AwaitingRepair = [.. walk.ToInspection().Starting.Where(node => node.AwaitsRepair).Select(node => node.Node.Value)],
-            Absent = [.. walk.Roster.Where(entry => entry.IsExpected && !answering.Contains(entry.Node)).Select(entry => entry.Node.Value)],
+            Absent = [.. absent.Union(unseen)],
+            ClustersOfRegions = RestoreRules.ClustersOfRegions(walk.Nodes),
             Regions = walk.Nodes.GroupBy(node => node.Region.Value).ToDictionary(region => region.Key, ShardsOf),
         };
     }

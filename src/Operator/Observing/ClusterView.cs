@@ -23,8 +23,11 @@ internal sealed record ClusterView
     /// <summary>Hub members that have lost their data.</summary>
     public IReadOnlyList<string> AwaitingRepair { get; init; } = [];
 
-    /// <summary>Nodes of regions that are in the roster, are not retired, and do not answer.</summary>
+    /// <summary>Nodes of regions that are expected, and do not answer.</summary>
     public IReadOnlyList<string> Absent { get; init; } = [];
+
+    /// <inheritdoc cref="RestoreRules.ClustersOfRegions"/>
+    public IReadOnlyList<string> ClustersOfRegions { get; init; } = [];
 
     /// <summary>Of each region in which a node answers.</summary>
     public IReadOnlyDictionary<string, ShardView> Regions { get; init; } = new Dictionary<string, ShardView>();

@@ -16,7 +16,7 @@ internal static class ReleaseDiagnosis
         "replication-is-paused-or-pinned", "dismiss-a-restore",
     ];
 
-    public static List<string> Of(IReadOnlyList<NodeSet> sets, IReadOnlyList<NodeStatus> found, IReadOnlyList<StartingNode> starting)
+    public static List<string> Of(IReadOnlyList<NodeSet> sets, IReadOnlyList<NodeStatus> found, IReadOnlyList<StartingNode>? starting)
     {
         var pods = sets.SelectMany(set => set.Wanted).Select(pod => pod.Name).ToHashSet();
         var regions = sets.Select(set => set.Spec.Region).ToHashSet();
@@ -29,6 +29,10 @@ internal static class ReleaseDiagnosis
         var problems = Diagnosis.Of(nodes, starting).Where(problem => problem.Region is { } region && regions.Contains(region.Value)
             && (problem.Level == HealthLevel.Failed || Topics.Contains(problem.Help?.Split('#')[^1])));
         var missing = pods.Except(nodes.Select(node => node.Node.Value)).Order(StringComparer.Ordinal);
-        return [.. missing.Select(name => $"{name} does not answer the operator."), .. problems.Select(problem => problem.Text)];
+        return
+        [
+            .. missing.Select(name => $"{name} does not answer the operator."), .. problems.Select(problem => problem.Text),
+            .. RestoreRules.LeftBehind(nodes).Select(node => $"{node.Node} does not follow the restored hub yet ({node.State})."),
+        ];
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using k8s.Models;
+using Quicksilver.Client;
 
 namespace Quicksilver.Operator;
 
@@ -10,6 +11,8 @@ namespace Quicksilver.Operator;
 internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState state, Action<string> log, TimeProvider time)
 {
     private const string CurrentKey = "restore";
+    private const string ClustersKey = "restoreClusters";
+    private const string UnfollowedKey = "restoreUnfollowed";
     private const string Succeeded = "succeeded";
     private const string Cancelled = "was cancelled";
     private const string Refused = "was refused";
@@ -44,7 +47,7 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
     /// <summary>True if no restore is wanted, or the wanted one has succeeded.</summary>
     public bool IsSettled => Current is null && (spec.Restore is null || state[OutcomeKey(spec.Restore.Name)] == Succeeded);
 
-    public IEnumerable<string> Warnings => IsSettled && spec.Restore is { Name: var name }
+    public IEnumerable<string> Warnings => IsSettled && state[UnfollowedKey] is null && spec.Restore is { Name: var name }
         ? [$"restore {name} is complete. Empty restore.name, or an installation with these values in another cluster repeats it."]
         : [];
 
@@ -104,12 +107,31 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
 
         var doing = attempt.Phase switch
         {
-            Phase.Verifying => await VerifyAsync(attempt, cancellation),
+            Phase.Verifying => await VerifyAsync(attempt, look, cancellation),
             _ when hub.Replicas > 0 || hub.Pods.Count > 0 => await StopAsync(hub, cancellation),
             Phase.Fetching => await FetchAsync(attempt, hub.Spec, cancellation),
             _ => await SwitchAsync(attempt, hub.Spec, cancellation),
         };
         return $"restore {attempt.Name}: {doing}";
+    }
+
+    /// <summary>
+    /// Returns a line for the status until the regions of all releases have followed the last restore. Their later failures do not count.
+    /// </summary>
+    public async Task<string?> AwaitRegionsAsync(Func<Task<Inspection>> inspect, CancellationToken cancellation)
+    {
+        if (state[UnfollowedKey] is not { } name)
+        {
+            return null;
+        }
+
+        if (RestoreRules.FindWait(await inspect()) is { } wait)
+        {
+            return $"restore {name}: {wait}";
+        }
+
+        await state.WriteAsync([(UnfollowedKey, null)], cancellation);
+        return null;
     }
 
     private async Task<string?> BeginAsync(NodeSet hub, Func<Task<ClusterView>> look, CancellationToken cancellation)
@@ -148,9 +170,15 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
         return $"restore {name}: starting";
     }
 
-    private async Task<string> VerifyAsync(Attempt attempt, CancellationToken cancellation)
+    private async Task<string> VerifyAsync(Attempt attempt, Func<Task<ClusterView>> look, CancellationToken cancellation)
     {
-        string[] command = ["/qs/qs", "backup", "verify", Backup, "--at", spec.Restore!.At, "--timeout", "60"];
+        // The first answer is kept, because another command would start the Job again.
+        if (state[ClustersKey] is null && !spec.Restore!.IsCopy && (await look()).ClustersOfRegions is [_, ..] clusters)
+        {
+            await state.WriteAsync([(ClustersKey, string.Join(' ', clusters))], cancellation);
+        }
+
+        string[] command = [Program, "verify-backup", Backup, spec.Restore!.At, .. state[ClustersKey]?.Split(' ') ?? []];
         var job = await _jobs.RunAsync("verify", attempt.Id, null, command, cancellation);
         return await AfterAsync(job, "verifying the backup", attempt, attempt with { Phase = Phase.Fetching }, cancellation);
     }
@@ -238,7 +266,11 @@ internal sealed class RestoreDriver(Spec spec, KubernetesApi api, OperatorState 
 
     private async Task<string> EndAsync(string name, string outcome, CancellationToken cancellation)
     {
-        await state.WriteAsync([(CurrentKey, null), (OutcomeKey(name), outcome)], cancellation);
+        // No other region follows a copy. In a takeover, the other regions get the new addresses only after this release is ready.
+        var awaitsRegions = outcome == Succeeded && spec.Restore?.IsCopy != true && !_start.IsHubElsewhere;
+        var unfollowed = awaitsRegions ? name : state[UnfollowedKey];
+        await state.WriteAsync(
+            [(CurrentKey, null), (ClustersKey, null), (OutcomeKey(name), outcome), (UnfollowedKey, unfollowed)], cancellation);
         log($"restore {name} {outcome}");
         foreach (var step in Enumerable.Range(0, MaxHubMembers).Select(ordinal => $"switch-{ordinal}").Append("fetch").Append("verify"))
         {

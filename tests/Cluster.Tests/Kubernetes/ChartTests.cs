@@ -161,6 +161,38 @@ public sealed class ChartTests
     });
 
     [Fact(Explicit = true)]
+    public Task A_restore_needs_a_backup_of_its_own_cluster_and_is_ready_when_all_regions_follow() => InClusterAsync(async cluster =>
+    {
+        var (store, far, other) = (new HelmRelease(cluster, "store"), new HelmRelease(cluster, "far"), new HelmRelease(cluster, "other"));
+        string[] farValues =
+        [
+            "hub.enabled=false", "tls.authoritySecret=store-authority", "regions.local.enabled=false", "regions.us.replicas=1",
+            "regions.us.upstreams={store-hub-0.store-hub:30000}",
+        ];
+        await store.CreateBackupVolumeAsync();
+        await store.InstallAsync([.. BackupValues, "hub.members=1", "regions.local.replicas=2"]);
+        await store.QsAsync("keyspace", "create", "flags");
+        await far.InstallAsync(farValues);
+        await other.InstallAsync("hub.members=1", "regions.local.replicas=1", "backup.volumeClaim=backups");
+        await store.HealthyAsync();
+        await store.BackUpAsync("first");
+
+        var pods = await other.PodsAsync(".metadata.uid");
+        await other.BeginUpgradeAsync("restore.name=foreign", "restore.url=/backup/store");
+        Assert.Contains("backup of another cluster", await other.StatusAsync("restore foreign has failed"), StringComparison.Ordinal);
+        Assert.Equal(pods, await other.PodsAsync(".metadata.uid"));
+        await other.UninstallAsync();
+
+        // The backup has two nodes that are now gone. The operator retires its own, and waits for that of the other release.
+        await far.UninstallAsync();
+        await store.UpgradeAsync("regions.local.replicas=1");
+        await store.BeginUpgradeAsync("restore.name=good");
+        Assert.Contains("far-us-0", await store.StatusAsync("to follow the restored hub", 300), StringComparison.Ordinal);
+        await far.InstallAsync(farValues);
+        await store.HealthyAsync();
+    });
+
+    [Fact(Explicit = true)]
     public Task Releases_run_side_by_side_with_shards_without_a_hub_and_only_rendered() => InClusterAsync(async cluster =>
     {
         var (store, other, far) = (new HelmRelease(cluster, "store"), new HelmRelease(cluster, "other"), new HelmRelease(cluster, "far"));
