@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Quicksilver.Model;
 
 /// <summary>The key of a machine's row. It has all that apply needs, so that members never have to agree on how to parse JSON.</summary>
@@ -30,6 +32,10 @@ internal sealed record Machine(string Region, IReadOnlyList<string> Hosts, DateT
 
     /// <summary>The version of its name in the roster at the admission. Only a later retirement is that of this machine.</summary>
     public long RosterVersion { get; init; }
+
+    /// <summary>The version in the roster at which it was retired, or 0. If it runs again, <see cref="RosterVersion"/> is raised.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long RetiredVersion { get; init; }
 
     /// <summary>When its last certificate ends; null if it renews by itself.</summary>
     public DateTimeOffset? End { get; init; }

@@ -125,6 +125,9 @@ public sealed record OpenPullAnswer(
 
     /// <summary>A hub member's signature of the history of a restored hub. Null without a restore, and from older builds.</summary>
     [Id(23)] internal PeerProof? RestoreProof { get; init; }
+
+    /// <summary>Only for <see cref="OpenPullRequest.IsBackedUp"/>: the cluster's nodes, as text. Null from older builds.</summary>
+    [Id(24)] internal string? Roster { get; init; }
 }
 
 /// <summary>How a source is, for a child that looks for one.</summary>
