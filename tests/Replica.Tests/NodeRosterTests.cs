@@ -37,6 +37,25 @@ public sealed class NodeRosterTests : IDisposable
         Assert.Contains("ap-1 is not reported if it goes missing", Assert.Single(log.Lines), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public void A_node_without_an_address_stays_in_the_hub_and_is_expected_once_it_runs(long version, bool isRetired)
+    {
+        var hub = new NodeRoster(_directory.Path, Entry("hub-0") with { Role = NodeRole.Hub });
+        hub.Merge(s_cluster, [Entry("eu-0", version, isRetired).WithoutAddress(), Entry("eu-1").WithoutAddress()]);
+        var node = Open("eu-0");
+        hub.Merge(s_cluster, node.Entries);
+        node.Merge(s_cluster, hub.MissingFrom(node.Entries));
+        hub.Merge(s_cluster, node.Entries);
+
+        Assert.Equal(Entry("eu-0", isRetired ? version + 1 : version), Assert.Single(node.Entries));
+        Assert.Equal([node.Entries[0], Entry("eu-1").WithoutAddress()], hub.Entries.Where(entry => entry.IsExpected));
+        Assert.Empty(hub.Displaced);
+    }
+
     [Fact]
     public void The_order_of_merges_does_not_change_the_result() =>
         Gen.Select(Gen.Int[0, 1].Select(i => $"eu-{i}"), Gen.Long[1, 2], Gen.Bool, Gen.Int[1, 2], Entry).Array[0, 8]

@@ -1,7 +1,7 @@
-using System.Globalization;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Storage;
@@ -24,14 +24,11 @@ internal sealed partial class NodeRoster(string directory, RosterEntry self)
     /// <summary>Most entries. With the longest names and gateways of a real cluster they still fit a message. Retired ones make room.</summary>
     public const int MaxEntries = 20_000;
 
-    private const string Heading = "quicksilver nodes 1";
-
     /// <summary>Two nodes of one name take their entry from each other about twice a minute.</summary>
     private static readonly TimeSpan DisplacedFor = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan WarnPeriod = TimeSpan.FromMinutes(10);
 
-    private readonly string _path = Path.Combine(directory, FileName);
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, RosterEntry> _byName = new() { [self.Node] = self with { Version = 1 } };
     private volatile RosterEntry[] _entries = [self with { Version = 1 }];
@@ -66,11 +63,11 @@ internal sealed partial class NodeRoster(string directory, RosterEntry self)
     {
         try
         {
-            if (File.Exists(_path) && File.ReadLines(_path).Take(MaxEntries + 1).ToList() is [var heading, .. var lines] && heading == $"{Heading} {cluster}")
+            if (Path.Combine(directory, FileName) is var path && File.Exists(path))
             {
                 lock (_gate)
                 {
-                    Take(lines.Select(Parse));
+                    Take(RosterText.Read(cluster, File.ReadLines(path).Take(MaxEntries + 1)));
                 }
             }
         }
@@ -89,12 +86,15 @@ internal sealed partial class NodeRoster(string directory, RosterEntry self)
             _isSaved &= !Take(entries);
             if (!_isSaved)
             {
-                var text = new StringBuilder($"{Heading} {cluster}\n").AppendJoin('\n', _entries.Select(Format)).Append('\n');
-                DurableFile.Replace(_path, Encoding.UTF8.GetBytes(text.ToString()));
+                Write(directory, cluster, _entries);
                 _isSaved = true;
             }
         }
     }
+
+    /// <summary>Replaces the file in a data directory, durably. If a name occurs twice, <see cref="Load"/> merges its entries.</summary>
+    public static void Write(string data, ClusterUuid cluster, IEnumerable<RosterEntry> entries) =>
+        DurableFile.Replace(Path.Combine(data, FileName), Encoding.UTF8.GetBytes(RosterText.Write(cluster, entries)));
 
     /// <summary>What the sender of some entries lacks: newer ones of the same nodes, and the other nodes of the same regions.</summary>
     public RosterEntry[] MissingFrom(IEnumerable<RosterEntry?> entries)
@@ -109,15 +109,17 @@ internal sealed partial class NodeRoster(string directory, RosterEntry self)
     private bool Take(IEnumerable<RosterEntry?> entries)
     {
         var hasChanged = false;
-        foreach (var entry in entries.OfType<RosterEntry>().Where(IsValid))
+        foreach (var entry in entries.OfType<RosterEntry>().Where(IsValid).Select(entry => entry with { Absence = null }))
         {
-            if (_byName.TryGetValue(entry.Node, out var known) ? entry.IsNewerThan(known) : MakeRoomFor(entry))
+            var merged = _byName.TryGetValue(entry.Node, out var known) ? known.MergedWith(entry) : entry;
+            if (known is null ? MakeRoomFor(entry) : merged != known)
             {
-                _byName[entry.Node] = entry.Node == self.Node && entry != self with { Version = entry.Version } ? self with { Version = entry.Version + 1 } : entry;
+                var isWrongAboutSelf = entry.Node == self.Node && merged != self with { Version = merged.Version };
+                _byName[entry.Node] = isWrongAboutSelf ? self with { Version = merged.Version + 1 } : merged;
                 hasChanged = true;
             }
 
-            if (known is not null && known.Gateway != entry.Gateway)
+            if (known is { HasAddress: true } && entry.HasAddress && known.Gateway != entry.Gateway)
             {
                 _displaced[entry.Node] = (_byName[entry.Node].Gateway == entry.Gateway ? known : entry, Time.GetTimestamp());
             }
@@ -156,19 +158,12 @@ internal sealed partial class NodeRoster(string directory, RosterEntry self)
     [LoggerMessage(1, LogLevel.Warning, "The roster is full with {Count} nodes, so {Node} is not reported if it goes missing. Run 'qs node retire' for nodes that are gone")]
     private static partial void LogFull(ILogger logger, int count, NodeId node);
 
-    private static bool IsValid(RosterEntry entry) =>
+    private bool IsValid(RosterEntry entry) =>
         NodeId.TryParse(entry.Node.Value, out _) && RegionName.TryParse(entry.Region.Value, out _) && entry.Role is NodeRole.Hub or NodeRole.Replica
-        && ReportCheck.IsGateway(entry.Gateway) && ReportCheck.IsGateway(entry.LocalGateway) && entry.Version is > 0 and < long.MaxValue;
+        && HasValidGateways(entry) && entry.Version is > 0 and < long.MaxValue;
 
-    private static string Format(RosterEntry entry) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{entry.Node} {entry.Region} {(entry.Role == NodeRole.Hub ? "hub" : "replica")} "
-        + $"{entry.Gateway} {entry.LocalGateway} {entry.Version} {(entry.IsRetired ? "retired" : "active")}");
-
-    private static RosterEntry? Parse(string line) =>
-        line.Split(' ') is [var name, var place, var role, var gateway, var local, var number, var state]
-        && NodeId.TryParse(name, out var node) && RegionName.TryParse(place, out var region)
-        && long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var version)
-            ? new(node, region, role == "hub" ? NodeRole.Hub : NodeRole.Replica, gateway, local, version, state == "retired")
-            : null;
+    /// <summary>Only the hub keeps replicas without an address. A region would try to connect to them.</summary>
+    private bool HasValidGateways(RosterEntry entry) => entry.HasAddress
+        ? ReportCheck.IsGateway(entry.Gateway) && ReportCheck.IsGateway(entry.LocalGateway)
+        : (self.Role, entry.Role, entry.LocalGateway) == (NodeRole.Hub, NodeRole.Replica, RosterEntry.NoAddress);
 }
