@@ -14,6 +14,7 @@ internal sealed class NodeJoining : IAsyncDisposable
     private readonly NodeContext _node;
     private readonly HubEngine? _engine;
     private readonly LocalLink _link;
+    private readonly IKeyspace _rows;
     private readonly CertificateRenewal? _renewal;
     private readonly BackgroundLoop _following;
     private readonly BackgroundLoop _renewing;
@@ -28,6 +29,7 @@ internal sealed class NodeJoining : IAsyncDisposable
         var options = new QuicksilverClientOptions { MergeCommits = false, MergeReads = false, FollowLeader = false };
         var client = new QuicksilverClient(
             _link, options, time, session: new(time) { Writer = () => Author.Of(settings.Transport!.Current.Name) });
+        (_rows, Joined) = (client.Keyspace(AccessRows.Keyspace.Value), new(node.Store, roster));
         Signer = new(settings, node, time, loggers.CreateLogger<HubSigner>());
         Machines = new(node, client, roster, () => [.. Members(), .. engine!.Agreed.Invited], Signer, time);
         Hub = new(settings, node, client, roster, Members, Signer);
@@ -42,6 +44,8 @@ internal sealed class NodeJoining : IAsyncDisposable
     public HubSigner Signer { get; }
 
     public MachineRegistry Machines { get; }
+
+    public JoinedMachines Joined { get; }
 
     public HubAnnouncer Hub { get; }
 
@@ -85,10 +89,12 @@ internal sealed class NodeJoining : IAsyncDisposable
             _settings.KnownHub?.Save(new(Hub.Members()));
         }
 
+        Joined.Enter();
         if (_engine.Raft.Leadership.IsLeader && _settings.Authority is not null && !_node.Store.Fence.IsReplaced
             && _node.Store.Progress.FeatureLevel >= FeatureLevels.Machines)
         {
             await Hub.AnnounceAsync(stop);
+            await Joined.RecordRetirementsAsync(_rows, stop);
         }
 
         // 'quicksilver init' changes the hosts of a member without an admission.
