@@ -47,6 +47,9 @@ internal sealed class Invocation : IAsyncDisposable
 
     public IReadOnlyList<string> Gateways { get; }
 
+    /// <inheritdoc cref="AdminConnection.Remembered"/>
+    public RememberedGateways? Remembered { get; init; }
+
     /// <summary>The certificate to connect with, or null.</summary>
     public string? Certificate { get; init; }
 
@@ -103,8 +106,10 @@ internal sealed class Invocation : IAsyncDisposable
 
     private IReadOnlyList<string> WalkedFrom => Relay?.ConnectedFirst ?? Gateways;
 
-    public ClusterInspector Inspector =>
-        new(WalkedFrom, Time, NullLoggerFactory.Instance) { Timeout = Deadline, Certificate = Certificate, Relay = Relay };
+    public ClusterInspector Inspector => new(WalkedFrom, Time, NullLoggerFactory.Instance)
+    {
+        Timeout = Deadline, Certificate = Certificate, Relay = Relay, Remembered = Remembered,
+    };
 
     public HubAdministrator HubAdministrator =>
         new(Gateways, Time, NullLoggerFactory.Instance) { Certificate = Certificate, Relay = Relay };
@@ -143,7 +148,8 @@ internal sealed class Invocation : IAsyncDisposable
     }
 
     /// <summary>Owned by the caller.</summary>
-    public AdminConnection Connect() => new(WalkedFrom, Certificate, Time, NullLoggerFactory.Instance) { Relay = Relay };
+    public AdminConnection Connect() =>
+        new(WalkedFrom, Certificate, Time, NullLoggerFactory.Instance) { Relay = Relay, Remembered = Remembered };
 
     /// <summary>For a command that only reads: it ends as soon as its reader is gone. One that writes goes on, and its exit code tells how it went.</summary>
     public void EndWithReader()

@@ -169,14 +169,18 @@ public static class QsCommand
             throw new LoginException("--context cannot be combined with a certificate, credentials or a token.", ExitCodes.Usage);
         }
 
+        RememberedGateways? remembered = null;
         if (!identity.IsExplicit && await LoginSession.FindAsync(parsed, gateways, context, around) is { } login)
         {
+            remembered = gateways is null ? new() : null;
             (identity, gateways) = (identity with { Token = login.Complete(token, variable) }, gateways ?? login.Cluster.Gateways);
         }
         else if (identity is { IsExplicit: false, Token: null } && !Needs.Of(parsed).IsLocal
             && FindAdministrator(around, gateways) is { } admin)
         {
-            (identity, gateways) = (identity with { Certificate = admin.Certificate }, gateways ?? admin.Gateways);
+            var hub = new HubGateways(admin);
+            remembered = gateways is null ? new(hub.Remember) : null;
+            (identity, gateways) = (identity with { Certificate = admin.Certificate }, gateways ?? hub.Find());
         }
 
         if (parsed.CommandResult.Command.Name != LoginCommand.Name && identity.Problem() is { } problem)
@@ -204,7 +208,7 @@ public static class QsCommand
         gateways = NewestSource.IsAskedFor(parsed) ? await NewestSource.ResolveAsync(gateways, around.OwnsProcess) : gateways;
         await using var invocation = new Invocation(gateways, parsed.GetValue(common.Json), TimeSpan.FromSeconds(parsed.GetValue(common.Timeout)), around)
         {
-            Certificate = identity.Certificate, Credentials = identity.Credentials, Token = identity.Token,
+            Certificate = identity.Certificate, Credentials = identity.Credentials, Token = identity.Token, Remembered = remembered,
         };
         var code = await RunAsync(parsed, run, invocation);
         await invocation.StagedWrites.ReportAsync();

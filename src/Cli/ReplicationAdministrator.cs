@@ -34,7 +34,8 @@ internal sealed class ReplicationAdministrator(AdminConnection connection, TimeS
         outcomes.AddRange([..
             from entry in walk.Roster
             where !entry.IsRetired && IsNamed(entry.Node, entry.Region, entry.Role) && !outcomes.Exists(outcome => outcome.Node == entry.Node.Value)
-            select new SteeringOutcome(entry.Node.Value, null, $"It does not respond, or cannot be reached from here. Try --gateway {entry.Gateway}.")]);
+            let why = entry.Absence ?? $"does not respond, or cannot be reached from here. Try --gateway {entry.Gateway}"
+            select new SteeringOutcome(entry.Node.Value, null, $"It {why}.")]);
         if (command.Verb != SteeringVerb.Status && walk.Embedded.Where(replica => replica.Region == region).ToList() is [_, ..] embedded)
         {
             Warn($"Embedded replicas cannot be steered, and were left out: {string.Join(", ", embedded.Select(replica => replica.Node))}.");

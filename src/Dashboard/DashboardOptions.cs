@@ -60,6 +60,9 @@ public sealed class DashboardOptions
 
     internal IReadOnlyList<string> GivenGateways => Gateways.Count > 0 ? [.. Gateways] : [QuicksilverClientOptions.DefaultGateway];
 
+    /// <inheritdoc cref="AdminConnection.Remembered"/>
+    internal RememberedGateways? Remembered { get; set; }
+
     /// <summary>Throws <see cref="ArgumentException"/> where they are not usable.</summary>
     internal void ThrowIfUnusable()
     {

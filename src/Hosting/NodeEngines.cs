@@ -188,6 +188,9 @@ internal sealed class NodeEngines : IAsyncDisposable
         services.AddSingleton(Tokens);
         services.AddSingleton(Certificates);
         services.AddSingleton(Peers.Roster);
+        services.AddSingleton(Joining.Joined);
+        services.AddSingleton<IWholeRoster>(
+            provider => new WholeRoster(Peers.Roster, () => _runtime.Role.Upstream, provider.GetRequiredService<AdminTargets>(), _time));
         services.AddSingleton<IPeerLinks>(Peers.Links);
         _runtime.Role.AddTo(services);
         services.TryAddSingleton(new HubServices(Sequencer: null, Membership: null));

@@ -122,6 +122,7 @@ internal static class DashboardCommand
 
     private static async Task<int> RunAsync(Invocation run, IPEndPoint endpoint, string? users, DashboardOptions options, bool mayOpen)
     {
+        options.Remembered = run.Remembered;
         foreach (var gateway in run.Gateways)
         {
             options.Gateways.Add(gateway);

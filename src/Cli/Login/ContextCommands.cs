@@ -36,7 +36,7 @@ internal static class ContextCommands
             run.Write(Encoding.UTF8.GetBytes(all is [] ? "not signed in\n" : table.Render(run.Around.Width)));
         }
 
-        if (new AdminContext(run.Around.LoginPath!) is { Gateways: [var gateway, ..] } admin)
+        if (new AdminContext(run.Around.LoginPath!) is var admin && new HubGateways(admin).Find() is [var gateway, ..])
         {
             run.Errors.WriteLine(
                 $"qs: Without a sign-in, commands go to {gateway} with the administrator's certificate in {admin.Directory}.");

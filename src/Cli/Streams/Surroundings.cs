@@ -44,7 +44,7 @@ internal sealed record Surroundings(Stream Output, TextWriter Errors)
         Interrupted = interrupted,
         Exit = Environment.Exit,
         OwnsProcess = true,
-        LoginPath = Login.LoginFile.FindPath(Variables.Find),
+        LoginPath = Login.LoginFile.FindPath(Variables.WithHome(Variables.Find)),
     };
 
     /// <summary>A terminal that does not say how wide it is, as in some containers, says 0.</summary>

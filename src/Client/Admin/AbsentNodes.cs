@@ -39,12 +39,11 @@ internal sealed class AbsentNodes
         foreach (var entry in entries)
         {
             _all.Add(entry);
-            if (!_roster.TryGetValue(entry.Node, out var known) || entry.IsNewerThan(known))
-            {
-                _roster[entry.Node] = entry;
-            }
+            _roster[entry.Node] = _roster.TryGetValue(entry.Node, out var known) ? known.MergedWith(entry) : entry;
         }
     }
+
+    public bool IsRetired(NodeId node) => _roster.GetValueOrDefault(node)?.IsRetired == true;
 
     /// <summary>True if a region had nodes, and all of them were retired.</summary>
     public bool IsRetired(RegionName region) => _roster.Values.Where(entry => entry.Region == region).ToList() is { Count: > 0 } nodes && nodes.TrueForAll(entry => entry.IsRetired);
@@ -66,7 +65,7 @@ internal sealed class AbsentNodes
             where !names.Contains(entry.Node) && (entry.Role == NodeRole.Hub ? isSilent && !hasLeader : entry.IsExpected && !isSilent)
             select entry.Gateway;
         var elsewhere = _all.Where(entry => entry.IsExpected && names.Contains(entry.Node) && !gateways.Contains(entry.Gateway));
-        return missing.Union(elsewhere.Select(entry => entry.Gateway));
+        return missing.Union(elsewhere.Select(entry => entry.Gateway)).Except([RosterEntry.NoAddress]);
     }
 
     /// <summary>Leaves out the nodes that were found, and the gateways of nodes that are also listed by name.</summary>
@@ -101,7 +100,7 @@ internal sealed class AbsentNodes
                 var advice = entry is { IsExpected: true } && !owners.Contains(name) ? $". {Diagnosis.IfGone(name)}" : "";
                 var other = found.FirstOrDefault(node => string.Equals(node.Gateway, entry?.Gateway, StringComparison.OrdinalIgnoreCase));
                 var why = other is null
-                    ? "a member of its cluster that does not respond"
+                    ? entry?.Absence ?? "a member of its cluster that does not respond"
                     : $"announces the gateway {other.Gateway}, as {other.Node} does. If both run, give each its own Address or AdvertisedGateway";
                 yield return new(name, why + advice);
             }

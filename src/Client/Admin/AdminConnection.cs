@@ -36,6 +36,9 @@ internal sealed class AdminConnection(IReadOnlyList<string> gateways, string? ce
     /// <inheritdoc cref="ClusterWalk.Only"/>
     public Func<NodeId, bool>? Only { get; init; }
 
+    /// <summary>Null if the user has named the gateways.</summary>
+    public RememberedGateways? Remembered { get; init; }
+
     /// <summary>Null without TLS.</summary>
     public PeerTransport? Transport
     {
@@ -83,10 +86,14 @@ internal sealed class AdminConnection(IReadOnlyList<string> gateways, string? ce
     {
         // Here, because the walk would report a bad certificate as a gateway that does not answer.
         _ = Transport;
-        var walk = new ClusterWalk(gateway => Use(gateway, [gateway]), timeout, time, reports) { Only = Only };
+        var walk = new ClusterWalk(gateway => Use(gateway, [gateway]), timeout, time, reports)
+        {
+            Only = Only, AreRemembered = Remembered is not null,
+        };
         try
         {
             await walk.RunAsync(gateways, cancellation).ConfigureAwait(false);
+            Remembered?.Learn(walk);
             return walk;
         }
         finally

@@ -96,6 +96,9 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
     /// <inheritdoc cref="AdminConnection.Relay"/>
     internal IAdminRelay? Relay { get; init; }
 
+    /// <inheritdoc cref="AdminConnection.Remembered"/>
+    internal RememberedGateways? Remembered { get; init; }
+
     /// <summary>Of more regions than these the hub is asked for the state of each node, in place of the regions.</summary>
     internal int FewRegions { get; init; } = ClusterWalk.MaxAtOnce;
 
@@ -135,7 +138,8 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         }
 
         // One would do, because rosters are exchanged. But a region may be partitioned from the hub, and the next 'qs status' should be right.
-        var failures = await Task.WhenAll(visit.Sessions.Select(asked =>
+        var keepers = visit.Sessions.Where(asked => entry.HasAddress || asked.Session.Hello.Role == NodeRole.Hub);
+        var failures = await Task.WhenAll(keepers.Select(asked =>
             NodeHashes.AskAsync(() => TellAsync(asked.Session, asked.Cluster), problem => problem))).ConfigureAwait(false);
         return failures.Contains(null) ? null : throw new QuicksilverException(QuicksilverErrorCode.Unavailable, $"No node took the change: {Diagnosis.InShort(failures[0]!)}");
 
@@ -231,7 +235,7 @@ public sealed class ClusterInspector(IReadOnlyList<string> gateways, TimeProvide
         };
     }
 
-    private AdminConnection Connect() => new(gateways, Certificate, time, loggers) { Relay = Relay };
+    private AdminConnection Connect() => new(gateways, Certificate, time, loggers) { Relay = Relay, Remembered = Remembered };
 
     /// <summary>What is wrong with a gateway that is named beside it.</summary>
     internal static string WhyNot(string gateway, string trouble) =>

@@ -48,7 +48,7 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
 
     /// <summary>A gateway that a node named.</summary>
     /// <param name="Group">What one answer is enough of: a region, or the upstreams of one.</param>
-    /// <param name="IsReported">True where it is only known from the report of its region, and nobody pulls from it or lets it pull now.</param>
+    /// <param name="IsReported">True if its silence is not a problem in itself, for example because only a report or a file names it.</param>
     private sealed record Place(string Gateway, string Group, bool IsReported = false);
 
     /// <summary>What a gateway said. Without a status it did not, and the exception says why.</summary>
@@ -62,6 +62,9 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
 
     /// <summary>If set, it looks only for the hub and for these nodes, and reports other nodes as missing.</summary>
     public Func<NodeId, bool>? Only { get; init; }
+
+    /// <summary>True if the gateways to begin with are <see cref="RememberedGateways"/>.</summary>
+    public bool AreRemembered { get; init; }
 
     /// <summary>Hub first.</summary>
     public IReadOnlyList<NodeStatus> Nodes => _nodes;
@@ -90,7 +93,8 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     /// <param name="gateways">To begin with.</param>
     public async Task RunAsync(IReadOnlyList<string> gateways, CancellationToken cancellation)
     {
-        var given = new Queue<string>(gateways);
+        var given = new Queue<string>(AreRemembered ? await ConnectedFirstAsync(gateways, cancellation).ConfigureAwait(false) : gateways);
+        var required = AreRemembered ? [] : gateways;
         var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         var named = new List<Place>();
         var hasSearched = false;
@@ -103,18 +107,18 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
             {
                 if (given.TryDequeue(out var gateway))
                 {
-                    if (_known.Contains(gateway) || !seen.Add(gateway))
+                    if (_known.Contains(gateway) || (AreRemembered && HasFoundAll) || !seen.Add(gateway))
                     {
                         continue;
                     }
 
                     BeginOthers(given);
-                    next.Add(new(gateway, ""));
+                    next.Add(new(gateway, "", IsReported: AreRemembered));
                 }
                 else
                 {
                     // The address of a node can be that of another one here, if two networks use the same range.
-                    await AddUnroutedAsync(hasSearched ? [] : UnfoundRegions(), _ => true, gateways, cancellation).ConfigureAwait(false);
+                    await AddUnroutedAsync(hasSearched ? [] : UnfoundRegions(), _ => true, required, cancellation).ConfigureAwait(false);
 
                     // Last of all, and once: a node that no other one names may run, and only be partitioned from them.
                     next.AddRange(from missing in hasSearched ? [] : _absent.GatewaysToTry(_nodes, Only).Where(seen.Add).Take(MaxAtOnce)
@@ -137,7 +141,7 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
             var answers = await asking.ConfigureAwait(false);
             foreach (var answer in answers)
             {
-                named.AddRange(Add(answer, gateways).Where(place => seen.Add(place.Gateway)));
+                named.AddRange(Add(answer, required).Where(place => seen.Add(place.Gateway)));
             }
 
             // Behind all of them: of a region that has answered itself the hub need not tell.
@@ -150,7 +154,7 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
             var silent = answers.Where(answer => answer.Status is null).Select(answer => answer.Place).ToList();
             await AddUnroutedAsync(
                 [.. UnfoundRegions().Where(region => silent.Exists(place => place.Group == region.Value))],
-                region => region.Details!.Any(node => silent.Exists(place => place.Gateway == node.Gateway)), gateways, cancellation)
+                region => region.Details!.Any(node => silent.Exists(place => place.Gateway == node.Gateway)), required, cancellation)
                 .ConfigureAwait(false);
         }
 
@@ -160,6 +164,40 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
         }
 
         _nodes.Sort((a, b) => (a.Role, a.Region.Value, a.Node.Value).CompareTo((b.Role, b.Region.Value, b.Node.Value)));
+    }
+
+    /// <summary>True if a leader was found, and every replica that it knows an address of has answered.</summary>
+    private bool HasFoundAll => _nodes.Exists(node => node.RaftRole == RaftRole.Leader)
+        && !Roster.Where(entry => entry is { IsExpected: true, HasAddress: true }).Select(entry => entry.Node)
+            .Except(_grains.Keys.Select(asked => asked.Node)).Any();
+
+    /// <summary>A gateway that is down must not use up the whole timeout while another one would answer.</summary>
+    private async Task<IEnumerable<string>> ConnectedFirstAsync(IReadOnlyList<string> gateways, CancellationToken cancellation)
+    {
+        using var chosen = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        async Task<string?> TryAsync(string gateway, TimeSpan limit)
+        {
+            Task connecting = Begin(gateway).Link.ConnectAsync(limit, chosen.Token).AsTask();
+            await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return connecting.IsCompletedSuccessfully ? gateway : null;
+        }
+
+        if (gateways.Count < 2 || await TryAsync(gateways[0], SlowAnswer).ConfigureAwait(false) is not null)
+        {
+            return gateways;
+        }
+
+        string? first = null;
+        var attempts = gateways.Take(MaxAtOnce).Select(gateway => TryAsync(gateway, timeout > _limit ? timeout : _limit)).ToList();
+        await foreach (var attempt in Task.WhenEach(attempts).ConfigureAwait(false))
+        {
+            if ((first ??= await attempt.ConfigureAwait(false)) is not null)
+            {
+                await chosen.CancelAsync().ConfigureAwait(false);
+            }
+        }
+
+        return gateways.OrderBy(gateway => gateway != first);
     }
 
     private async Task<Answer[]> AskAllAsync(List<Place> places, CancellationToken cancellation)
@@ -205,7 +243,7 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     /// </summary>
     private void BeginOthers(Queue<string> gateways)
     {
-        if (_unreachable.Count > 0)
+        if (_unreachable.Count > 0 || (AreRemembered && _nodes.Count > 0))
         {
             foreach (var next in gateways.Where(next => !_known.Contains(next) && GatewayAddress.TryParse(next, out _)).Take(MaxAtOnce))
             {
@@ -378,7 +416,7 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
             .. from node in added where looksUp from upstream in node.Upstreams select new Place(upstream, $"upstreams of {node.Region}"),
             .. from child in added.SelectMany(node => node.Children)
                where child.Gateway.Length > 0 && Only?.Invoke(child.Node) != false
-               select new Place(child.Gateway, child.Region.Value),
+               select new Place(child.Gateway, child.Region.Value, IsReported: _absent.IsRetired(child.Node)),
             .. from region in answer.Overview?.Regions ?? []
                where region.Level != HealthLevel.Silent
                from gateway in region.Gateways

@@ -131,10 +131,30 @@ internal static class OverviewSummary
         var text = isOverdue
             ? $"Region {region} does not report. It may still serve reads. {Diagnosis.IfGone(nodes[0].Node.Value)}"
             : $"Region {region} has not reported yet.";
-        return new(
-            region, level, "no report", null, 0, nodes.Count, default, null, null, 0, [.. nodes.Select(node => node.Gateway).Take(MaxGateways)],
-            [new(level, text, $"qs status --gateway {nodes[0].Gateway}", region, null, "troubleshooting.md#quicksilvernodedown")], waited);
+        string[] gateways = [.. nodes.Where(node => node.HasAddress).Select(node => node.Gateway).Take(MaxGateways)];
+        var command = gateways is [var first, ..] ? $"qs status --gateway {first}" : "qs status";
+        Problem[] problems = [new(level, text, command, region, null, "troubleshooting.md#quicksilvernodedown"), .. Absences(nodes)];
+        return new(region, level, "no report", null, 0, nodes.Count, default, null, null, 0, gateways, [.. problems.Take(MaxRegionProblems)], waited);
     }
+
+    /// <summary>Adds the nodes that only the hub expects to the report of their region.</summary>
+    public static RegionOverview WithAbsent(RegionOverview region, IReadOnlyList<RosterEntry> nodes)
+    {
+        var absences = Absences(nodes).ToList();
+        var level = region.Level == HealthLevel.Ok ? HealthLevel.Attention : region.Level;
+        return absences is [] ? region : region with
+        {
+            Level = level, SilentNodes = region.SilentNodes + absences.Count,
+            Problems = [.. region.Problems.Concat(absences).Take(MaxRegionProblems)],
+        };
+    }
+
+    private static IEnumerable<Problem> Absences(IEnumerable<RosterEntry> nodes) =>
+        from node in nodes
+        where node.Absence is not null
+        select new Problem(
+            HealthLevel.Attention, $"{node.Node} {node.Absence}. {Diagnosis.IfGone(node.Node.Value)}", null, node.Region, node.Node,
+            "troubleshooting.md#quicksilvernodedown");
 
     /// <summary>A hub that a region has not heard of for too long.</summary>
     /// <param name="age">Of the figures.</param>

@@ -130,6 +130,11 @@ public static class BackupReader
         var end = ReadChosen(backup, files, chosen, wanted, file => RestoreCopy.Fetch(
             backup, file, restore, copy => Read(file, copy, wanted, until: null, out times, cancellation, progress), cancellation, progress));
         (access ?? new()).Prepare(backup, files, chosen, wanted, restore, cancellation);
+        if (access?.IsCopy != true)
+        {
+            BackupRoster.Copy(backup, end.Cluster, restore, progress?.OnWait, cancellation);
+        }
+
         var plan = Path.Combine(restore, PlanFile);
         using (var partial = PrivateFiles.Open(plan + ".partial", new() { Mode = FileMode.Create, Access = FileAccess.Write, Options = FileOptions.WriteThrough }))
         {

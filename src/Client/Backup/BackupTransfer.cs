@@ -139,11 +139,17 @@ internal sealed class BackupTransfer(BackupSource first, SourceDescription chose
         return state;
     }
 
-    /// <summary>For the node's metric. The backup is complete without it, and a report that is lost shows as an alert.</summary>
+    /// <summary>
+    /// For the node's metric; its answer has the roster. The data is complete without it, and a report that is lost shows as an alert.
+    /// </summary>
     private async Task ReportAsync(BackupPosition end, CancellationToken cancellation)
     {
-        Task reported = AskAsync(_source.Changes.Open(RequestAt(end) with { IsBackedUp = true }), cancellation);
-        await reported.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var reported = AskAsync(_source.Changes.Open(RequestAt(end) with { IsBackedUp = true }), cancellation);
+        await ((Task)reported).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (reported.IsCompletedSuccessfully && await reported.ConfigureAwait(false) is { Roster: { } roster })
+        {
+            await BackupRoster.UpdateAsync(place, end.Cluster, roster, Progress?.OnWait, cancellation).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Null also if the node does not send them: its state may still be of use.</summary>

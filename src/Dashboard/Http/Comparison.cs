@@ -26,7 +26,7 @@ internal sealed class Comparison(DashboardOptions options, KnownGateways known, 
             var stream = new EventStream(context);
             var inspector = new ClusterInspector([.. known.Hub, .. options.GivenGateways, .. known.Regions], time, loggers)
             {
-                Certificate = options.Certificate, Relay = options.Relay,
+                Certificate = options.Certificate, Relay = options.Relay, Remembered = options.Remembered,
             };
             var comparing = inspector.VerifyAsync(context.RequestAborted);
             while (await Task.WhenAny(comparing, Task.Delay(EventStream.Heartbeat, time, context.RequestAborted)).ConfigureAwait(false) != comparing)

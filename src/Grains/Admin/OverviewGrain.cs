@@ -35,7 +35,7 @@ public sealed class OverviewGrain(
     /// <summary>Begun when this node starts to do the work.</summary>
     private OverviewBook Book => _book ??= new(node.Region, node.Role == NodeRole.Hub, time)
     {
-        Roster = () => ServiceProvider.GetService<NodeRoster>()?.Entries ?? [],
+        Roster = () => ServiceProvider.GetService<JoinedMachines>()?.Describe() ?? [],
     };
 
     /// <inheritdoc/>

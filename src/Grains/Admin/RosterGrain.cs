@@ -6,9 +6,18 @@ namespace Quicksilver.Grains;
 
 /// <summary>The <see cref="NodeRoster"/> of this node. Holds no state.</summary>
 [StatelessWorker, Reentrant, GrainType(IRosterGrain.Type)]
-internal sealed class RosterGrain(NodeContext node, NodeRoster roster) : Grain, IRosterGrain
+internal sealed class RosterGrain(NodeContext node, NodeRoster roster, JoinedMachines machines) : Grain, IRosterGrain
 {
-    public ValueTask<RosterEntry[]> List() => new([.. roster.Entries, .. roster.Displaced]);
+    public async ValueTask<RosterEntry[]> List()
+    {
+        if (node.Role == NodeRole.Hub)
+        {
+            // A machine is expected as soon as its join has returned.
+            await Task.Run(machines.Enter);
+        }
+
+        return [.. machines.Describe(), .. roster.Displaced];
+    }
 
     public async Task<RosterEntry[]> Exchange(ClusterUuid cluster, RosterEntry[] entries)
     {

@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
+using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Replication;
@@ -12,7 +14,19 @@ public sealed class LogSourceGrain(NodeContext node, LogSource source)
     : Grain, ILogSourceGrain, IIncomingGrainCallFilter
 {
     /// <inheritdoc/>
-    public ValueTask<OpenPullAnswer> Open(OpenPullRequest request) => source.OpenAsync(request, CancellationToken.None);
+    public async ValueTask<OpenPullAnswer> Open(OpenPullRequest request)
+    {
+        var answer = await source.OpenAsync(request, CancellationToken.None);
+        if (!request.IsBackedUp || answer.Status is not (OpenPullStatus.Open or OpenPullStatus.TooOld)
+            || ServiceProvider.GetService<IWholeRoster>() is not { } roster)
+        {
+            return answer;
+        }
+
+        // It is part of this answer, because the right to back up does not permit the other calls that name nodes.
+        var entries = await roster.ListAsync();
+        return answer with { Roster = RosterText.Write(answer.Cluster, entries.Select(entry => entry.WithoutAddress())) };
+    }
 
     /// <summary>A paused node names no age, so that no replica fails back to it.</summary>
     public ValueTask<SourceDescription> Describe() => new(IsPaused ? source.Describe() with { Age = null } : source.Describe());

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Quicksilver.Client;
+using Quicksilver.Grains;
 using Quicksilver.Model;
 using Quicksilver.Sequencing;
 using Quicksilver.Storage;
@@ -77,6 +78,7 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
                 KeptChangesInstaller.Install(store, kept.Keyspace, kept.Read(_source));
             }
 
+            WriteRoster(store, plan, cancellation);
             if (plan.IsCopy)
             {
                 LogCopy(progress.Cluster);
@@ -88,6 +90,16 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
 
         Directory.Move(built, directory.DatabasePath);
         DirectorySync.Flush(directory.Path);
+    }
+
+    /// <summary>A copy has the rows of the original's machines. It retires them, so that a restore of the copy expects none either.</summary>
+    private void WriteRoster(NodeStore store, RestorePlan plan, CancellationToken cancellation)
+    {
+        var (cluster, joined) = (store.Progress.Cluster, JoinedMachines.EntriesOf(store));
+        var entries = plan.IsCopy
+            ? joined.Select(entry => entry with { IsRetired = true })
+            : joined.Union(BackupRoster.Read(new BackupDirectory(_source), cluster, warn: null, cancellation));
+        NodeRoster.Write(directory.Path, cluster, entries);
     }
 
     private StoreProgress Fill(NodeStore store, RestorePlan plan, CancellationToken cancellation)

@@ -12,12 +12,29 @@ internal sealed class AdminContext(string loginPath)
 
     public string Certificate => Path.Combine(Directory, "admin.pem");
 
-    /// <summary>Empty if there is no context.</summary>
+    /// <summary>The members at the time of the setup, with the machine's own node first. Empty if there is no context.</summary>
     public string[] Gateways => File.Exists(GatewaysFile)
         ? TextFile.Read(GatewaysFile, isStrict: false).Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
         : [];
 
     private string GatewaysFile => Path.Combine(Directory, "gateways");
+
+    /// <summary>Where the node may keep the hub's members. Version 0.6 did not note that, so its default places are tried.</summary>
+    public IEnumerable<string> MembersFiles => File.Exists(PointerFile)
+        ? TextFile.Read(PointerFile, isStrict: false).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        : new[] { Path.Combine(Directory, "..", "..", "..", "quicksilver-node"), SystemdHost.StateDirectory }
+            .Select(root => Path.GetFullPath(Path.Combine(root, "certificates", "hub.json")));
+
+    private string PointerFile => Path.Combine(Directory, "members-file");
+
+    /// <summary>Notes where the node keeps the hub's members, after <see cref="Save"/>. Writes nothing if that is known.</summary>
+    public void Follow(string membersFile)
+    {
+        if (!MembersFiles.Contains(membersFile))
+        {
+            PrivateFiles.Replace(PointerFile, membersFile + "\n", isSecret: false);
+        }
+    }
 
     /// <summary>The file of <c>qs login</c>; null if it is turned off, or the user has no home directory.</summary>
     public static string? FindLoginPath(Func<string, string?> variable)

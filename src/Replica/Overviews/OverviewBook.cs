@@ -271,6 +271,10 @@ internal sealed class OverviewBook(RegionName self, bool isHub, TimeProvider tim
             {
                 regions[region.Key] = OverviewSummary.Unheard(region.Key, expected, time.GetElapsedTime(_begunAt), isOverdue: IsOld(_begunAt, MinSilence));
             }
+            else if (known is not null)
+            {
+                regions[region.Key] = OverviewSummary.WithAbsent(known, expected);
+            }
         }
     }
 }

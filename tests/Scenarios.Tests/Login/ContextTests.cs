@@ -40,6 +40,19 @@ public sealed class ContextTests(IssuerCluster staging) : IClassFixture<IssuerCl
     }
 
     [Fact]
+    public async Task Status_does_not_miss_an_address_of_the_sign_in_that_is_gone()
+    {
+        await using var cluster = new IssuerCluster();
+        await cluster.InitializeAsync();
+        var address = await SignInAsync(cluster, "here", "");
+        await cluster.QsAsync("access grant team --operate");
+        var gone = $"127.0.0.1:{Testing.Ports.Free()}";
+        await _qs.EditAsync(saved => saved with { Cluster = saved.Cluster with { Gateways = [gone, address] } });
+
+        Assert.DoesNotContain(gone, await _qs.RunAsync("status"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_right_is_taken_away_as_it_was_given_and_the_audit_of_all_keyspaces_shows_it()
     {
         await staging.RunAsync("access role readers --read a/x");
