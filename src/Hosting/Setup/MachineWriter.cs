@@ -80,6 +80,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
             report.AddChange(What);
         }
 
+        context.Follow(layout.MembersFile);
         Write(What, files.Authorities, authorities, isSecret: false);
         report.Say(login is null
             ? "To administer the cluster, pass these options to qs: "

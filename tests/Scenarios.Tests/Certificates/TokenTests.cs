@@ -63,7 +63,8 @@ public sealed class TokenTests(LimitedCluster limited) : IClassFixture<LimitedCl
         var command = invitation is null
             ? "init other"
             : $"join {(await limited.QsAsync(["invite", .. invitation.Split(' ')])).Split(' ')[2]}";
-        string[] ofHub = ["certificates/ca.key", "admin/admin.key", "admin/ca.pem", "admin/admin.pem", "admin/gateways"];
+        string[] ofHub =
+            ["certificates/ca.key", "admin/admin.key", "admin/ca.pem", "admin/admin.pem", "admin/gateways", "admin/members-file"];
         string[] ofAll =
             ["certificates/node.key", "certificates/hub.json", "certificates/ca.pem", "certificates/node.pem", "settings.json"];
         var files = ofAll.Concat(name == "hub-0" ? ofHub : []).Select(file => PathOf(machine, file)).ToList();
