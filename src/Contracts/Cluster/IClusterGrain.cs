@@ -268,6 +268,22 @@ public sealed record NodeStatus(
     /// <summary>The feature level that a hub member has applied; 0 from replicas, and from nodes before version 0.6.</summary>
     [Id(138)]
     internal int FeatureLevel { get; init; }
+
+    /// <summary>If the node knows that its certificate is revoked: how it gets a new key. Null from older nodes.</summary>
+    [Id(150)]
+    internal string? Revocation { get; init; }
+
+    /// <summary>The revoked nodes that it knows of, also retired ones. Null for none, and from older nodes.</summary>
+    [Id(151)]
+    internal RevokedNode[]? RevokedNodes { get; init; }
+
+    /// <summary>How the node was set up, for <see cref="SetupAdvice"/>. Null if by hand, and from older nodes.</summary>
+    [Id(152)]
+    internal string? Setup { get; init; }
+
+    /// <summary>The Raft port in the settings of a hub node. Null from other and from older nodes.</summary>
+    [Id(153)]
+    internal string? RaftEndpoint { get; init; }
 }
 
 /// <param name="Nodes">Every node of this Orleans cluster that answered.</param>
