@@ -40,6 +40,9 @@ public sealed record Probe(ProbeResult Result, GatewayHello? Hello, string Detai
     /// <summary>True if the node has said that the address is its own, so that no other node answers there.</summary>
     internal bool IsDirect { get; init; }
 
+    /// <summary>True if the node has said that the caller's certificate is revoked.</summary>
+    internal bool IsRevoked { get; init; }
+
     /// <summary>What the node does or waits for, if it runs and has not finished its start; else null.</summary>
     internal string? Starting { get; init; }
 }
@@ -136,14 +139,20 @@ public static class GatewayProbe
             connected = true;
             accepted?.Invoke();
             PeerName? name = null;
+            var shown = transport?.Current;
             var stream = await PeerStream.ConnectAsync(client.Client, transport, peer => JudgeGateway(name = peer), stop).ConfigureAwait(false);
             await using var closing = stream.ConfigureAwait(false);
 
-            await stream.WriteAsync(GatewayStarting.Request.ToArray(), stop).ConfigureAwait(false);
+            await stream.WriteAsync(RequestOf(isSecured: transport is not null), stop).ConfigureAwait(false);
             var answer = await ReadAnswerAsync(stream, transport is not null, stop).ConfigureAwait(false);
             if (name is not null && answer.Hello is { } hello && (hello.Node, hello.Region, hello.Role == NodeRole.Hub) != (name.Name, name.Region, name.IsOfHub))
             {
                 return new(ProbeResult.SomethingElse, null, $"it says that it is node {hello.Node} of region {hello.Region}, and its certificate is for {name}");
+            }
+
+            if (name is not null && (answer.IsRevoked || answer.Hello is not null))
+            {
+                transport!.OnProbed?.Invoke(shown!, name, answer.IsRevoked);
             }
 
             return answer with { Endpoint = endpoint, IsSecured = transport is not null };
@@ -165,6 +174,9 @@ public static class GatewayProbe
             return new(connected ? ProbeResult.SomethingElse : ProbeResult.Refused, null, e.Message) { LacksTls = e is NoTlsException };
         }
     }
+
+    private static byte[] RequestOf(bool isSecured) =>
+        isSecured ? [.. GatewayStarting.Request, .. RevocationNotice.Question] : GatewayStarting.Request.ToArray();
 
     private static async Task<Probe> ReadAnswerAsync(Stream stream, bool isSecured, CancellationToken cancellation)
     {
@@ -189,6 +201,11 @@ public static class GatewayProbe
             }
 
             length += read;
+            if (isSecured && buffer.AsSpan(0, length).StartsWith(RevocationNotice.Answer))
+            {
+                return new(ProbeResult.Closed, null, "it does not accept the certificate of this client, which is revoked") { IsRevoked = true };
+            }
+
             switch (GatewayHello.TryDecode(buffer.AsSpan(0, length), out var hello))
             {
                 case OperationStatus.Done:

@@ -47,7 +47,20 @@ internal static class OrleansTls
             try
             {
                 var options = transport.ForServer(judge, why => refusal = why, ToPeerConnection(context));
+                var isAdmitted = options.RemoteCertificateValidationCallback!;
+                options.RemoteCertificateValidationCallback = (sender, shown, chain, errors) => isAdmitted(sender, shown, chain, errors)
+                    || (isForClients && shown is X509Certificate2 certificate
+                        && transport.Current.IsOnlyRevoked(certificate, chain?.ChainPolicy.ExtraStore ?? [], transport.Time.GetUtcNow()));
                 await secured.AuthenticateAsServerAsync(isForClients ? options.OpenToClients() : options, limit.Token).ConfigureAwait(false);
+
+                // Invariant: a refused caller never reaches Orleans. A revoked one completes the handshake only to hear why.
+                if (refusal is not null)
+                {
+                    refused(context.RemoteEndPoint, refusal);
+                    transport.RevokedCallers.OnRefused((X509Certificate2)secured.RemoteCertificate!);
+                    await RevocationNotice.TellAsync(secured, limit.Token).ConfigureAwait(false);
+                    return;
+                }
             }
             catch (Exception e) when (e is IOException or OperationCanceledException && refusal is null && !limit.IsCancellationRequested)
             {

@@ -190,6 +190,12 @@ internal sealed class PeerCertificate
 
     public bool IsRevoked(string keyId) => _isRevoked?.Invoke(keyId) == true;
 
+    public bool IsRevoked(X509Certificate2 certificate) => RevocationOf(certificate) is not null;
+
+    /// <summary>True for a certificate that would be accepted if it were not revoked.</summary>
+    public bool IsOnlyRevoked(X509Certificate2 certificate, X509Certificate2Collection between, DateTimeOffset now) =>
+        IsRevoked(certificate) && ProblemOfChain(certificate, between, now) is null;
+
     private string? RevocationOf(X509Certificate2 certificate) =>
         KeyId.Of(certificate) is var key
             && (IsRevoked(key) || (CertificateSigning.FindSource(certificate) is { } source && IsRevoked(source)))

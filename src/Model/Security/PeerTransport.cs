@@ -55,11 +55,18 @@ internal sealed class PeerTransport : IDisposable
     /// <summary>Told whose open connections were closed, why, and how many.</summary>
     public Action<PeerName?, string, int>? OnClosed { get; init; }
 
+    /// <summary>Told which certificate a probe has shown to which node, and whether that node has called it revoked or accepted it.</summary>
+    public Action<PeerCertificate, PeerName, bool>? OnProbed { get; set; }
+
+    public RevokedCallers RevokedCallers { get; } = new();
+
     /// <summary>The clock that certificates and handshakes are judged by.</summary>
     public TimeProvider Time => _time;
 
     /// <summary>Why the files cannot replace what is in use, or null.</summary>
     internal string? Problem => _problem;
+
+    public string CertificateFile => _files.Certificate;
 
     public string KeyFile => _files.Key;
 
@@ -129,6 +136,7 @@ internal sealed class PeerTransport : IDisposable
                 _callers.OnAdmitted(application.Name.Value, shown!, new DateTimeOffset(shown!.NotAfter).ToUniversalTime());
             }
 
+            RevokedCallers.OnAdmitted(PeerName.Of(shown!)!);
             return true;
         }
 
