@@ -133,7 +133,7 @@ internal sealed class NodeEngines : IAsyncDisposable
             Self = settings.NodeId, Members = settings.HubMembers, LogDirectory = directory.RaftPath,
             ListenAt = self => RaftEndpointOf(settings, self), MayMove = settings.IsOfDevelopment,
             CanListenAt = self => PortCheck.IsFree(settings.RaftEndpointOf(self)),
-            Transport = settings.Transport, Report = report, Gateway = settings.OwnGateway,
+            Transport = settings.Transport, Report = report, Gateway = settings.OwnGateway, Setup = settings.Setup,
         };
         try
         {

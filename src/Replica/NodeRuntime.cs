@@ -36,9 +36,12 @@ internal sealed class NodeRuntime : IAsyncDisposable
             Clock = new(Store, Node.Clock, time),
         };
         _scrubber = new(Store, settings.Scrub, (e, again) => role.OnCorrupted(e.Message, again), time, loggers.CreateLogger<Scrubber>());
+        _revocations = settings.Link.Transport is { } secured
+            ? new(Store, secured, new(secured, directory.Path, () => Node.Clock.Age), loggers.CreateLogger<RevocationWatch>())
+            : null;
         Monitor = new(role, downstreams, _scrubber, new(Store, () => _retainer.KeptBecause, time), notice, time)
         {
-            Transport = settings.Link.Transport,
+            Transport = settings.Link.Transport, Revocations = _revocations, Setup = settings.Setup,
         };
         Node.FindStaleness = () => Monitor.Staleness;
         _instruments = new(Node, Monitor, _scrubber, time);
@@ -54,8 +57,7 @@ internal sealed class NodeRuntime : IAsyncDisposable
         // Not in Start: the gateway opens before that.
         if (settings.Link.Transport is { } transport)
         {
-            _revocations = new(Store, transport, loggers.CreateLogger<RevocationWatch>());
-            _revocations.Start();
+            _revocations!.Start();
             CertificateWatch.Start(Store, transport);
         }
     }

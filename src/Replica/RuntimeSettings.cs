@@ -47,6 +47,9 @@ internal sealed record RuntimeSettings(NodeId NodeId, RegionName Region, string 
     /// <summary>As <c>Rollouts:Ignore</c>.</summary>
     public bool IgnoresRings { get; init; }
 
+    /// <summary>See <see cref="SetupAdvice"/>.</summary>
+    public string? Setup { get; init; }
+
     public required SourceOptions Sources { get; init; }
 
     public required ScrubOptions Scrub { get; init; }

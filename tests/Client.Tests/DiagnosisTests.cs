@@ -61,6 +61,24 @@ public sealed class DiagnosisTests
     public void Only_a_node_that_may_lack_something_shows_a_lag(int seconds, long revisions, int shown) =>
         Assert.Equal(TimeSpan.FromSeconds(shown), WriteReach.ShownLag(TimeSpan.FromSeconds(seconds), revisions));
 
+    [Theory]
+    [InlineData(null, "'qs hub remove hub-2'.*start a new hub node", "'qs hub add hub-2 --endpoint c:32000'", "invite --hub|kubectl")]
+    [InlineData("joined", "'qs hub remove hub-2'.*'qs invite --hub'", "--endpoint c:32000'.*'qs invite --hub'", "Hub:Members|kubectl")]
+    [InlineData("chart", "pvc/data-hub-2 pod/hub-2", "hub.members.*hub.members", "qs hub (add|remove)|qs invite")]
+    public void Advice_about_members_fits_the_setup(string? setup, string ifLost, string ifRemoved, string wrong)
+    {
+        var hub = s_healthy[..3].Select(node => node with { Setup = setup, RaftEndpoint = "c:32000" }).ToArray();
+        var lost = string.Concat(Problems(hub[..2]));
+        var removed = string.Concat(Problems(hub.Select(node => node with { Members = s_members[..2] })));
+        Assert.Matches(ifLost, lost);
+        Assert.Matches(ifRemoved, removed);
+        Assert.DoesNotMatch(wrong, lost + removed);
+    }
+
+    [Fact]
+    public void A_corrupted_member_that_responds_is_repaired_by_force() => Assert.Matches(
+        "'qs hub repair hub-2 --force'", Assert.Single(Problems([.. s_healthy[..2], Hub(2) with { Condition = NodeCondition.Corrupted }])));
+
     [Fact]
     public void Each_thing_that_is_wrong_is_said_once()
     {

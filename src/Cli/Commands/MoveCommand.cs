@@ -37,7 +37,8 @@ internal static class MoveCommand
 
         if (answer.Moved.Length == 0)
         {
-            run.Warn("no member that answers has a new address. Correct Hub:Members on each member, and restart it.");
+            run.Warn("no member that answers has a new address. Correct Hub:Members on each member, and restart it. "
+                + "A machine that was set up by init or join has no such setting: see maintenance.md#move-members-to-new-addresses.");
         }
 
         try

@@ -91,7 +91,9 @@ internal static class Diagnosis
                 "quicksilvernoleader");
         }
 
-        foreach (var node in hubs.Where(node => node.CannotForward is not null))
+        // The network is not to blame for what a revoked node cannot reach.
+        var accepted = hubs.FindAll(node => RevocationDiagnosis.OfRunning(node, hubs) is null);
+        foreach (var node in accepted.Where(node => node.CannotForward is not null))
         {
             yield return Say(
                 leaders.Count == 0 ? HealthLevel.Failed : HealthLevel.Attention,
@@ -108,7 +110,7 @@ internal static class Diagnosis
                 "quicksilverelectionsfrequent");
         }
 
-        foreach (var node in hubs.Where(node => leaders.Count > 0 && node is { RaftRole: RaftRole.Candidate, Restore: null } && !AwaitsMove(node)))
+        foreach (var node in accepted.Where(node => leaders.Count > 0 && node is { RaftRole: RaftRole.Candidate, Restore: null } && !AwaitsMove(node)))
         {
             yield return Say(
                 HealthLevel.Attention, $"{node.Node} has no leader, but {leaders[0].Node} leads: check the Raft connection between them.",
@@ -117,14 +119,20 @@ internal static class Diagnosis
 
         // The leader knows best; where there is none, anybody.
         var members = (leaders.FirstOrDefault() ?? (hubs.Count > 0 ? hubs[0] : null))?.Members ?? [];
+        var setup = hubs.Select(node => node.Setup).FirstOrDefault(known => known is not null);
         foreach (var member in members.Where(member => !hubs.Any(node => node.Node.Value == member)))
         {
             var name = NodeId.TryParse(member, out var missing) ? missing : (NodeId?)null;
             var needs = $"The hub needs {(members.Length / 2) + 1} of {members.Length} members.";
+            if (RevocationDiagnosis.OfAbsent(member, hubs) is { } revoked)
+            {
+                yield return Say(HealthLevel.Attention, $"{revoked} {needs}", "quicksilverhubdegraded", name);
+                continue;
+            }
 
             // Only a leader can change the members.
             var ifGone = leaders.Count > 0
-                ? $"If its machine is gone for good, run 'qs hub remove {member}' and add another member."
+                ? $"If its machine is gone for good, {SetupAdvice.ReplaceMember(setup, member)}."
                 : "If the data of a majority is lost, make a new hub from the newest copy (backup.md#recover-from-the-loss-of-the-hub-majority).";
 
             // A repair discards the member's data. Only the member knows that it needs one: from here, a lost disk looks like a network fault.
@@ -139,11 +147,13 @@ internal static class Diagnosis
                     "quicksilverhubdegraded", name);
         }
 
-        foreach (var node in hubs.Where(node => members.Length > 0 && !members.Contains(node.Node.Value)))
+        foreach (var node in accepted.Where(node => members.Length > 0 && !members.Contains(node.Node.Value)))
         {
             yield return Say(
                 HealthLevel.Attention,
-                $"{node.Node} is a hub node but not a member. Run 'qs hub add {node.Node} --endpoint HOST:PORT', or stop it.",
+                $"{node.Node} is a hub node but not a member. " + (node.Setup == SetupAdvice.Chart
+                    ? "The operator adds it or removes its pod, as hub.members of the Helm release says."
+                    : $"Run 'qs hub add {node.Node} --endpoint {node.RaftEndpoint ?? "HOST:PORT"}', or stop it."),
                 "quicksilverhubdegraded", node.Node, "qs hub list");
         }
 
@@ -157,11 +167,22 @@ internal static class Diagnosis
         if (members.Length == 2)
         {
             yield return Say(
-                HealthLevel.Attention, "The hub has two members and needs both. Add the third ('qs hub list' shows one that is invited).", "quicksilverhubdegraded", null, "qs hub list");
+                HealthLevel.Attention,
+                "The hub has two members and needs both. Add the third ('qs hub list' shows one that is invited)."
+                + (setup is null ? "" : $" If none is, {SetupAdvice.AddMember(setup)}."),
+                "quicksilverhubdegraded", null, "qs hub list");
         }
     }
 
     private static bool AwaitsMove(NodeStatus node) => node.NotReady?.Contains("'qs hub move", StringComparison.Ordinal) == true;
+
+    /// <summary>A machine that has joined has no Upstreams to correct, and learns of new members only from one that it knows.</summary>
+    private static string HowToFindHub(NodeStatus node, IReadOnlyList<NodeStatus> nodes) =>
+        node.Setup == SetupAdvice.Joined && nodes.Any(other => other.RaftRole == RaftRole.Leader)
+        && !nodes.Any(other => node.Upstreams.Contains(other.Gateway))
+            ? $" If the hub has new addresses, run 'qs invite --region {node.Region}' on a hub machine, "
+                + $"and the command that it prints on the machine of {node.Node}."
+            : "";
 
     /// <summary>
     /// Even a delete needs some space. A replica that is low on disk gets no deletes, and an empty one copies the change log of its
@@ -197,7 +218,11 @@ internal static class Diagnosis
         var condition = node.GetCondition();
         var isEmpty = node.Cluster.IsNone;
         var reads = isEmpty ? "It has no data, and serves no reads." : "It still serves reads.";
-        if (condition == NodeCondition.Stopped)
+        if (RevocationDiagnosis.OfRunning(node, nodes) is { } revoked)
+        {
+            yield return Say(0, revoked, "a-node-is-not-ready");
+        }
+        else if (condition == NodeCondition.Stopped)
         {
             yield return Say(0, $"{node.Node} is {node.State}", "quicksilverreplicationstopped", "qs verify");
         }
@@ -207,10 +232,12 @@ internal static class Diagnosis
         }
         else if (condition == NodeCondition.Corrupted)
         {
-            // A replica repairs itself, and a hub of one has no member to copy from.
+            // A replica repairs itself, and a hub of one has no member to copy from. To the leader, a member that responds is healthy.
+            var repair = node.Role == NodeRole.Hub ? $"qs hub repair {node.Node} --force" : null;
+            var advice = repair is null ? "" : $" Run '{repair}' against another hub node.";
             yield return node.Members.Length == 1
                 ? Say(0, $"{node.Node} is {node.State} It is the only member: restore a backup, or make one from a region.", "quicksilvercorruption")
-                : Say(0, $"{node.Node} is {node.State}", "quicksilvercorruption", node.Role == NodeRole.Hub ? $"qs hub repair {node.Node}" : null);
+                : Say(0, $"{node.Node} is {node.State}{advice}", "quicksilvercorruption", repair);
         }
         else if (condition == NodeCondition.Fenced)
         {
@@ -229,7 +256,7 @@ internal static class Diagnosis
         }
         else if (condition is NodeCondition.Disconnected or NodeCondition.Retrying)
         {
-            yield return Explain(2, $"{node.Node} does not replicate ({node.State}). {reads}", "quicksilverdisconnected");
+            yield return Explain(2, $"{node.Node} does not replicate ({node.State}). {reads}{HowToFindHub(node, nodes)}", "quicksilverdisconnected");
         }
         else if (node.Role == NodeRole.Replica && isEmpty && node.NotReady is not null)
         {

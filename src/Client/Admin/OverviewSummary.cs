@@ -62,7 +62,9 @@ internal static class OverviewSummary
         var owners = ShardCensus.Of(nodes)?.AbsentOwners ?? [];
         var problems = silent.Except(owners.Select(owner => owner.Value))
             .Select(node => new Problem(
-                HealthLevel.Attention, $"{node} is a member of region {region} and does not respond. {Diagnosis.IfGone(node)}", null, region, NodeId.TryParse(node, out var id) ? id : null,
+                HealthLevel.Attention,
+                RevocationDiagnosis.OfAbsent(node, nodes) ?? $"{node} is a member of region {region} and does not respond. {Diagnosis.IfGone(node)}",
+                null, region, NodeId.TryParse(node, out var id) ? id : null,
                 "troubleshooting.md#quicksilvernodedown"))
             .Concat(Diagnosis.OfShards(region, nodes)).Concat(Diagnosis.OfNodes(nodes)).OrderByDescending(problem => problem.Severity).ToList();
         var isFailed = nodes.All(node => node.GetLevel() == HealthLevel.Failed);

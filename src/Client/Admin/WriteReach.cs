@@ -17,7 +17,8 @@ internal static class WriteReach
         var condition = node.GetCondition();
         if (condition is NodeCondition.Stopped or NodeCondition.StorageFailed or NodeCondition.Corrupted
             || (condition == NodeCondition.DiskFull && node.RaftRole != RaftRole.Follower)
-            || node.RaftRole == RaftRole.Candidate || node.Restore is not null || node.CannotForward is not null)
+            || node.RaftRole == RaftRole.Candidate || node.Restore is not null || node.CannotForward is not null
+            || node.Revocation is not null)
         {
             return true;
         }

@@ -54,6 +54,14 @@ public sealed record NodeSettings
 
     internal IReadOnlyList<string> CurrentUpstreams => LearnedUpstreams?.Invoke() ?? Upstreams;
 
+    /// <summary>Only chooses the <see cref="SetupAdvice"/>. The chart is known by its paths, so that older charts are too.</summary>
+    internal string? Setup => this switch
+    {
+        { KnownHub: not null, Role: NodeRole.Hub } or { LearnedUpstreams: not null } => SetupAdvice.Joined,
+        { DataDirectory: "/data/node" } when Certificate?.Certificate == $"/etc/quicksilver/{NodeId}.pem" => SetupAdvice.Chart,
+        _ => null,
+    };
+
     /// <summary>As <see cref="PeerTransport.AllowsPlain"/>.</summary>
     internal bool AllowsPlain { get; init; }
 
@@ -210,6 +218,7 @@ public sealed record NodeSettings
         MaxLag = MaxLag,
         ServeWhenDiverged = ServeWhenDiverged,
         IgnoresRings = IgnoresRings,
+        Setup = Setup,
         Sources = Sources,
         Scrub = Scrub,
         Retention = Role == NodeRole.Hub

@@ -29,6 +29,7 @@ internal sealed class HubRole : INodeRole
     private readonly RestoreDismissal _dismissal;
     private readonly AuditTrail? _audit;
     private readonly string[] _configured;
+    private readonly string? _endpoint;
 
     /// <param name="hub">Running; disposed with this.</param>
     /// <param name="findPeer">Another member, if it can be called now.</param>
@@ -38,6 +39,7 @@ internal sealed class HubRole : INodeRole
     {
         _hub = hub;
         _configured = [.. settings.HubMembers.Select(member => member.Node.Value)];
+        _endpoint = settings.HubMembers.FirstOrDefault(member => member.Node == settings.NodeId)?.EndpointText;
         var runtime = settings.ToRuntime();
         Node = new(runtime.NodeId, runtime.Role, runtime.Region, runtime.Gateway, runtime.Upstreams, store, hub.Clock)
         {
@@ -126,7 +128,7 @@ internal sealed class HubRole : INodeRole
         {
             RaftRole = RoleOf(leadership), Term = leadership.Term, QueuedCommands = _hub.Sequencer.QueuedCommands,
             Members = [.. _hub.Agreed.Members.Select(member => member.Node.Value)],
-            ConfiguredMembers = _configured,
+            ConfiguredMembers = _configured, RaftEndpoint = _endpoint,
             CannotForward = _router.CheckLeaderLink() is { } leader && TroubleOf(leader) is { } trouble
                 ? $"it does not reach the gateway port of the leader {leader} ({trouble})"
                 : null,

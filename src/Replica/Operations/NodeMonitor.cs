@@ -27,6 +27,12 @@ internal sealed class NodeMonitor(
     /// <summary>Null without TLS.</summary>
     public PeerTransport? Transport { get; init; }
 
+    /// <summary>Null without TLS.</summary>
+    public RevocationWatch? Revocations { get; init; }
+
+    /// <summary>See <see cref="SetupAdvice"/>.</summary>
+    public string? Setup { get; init; }
+
     public NodeStatus Status
     {
         get
@@ -50,6 +56,7 @@ internal sealed class NodeMonitor(
                 DismissedRestores = _node.Store.Fence.Dismissed is [_, ..] dismissed ? dismissed : null,
                 AccessPosition = _node.Store.Access.EnforcedAt(progress),
                 FailingLoops = FindFailingLoops().ToArray() is [_, ..] failing ? failing : null,
+                Revocation = Revocations?.OwnAdvice, RevokedNodes = Revocations?.FindOthers(), Setup = Setup,
                 CopyProblems = _copies.Find(),
                 RenewalAdvice = CertificateWatch.FindAdvice(Transport, time.GetUtcNow()),
                 CertificateEnd = CertificateWatch.NearEndOf(Transport?.Current, time.GetUtcNow()),
@@ -132,7 +139,7 @@ internal sealed class NodeMonitor(
 
     /// <inheritdoc/>
     public string? NotReady =>
-        _node.Store.Failure?.Message ?? role.Withheld ?? scrubber.Damage?.Message ?? role.NotReady
+        _node.Store.Failure?.Message ?? Revocations?.NotReady ?? role.Withheld ?? scrubber.Damage?.Message ?? role.NotReady
         ?? (_node.IsEmpty ? "the node has no data yet" : IsWarmingUp ? "the node is warming up" : null);
 
     /// <summary>True while the node serves, but other nodes of its region answer faster.</summary>

@@ -1,13 +1,16 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Policies;
+using Quicksilver.Replica;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;
 
 /// <summary>Gives the transport of a node the revoked certificates that its store has, and those of its <see cref="AccessCopy"/>.</summary>
-internal sealed partial class RevocationWatch(NodeStore store, PeerTransport transport, ILogger<RevocationWatch> logger) : IAsyncDisposable
+internal sealed partial class RevocationWatch(NodeStore store, PeerTransport transport, OwnRevocation own, ILogger<RevocationWatch> logger)
+    : IAsyncDisposable
 {
     /// <summary>Polled, because the list also changes by snapshots and subscriptions. An unchanged list costs two lookups.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
@@ -16,21 +19,53 @@ internal sealed partial class RevocationWatch(NodeStore store, PeerTransport tra
     private readonly ILogger _logger = logger;
     private (ChainHash? Stored, AccessCopy? Copy) _read;
     private HashSet<string> _stored = [];
-    private string? _revokedOwn;
+    private volatile RevokedMachines _machines = RevokedMachines.None;
+
+    /// <inheritdoc cref="OwnRevocation.Advice"/>
+    public string? OwnAdvice => own.Advice;
+
+    /// <summary>Why the node is not ready; null unless it is revoked.</summary>
+    public string? NotReady => own.Advice is { } advice
+        ? $"the certificate of this node is revoked, so it gets no changes. If another machine has replaced it, stop it. Otherwise: {advice}"
+        : null;
+
+    /// <summary>The revoked nodes that have called this one. A hub member adds all that have joined. Null if there are none.</summary>
+    public RevokedNode[]? FindOthers()
+    {
+        var (machines, current) = (_machines, transport.Current);
+        var callers =
+            from caller in transport.RevokedCallers.Nodes
+            where current.IsRevoked(caller.Value) && !machines.Valid.Contains(caller.Key.Value)
+            select new RevokedNode(caller.Key.Value, KeyId.Of(caller.Value), CertificateAdvice.AfterRevocation(caller.Value, null));
+        var all = (current.Name.IsOfHub ? machines.Revoked : []).UnionBy(callers, node => node.Node).ToArray();
+        return all is [] ? null : all;
+    }
 
     /// <summary>The list of the store is in force on return.</summary>
     public void Start()
     {
+        own.Start();
         try
         {
-            Read();
+            Step();
         }
-        catch (Exception e) when (e is StorageException or MalformedDataException)
+        catch (Exception e) when (e is StorageException or MalformedDataException or IOException or UnauthorizedAccessException)
         {
             // The node starts all the same. The loop retries, and reports it.
         }
 
-        _loop.Start(store.Loops, Read);
+        _loop.Start(store.Loops, Step);
+    }
+
+    private void Step()
+    {
+        Read();
+        var wasRevoked = own.Advice is not null;
+        own.Step();
+        if (!wasRevoked && own.Advice is { } advice)
+        {
+            LogOwnRevoked(KeyId.Of(transport.Current.Own), advice);
+        }
     }
 
     /// <summary>If it throws, the last list stays in force.</summary>
@@ -53,7 +88,8 @@ internal sealed partial class RevocationWatch(NodeStore store, PeerTransport tra
         }
 
         _read = read;
-        Apply([.. _stored, .. _read.Copy?.Revoked ?? Enumerable.Empty<string>()]);
+        transport.Revoke(_stored.Concat(_read.Copy?.Revoked ?? Enumerable.Empty<string>()).ToHashSet());
+        _machines = state is null ? RevokedMachines.None : RevokedMachines.Read(view, state.Id, _stored);
     }
 
     private static HashSet<string> KeysIn(View view, KeyspaceId keyspace)
@@ -72,18 +108,8 @@ internal sealed partial class RevocationWatch(NodeStore store, PeerTransport tra
         return keys;
     }
 
-    private void Apply(HashSet<string> keys)
-    {
-        transport.Revoke(keys);
-        if (KeyId.Of(transport.Current.Own) is var own && keys.Contains(own) && own != _revokedOwn)
-        {
-            _revokedOwn = own;
-            LogOwnRevoked(own);
-        }
-    }
-
     public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
-    [LoggerMessage(2, LogLevel.Error, "The certificate of this node is revoked (key {Key}), so other nodes reject it. Give it a new key: join again with a new token or new credentials, or use 'qs certificates renew --new-key'")]
-    private partial void LogOwnRevoked(string key);
+    [LoggerMessage(2, LogLevel.Error, "The certificate of this node is revoked (key {Key}), so other nodes reject it, and it is not ready. If another machine has replaced it, stop it. Otherwise give it a new key: {Advice}")]
+    private partial void LogOwnRevoked(string key, string advice);
 }

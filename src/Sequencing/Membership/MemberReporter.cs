@@ -6,6 +6,8 @@ namespace Quicksilver.Sequencing;
 /// <summary>Says in the log, and through <see cref="RaftNodeOptions.Report"/>, what a node does or waits for.</summary>
 internal sealed partial class MemberReporter(HubMember self, Action<string> report, Formation formation, ILogger logger)
 {
+    private string AwaitingApproval => $"waiting until it is added to the hub ('qs hub add {self.Node} --endpoint {self.EndpointText}')";
+
     public void OnEntered(LifecycleState state, LifecycleState before, MemberFacts facts)
     {
         var (revision, index) = (facts.Store.Position.Revision.Value, facts.Store.AppliedIndex.Value);
@@ -61,11 +63,11 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
                 LogUnanswered(self.Node);
                 break;
             case MemberNotice.NotApproved:
-                report("waiting until it is added to the hub ('qs hub add')");
+                report(AwaitingApproval);
                 LogNotApproved(self.Node, self.EndpointText);
                 break;
             case MemberNotice.ApprovedElsewhere:
-                report("waiting until it is added to the hub ('qs hub add')");
+                report(AwaitingApproval);
                 LogApprovedElsewhere(self.Node, notice.Member!.EndpointText, self.EndpointText);
                 break;
         }

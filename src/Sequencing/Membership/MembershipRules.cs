@@ -28,6 +28,9 @@ internal sealed record LeaderView(NodeId Self, HubConfiguration Applied, int Fea
 {
     /// <inheritdoc cref="MemberAddresses.Of"/>
     public Func<HubMember, HubMember> AddressOf { get; init; } = static member => member;
+
+    /// <summary>See <see cref="SetupAdvice"/>.</summary>
+    public string? Setup { get; init; }
 }
 
 internal abstract record ChangeVerdict
@@ -145,13 +148,15 @@ internal static class MembershipRules
         var next = applied with { Members = Without(applied.Members, name), Invited = remove.Rejoins ? [.. invited, view.AddressOf(node)] : invited };
         if (next.Members.Count < 2)
         {
-            return Reject($"The hub has {applied.Members.Count} members; removing '{name}' could lose acknowledged writes. Add another member first ('qs hub add').");
+            return Reject($"The hub has {applied.Members.Count} members; removing '{name}' could lose acknowledged writes. "
+                + $"Add another member first: {SetupAdvice.AddMember(view.Setup)}.");
         }
 
         if (!VotingRules.IsMajority(next, member => view.Responding.Contains(member.Node)))
         {
             var silent = next.Members.First(member => !view.Responding.Contains(member.Node)).Node;
-            return Reject($"Member '{silent}' does not respond. Without '{name}' and '{silent}' the hub has no majority. Start '{silent}' first.");
+            return Reject($"Member '{silent}' does not respond. Without '{name}' and '{silent}' the hub has no majority. Start '{silent}' first. "
+                + $"If its machine is gone for good, {SetupAdvice.ReplaceMember(view.Setup, silent.Value)}.");
         }
 
         if (!remove.Force && view.Responding.Contains(name))

@@ -55,6 +55,9 @@ public sealed record RaftNodeOptions
     /// <summary>At which the other members reach this member's gateway, for its <see cref="MemberCard"/>; null if it has none.</summary>
     internal string? Gateway { get; init; }
 
+    /// <summary>See <see cref="SetupAdvice"/>.</summary>
+    internal string? Setup { get; init; }
+
     /// <summary>For its <see cref="MemberCard"/>.</summary>
     internal Func<LogTime> SkewedUntil { get; init; } = static () => LogTime.None;
 
