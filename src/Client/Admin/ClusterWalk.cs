@@ -69,7 +69,8 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     /// <summary>Hub first.</summary>
     public IReadOnlyList<NodeStatus> Nodes => _nodes;
 
-    public IReadOnlyList<Unreachable> Unreachable => [.. _unreachable.Select(WithAdvice), .. _absent.Describe(_nodes)];
+    public IReadOnlyList<Unreachable> Unreachable =>
+        RevocationDiagnosis.Explain([.. _unreachable.Select(WithAdvice), .. _absent.Describe(_nodes)], _nodes);
 
     /// <summary>Replicas in applications that pull from the nodes that were found. They have no gateway.</summary>
     public IEnumerable<ChildStatus> Embedded =>
@@ -429,7 +430,8 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
     {
         var isHubWhole = _nodes.Find(node => node.RaftRole == RaftRole.Leader) is { } leader
             && !leader.Members.Except(_nodes.Select(node => node.Node.Value)).Any();
-        var regions = _nodes.Where(node => node.Upstreams.Contains(silent.Address)).Select(node => node.Region).Distinct().ToList();
+        var regions = _nodes.Where(node => node.Setup != SetupAdvice.Joined && node.Upstreams.Contains(silent.Address))
+            .Select(node => node.Region).Distinct().ToList();
         return isHubWhole && regions.Count > 0
             ? silent with { Why = $"{silent.Why}. If it is gone for good, remove it from Upstreams in {string.Join(", ", regions)}." }
             : silent;
