@@ -92,7 +92,10 @@ internal sealed partial class MembershipChanger(
     }
 
     private LeaderView ViewWith(IReadOnlySet<NodeId> responding) =>
-        new(options.Self, members.Agreed, store.Progress.FeatureLevel, responding, options.Members) { AddressOf = members.Addresses.Of };
+        new(options.Self, members.Agreed, store.Progress.FeatureLevel, responding, options.Members)
+        {
+            AddressOf = members.Addresses.Of, Setup = options.Setup,
+        };
 
     private async Task SayFarewellAsync(RaftSession session, HubMember? removed, CancellationToken cancellation)
     {
