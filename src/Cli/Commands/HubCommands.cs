@@ -103,6 +103,7 @@ internal static class HubCommands
                 }
 
                 Say(run, node, "removed", $"{node} was removed. Stop its process, or it waits to be added again.");
+                await FormerHubMachine.WarnAfterRemovalAsync(run, node);
                 return ExitCodes.Ok;
             });
     }

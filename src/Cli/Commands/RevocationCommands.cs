@@ -14,15 +14,23 @@ internal static class RevocationCommands
     {
         var file = new Argument<string>("file") { Description = "The certificate, in PEM, or the name of a node that has joined" };
         var undo = new Option<bool>("--undo") { Description = "Accepts the certificate again, after a revocation by mistake" };
+        var force = new Option<bool>("--force") { Description = "Even if a hub member uses the certificate. The hub can lose its majority" };
         return add(
             new Verb(
                 "revoke", Needs.ChangeAccess, "Makes all nodes reject a certificate and its renewals, and close its connections",
-                "qs certificates revoke certificates/checkout.pem", "qs certificates revoke eu-1") { file, undo },
+                "qs certificates revoke certificates/checkout.pem", "qs certificates revoke eu-1") { file, undo, force },
             async (parsed, run) =>
             {
                 var (named, isUndo) = (parsed.GetRequiredValue(file), parsed.GetValue(undo));
                 var isNode = Names.IsValid(named) && !File.Exists(named) && Path.GetExtension(named) is not (".pem" or ".crt");
                 var (name, id) = isNode ? await FindMachineAsync(run, named, isUndo) : Read(run, named, isUndo);
+
+                // To name the key has the effect of --force.
+                if (name.IsOfHub && !isUndo && !parsed.GetValue(force) && !(isNode && named == id))
+                {
+                    await RequireUnusedAsync(run, name.Name, id);
+                }
+
                 return await RevokeAsync(run, name, id, isUndo);
             });
     }
@@ -72,9 +80,7 @@ internal static class RevocationCommands
     /// <param name="named">The name of a node, or the ID of its key.</param>
     private static async Task<(PeerName Name, string Id)> FindMachineAsync(Invocation run, string named, bool isUndo)
     {
-        var ledger = await Trust.HiddenRights.KeyspaceExistsAsync(run)
-            ? await JoinLedger.ReadAsync(run.Client.Keyspace(AccessPolicy.Keyspace.Value), run.Cancellation)
-            : new([], new HashSet<string>());
+        var ledger = await ReadLedgerAsync(run);
         var found = ledger.Machines.Where(row => row.Id.Name == named || row.Id.Key == named).DistinctBy(row => row.Id.Key).ToList();
         if (found is [])
         {
@@ -85,40 +91,32 @@ internal static class RevocationCommands
         if (open.Count > 1)
         {
             var keys = open.OrderBy(row => row.Machine.AdmittedAt).Select(row => $"{row.Id.Key} (since {row.Machine.AdmittedAt:u})");
+            var caution = !isUndo && open.Exists(row => row.Machine.Region == Invitation.HubRegion)
+                ? " A key is revoked even if a hub member uses it, so name the last one only after that member has left the hub."
+                : "";
             throw new ArgumentException(
-                $"Several machines have joined as {named}. Name the key of one instead: {string.Join(", ", keys)}.");
+                $"Several machines have joined as {named}. Name the key of one instead: {string.Join(", ", keys)}.{caution}");
         }
 
         var (id, machine) = open.Concat(found).First();
-        if (!isUndo && open.Count > 0 && named == id.Name && machine.Region == Invitation.HubRegion)
-        {
-            await RequireRemovedFromHubAsync(run, id);
-        }
-
         var cluster = AccessCommands.AuthoritiesOf(run).FirstOrDefault()?.GetNameInfo(X509NameType.SimpleName, forIssuer: false) ?? "";
         return (new(cluster, RegionName.Parse(machine.Region), NodeId.Parse(id.Name)), id.Key);
     }
 
-    private static async Task RequireRemovedFromHubAsync(Invocation run, MachineKey id)
-    {
-        var cause = "it is a member of the hub";
-        try
-        {
-            await using var administrator = run.HubAdministrator;
-            var hub = await administrator.MembersAsync(run.Deadline, run.Cancellation);
-            if (!hub.Members.Concat(hub.Invited).Any(member => member.Node.Value == id.Name))
-            {
-                return;
-            }
-        }
-        catch (QuicksilverException e)
-        {
-            cause = $"qs could not check that it has left the hub ({e.Message.TrimEnd('.')})";
-        }
+    private static async Task<JoinLedger> ReadLedgerAsync(Invocation run) => await Trust.HiddenRights.KeyspaceExistsAsync(run)
+        ? await JoinLedger.ReadAsync(run.Client.Keyspace(AccessPolicy.Keyspace.Value), run.Cancellation)
+        : new([], new HashSet<string>());
 
-        throw new InvalidDataException($"{id.Name} was not revoked, because {cause}. The hub could lose its majority, "
-            + $"which it also needs to undo a revocation. Run 'qs hub remove {id.Name}' first. "
-            + $"To revoke it regardless, run 'qs certificates revoke {id.Key}'.");
+    private static async Task RequireUnusedAsync(Invocation run, NodeId name, string id)
+    {
+        var ledger = await ReadLedgerAsync(run);
+        if (!ledger.Revoked.Contains(id))
+        {
+            var keys = ledger.Machines.Where(row => row.Id.Name == name.Value).OrderBy(row => row.Machine.AdmittedAt)
+                .Select(row => row.Id.Key).ToList();
+            await MemberSafeguard.RequireUnusedAsync(
+                run, name, id, keys.LastOrDefault(), keys.Contains(id) ? $"run 'qs certificates revoke {id}'" : "add --force");
+        }
     }
 
     /// <summary>Tells what else the holder of a revoked machine has.</summary>
@@ -126,7 +124,11 @@ internal static class RevocationCommands
     {
         var ledger = await JoinLedger.ReadAsync(run.Client.Keyspace(AccessPolicy.Keyspace.Value), run.Cancellation);
         var own = ledger.Machines.Where(row => row.Id.Key == id).ToList();
-        if (name.IsOfHub && ledger.Machines.Count > 0)
+        if (name.IsOfHub && ledger.Machines.Any(row => row.Machine.Region == Invitation.HubRegion))
+        {
+            run.Warn(FormerHubMachine.WhatRemains(name.Name));
+        }
+        else if (name.IsOfHub && ledger.Machines.Count > 0)
         {
             run.Warn($"{name.Name} had the authority's key, with which it can make any certificate. "
                 + "Replace the authority: see docs/security.md.");

@@ -1,0 +1,50 @@
+using Quicksilver.Client;
+using Quicksilver.Model;
+
+namespace Quicksilver.Cli.Commands;
+
+/// <summary>Says which access a hub machine keeps after its removal or revocation, and what ends that access.</summary>
+internal static class FormerHubMachine
+{
+    /// <summary>The removed member may have been the only gateway of this command.</summary>
+    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(5);
+
+    /// <summary>The hub does not know the key of that administrator, and the authority's key would make another one.</summary>
+    public static string WhatRemains(NodeId name) =>
+        $"{name} had the authority's key, with which it can make any certificate. Its machine also has an administrator's certificate, "
+        + "which keeps all rights. To end both, erase the disks of that machine. If you cannot, or if others may have read them, "
+        + "replace the authority: see docs/security.md#replace-the-authority.";
+
+    public static async Task WarnAfterRemovalAsync(Invocation run, NodeId name)
+    {
+        if (run.HasAllRights)
+        {
+            // The cluster has no certificates.
+            return;
+        }
+
+        using var limit = new CancellationTokenSource(s_patience, TimeProvider.System);
+        try
+        {
+            var ledger = await JoinLedger.ReadAsync(run.Client.Keyspace(AccessRows.Keyspace.Value), limit.Token);
+            if (ledger.Unrevoked.Any(row => row.Id.Name == name.Value))
+            {
+                run.Warn($"the certificate of {name} stays valid until you run 'qs certificates revoke {name}'.");
+            }
+
+            if (ledger.Machines.Any(row => row.Id.Name == name.Value))
+            {
+                run.Warn(WhatRemains(name));
+            }
+        }
+        catch (QuicksilverException e) when (e.Code == QuicksilverErrorCode.KeyspaceNotFound && !run.IsOfPrincipal)
+        {
+            // No machine has joined.
+        }
+        catch (Exception e) when (e is QuicksilverException or OperationCanceledException)
+        {
+            run.Warn($"the certificate of {name} stays valid until it is revoked. If it was set up by init or join, "
+                + $"run 'qs certificates revoke {name}'. In that case, {WhatRemains(name)}");
+        }
+    }
+}
