@@ -130,14 +130,16 @@ internal static class AccessCommands
     private static Command Add(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var (principal, rights, roles, expires) = (PrincipalArgument(), new Rights(), RoleOption(), ExpiresOption());
+        var output = SecretFile.Option("Writes the credentials to this private file. Changes nothing if it has them, and the rights are the same");
         var verb = new Verb(
             "add", Needs.ChangeAccess, "Adds an application or person, and prints its credentials. Keep them secret",
-            "qs access add checkout --read flags --write flags/shop/ > checkout.key") { principal, roles, expires };
+            "qs access add checkout --read flags --write flags/shop/ > checkout.key") { principal, roles, expires, output };
         rights.AddTo(verb);
         rights.AddLimitsTo(verb);
         return add(verb, async (parsed, run) =>
         {
             var name = Check(parsed.GetRequiredValue(principal));
+            var file = SecretFile.Open(parsed.GetValue(output));
             var rule = rights.WithLimits(parsed, new() { Grants = rights.Read(parsed), Roles = RolesOf(parsed.GetValue(roles)), Expires = Expiry(parsed.GetValue(expires)) });
             await run.Client.EnsureKeyspaceAsync(AccessPolicy.Keyspace.Value, run.Cancellation);
             await WarnOfMissingAsync(run, rule);
@@ -148,12 +150,23 @@ internal static class AccessCommands
                 await TrustCommands.ForgetAsync(run, name);
             }
 
+            var held = file?.FindKeyOf(name, run.Client.Session!.Value.Cluster);
+            if (file is not null && await PrincipalKeys.FindAsync(run, name) is { } found)
+            {
+                return RepeatedPrincipal.ProblemOf(run, found, rule, file, held) is { } problem
+                    ? await RefuseAsync(run, problem)
+                    : file.Report(run, change: null);
+            }
+
             rule = await InLogTimeAsync(run, rule);
             using var credentials = Credentials.Create(name, run.Client.Session!.Value.Cluster, AuthoritiesOf(run));
+
+            // Order matters: after a commit of unknown outcome, a repeat finds the key in the file.
+            file?.Write(credentials.ToString());
             var result = await PutAsync(run, AccessPolicy.PrincipalPrefix + name, rule with { Keys = [credentials.PublicKey] }, new() { IfAbsent = true });
             return result.Status == CommitStatus.ConditionFailed
-                ? await RefuseAsync(run, $"'{name}' exists already. Add rights with qs access grant, or give it another key with 'qs access key {name}'.")
-                : Print(run, credentials);
+                ? await RefuseAsync(run, RepeatedPrincipal.Refusal(name, file))
+                : Print(run, credentials, file, $"added {name}");
         });
     }
 
@@ -212,14 +225,18 @@ internal static class AccessCommands
     {
         var principal = PrincipalArgument();
         var only = new Option<bool>("--only") { Description = "Removes all other keys, whose credentials are refused from then on" };
+        var output = SecretFile.Option("Writes the credentials to this private file, in place of older ones of the same principal");
         return add(
             new Verb(
                 "key", Needs.ChangeAccess, "Gives an application or person another key, and prints the new credentials",
-                "qs access key checkout > checkout.key", "qs access key checkout --only > checkout.key") { principal, only },
+                "qs access key checkout > checkout.key", "qs access key checkout --only > checkout.key") { principal, only, output },
             async (parsed, run) =>
             {
                 var name = Check(parsed.GetRequiredValue(principal));
                 await ThrowIfNoPrincipalsAsync(run, name);
+                var file = SecretFile.Open(parsed.GetValue(output));
+                _ = file?.FindKeyOf(name, run.Client.Session!.Value.Cluster);
+                file?.RequireWritable();
                 Credentials? credentials = null;
                 try
                 {
@@ -234,7 +251,8 @@ internal static class AccessCommands
                     }
 
                     // Order matters: the new key exists only here, and the report can take seconds.
-                    var code = Print(run, credentials!);
+                    file?.Write(credentials!.ToString());
+                    var code = Print(run, credentials!, file, $"gave {name} a new key");
                     if (parsed.GetValue(only))
                     {
                         await RemovalReach.ReportAsync(run, result.Revision);
@@ -449,11 +467,17 @@ internal static class AccessCommands
         return rule with { Expires = run.Corrections.ToLog(rule.Expires) };
     }
 
-    private static int Print(Invocation run, Credentials credentials)
+    /// <param name="file">Has the credentials already, so that only the change is printed. Null to print the credentials.</param>
+    private static int Print(Invocation run, Credentials credentials, SecretFile? file, string change)
     {
         if (run.Token is { Authorities: null })
         {
             run.Warn("these credentials lack the cluster's authority, because --authorities is not set. Append ca.pem to their file.");
+        }
+
+        if (file is not null)
+        {
+            return file.Report(run, change);
         }
 
         run.Write(Encoding.ASCII.GetBytes(credentials.ToString()));

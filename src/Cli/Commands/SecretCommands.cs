@@ -22,18 +22,34 @@ internal static class SecretCommands
     private static Command Add(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var principal = PrincipalArgument();
+        var output = SecretFile.Option("Writes the secret to this private file. Changes nothing if it has a secret of the application");
         return add(
             new Verb(
                 "add", Needs.ChangeAccess, "Gives an application another secret for the header 'Authorization: Bearer', and prints it",
-                "qs access secret add prometheus > prometheus.secret") { principal },
+                "qs access secret add prometheus > prometheus.secret") { principal, output },
             async (parsed, run) =>
             {
                 var (name, secret) = (parsed.GetRequiredValue(principal), StaticSecret.Create());
                 var key = StaticSecret.KeyOf(secret)!;
+                var file = SecretFile.Open(parsed.GetValue(output));
                 while (await PrincipalKeys.FindAsync(run, name) is { } found)
                 {
+                    if (file is { Text.Length: > 0 })
+                    {
+                        return StaticSecret.KeyOf(file.Text) is { } held && found.Rule.Keys.Contains(held)
+                            ? file.Report(run, change: null)
+                            : throw file.Lacks($"a valid secret of '{name}'");
+                    }
+
+                    file?.RequireWritable();
                     if (await found.TryReplaceAsync(run, [.. found.Rule.Keys, key]) is not null)
                     {
+                        if (file is not null)
+                        {
+                            file.Write(secret + "\n");
+                            return file.Report(run, $"added secret {StaticSecret.IdOf(key)} of {name}");
+                        }
+
                         run.WriteLine(secret);
                         await run.Errors.WriteLineAsync($"qs: added secret {StaticSecret.IdOf(key)}. The cluster keeps only its hash.");
                         return ExitCodes.Ok;
