@@ -227,6 +227,10 @@ public sealed record NodeStatus(
     [Id(97)]
     internal string? RenewalAdvice { get; init; }
 
+    /// <summary>Of a hub node: the ports of other hub nodes that it waits for, each as that node's name, a space and a sentence.</summary>
+    [Id(139)]
+    internal string[]? Unreached { get; init; }
+
     /// <summary>Null if no background loop keeps failing, and from older nodes.</summary>
     [Id(110)]
     internal FailingLoop[]? FailingLoops { get; init; }
