@@ -104,7 +104,7 @@ internal sealed class NodeEngines : IAsyncDisposable
                 bool IsDownstream(string gateway) => engines is not null && relays.IsDownstream(gateway, engines._downstreams.Log);
                 var neighbours = new Neighbours(() => relays.Sources, IsDownstream, new OwnerLinks(peers.Links))
                 {
-                    FirstCopy = relays, LearnedUpstreams = settings.LearnedUpstreams,
+                    FirstCopy = relays, LearnedUpstreams = settings.LearnedUpstreams, ReportedUpstreams = () => settings.ReportedUpstreams,
                 };
                 role = new ReplicaRole(settings.ToRuntime(), store, neighbours, time, loggers);
             }
@@ -126,14 +126,15 @@ internal sealed class NodeEngines : IAsyncDisposable
         NodeSettings settings, DataDirectory directory, HubLocator locator, TimeProvider time, ILoggerFactory loggers, Action<string> report,
         CancellationToken cancellation)
     {
-        var home = new HubHome(settings, directory, locator, report, time, loggers.CreateLogger<NodeEngines>());
-        var peers = new HubPeers(settings, locator, time, loggers);
+        var step = new StartingStep(report);
+        var home = new HubHome(settings, directory, locator, step.Enter, time, loggers.CreateLogger<NodeEngines>());
+        var peers = new HubPeers(settings, locator, time, loggers) { Step = step };
         var raft = new RaftNodeOptions
         {
             Self = settings.NodeId, Members = settings.HubMembers, LogDirectory = directory.RaftPath,
             ListenAt = self => RaftEndpointOf(settings, self), MayMove = settings.IsOfDevelopment,
             CanListenAt = self => PortCheck.IsFree(settings.RaftEndpointOf(self)),
-            Transport = settings.Transport, Report = report, Gateway = settings.OwnGateway, Setup = settings.Setup,
+            Transport = settings.Transport, Report = step.Enter, Gateway = settings.PeerGateway, Setup = settings.Setup,
         };
         try
         {

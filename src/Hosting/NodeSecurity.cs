@@ -52,6 +52,12 @@ internal static partial class NodeSecurity
             }
             catch (CertificateException e)
             {
+                if (hasRun && await ClockWait.TryWaitAsync(files, time, logger, cancellation))
+                {
+                    start = null;
+                    continue;
+                }
+
                 if (!hasRun || (start is { } first && time.GetElapsedTime(first) >= Patience))
                 {
                     var advice = settings.KnownHub is null || e.HasAdvice ? "" : $" {CertificateAdvice.ForMachine(files.Certificate)}.";

@@ -60,6 +60,19 @@ internal static partial class PortCheck
         }
     }
 
+    public static bool HasAddress(IPAddress address)
+    {
+        try
+        {
+            Require([("", new(address, 0))]);
+            return true;
+        }
+        catch (PortInUseException e)
+        {
+            return !e.HasNoAddress;
+        }
+    }
+
     public static void Require(IEnumerable<(string Setting, IPEndPoint Endpoint)> ports)
     {
         // All are held until the last was tried, so that one port for two uses is found as well.

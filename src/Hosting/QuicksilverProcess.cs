@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -76,13 +77,15 @@ public static class QuicksilverProcess
         DevelopmentDashboard? dashboard = null;
         List<IDisposable?> exporters = [];
         Func<string, string?>? locate = null;
+        var hasRun = false;
         try
         {
             var environment = Environment.GetEnvironmentVariable("DOTNET_ENVIRONMENT") ?? Environment.GetEnvironmentVariable("ASPNETCORE_ENVIRONMENT");
             var (configuration, file) = Configuration(args);
             locate = key => file?.Locate(key, configuration);
-            var settings = SettingsReader.Read(configuration, environment);
+            hasRun = NameWait.HasRun(configuration);
             LogSettings.Check(configuration);
+            var settings = await ReadSettingsAsync(configuration, environment, ending.Token);
 
             if (settings.Development is { } layout)
             {
@@ -138,7 +141,7 @@ public static class QuicksilverProcess
             var code = ExitCode.For(e);
             var place = e is ConfigurationException wrong && locate?.Invoke(wrong.Key) is { } found ? $" {found}" : "";
             Complain(errors, code == ExitCode.Error ? $"{e}" : $"{Told(e)}{place}");
-            return code;
+            return PassingTrouble.ExitCodeFor(e, code, hasRun);
         }
         finally
         {
@@ -163,6 +166,24 @@ public static class QuicksilverProcess
             ? Environment.GetFolderPath(Environment.SpecialFolder.UserProfile)
             : Environment.GetEnvironmentVariable(name);
         return value is { Length: > 0 } ? value : null;
+    }
+
+    private static async Task<ProcessSettings> ReadSettingsAsync(IConfiguration configuration, string? environment, CancellationToken stop)
+    {
+        // Most starts log nothing here, and save the time for a logger.
+        var loggers = new Lazy<ILoggerFactory>(() => LoggerFactory.Create(logging => LogSettings.Configure(logging, configuration, stop)));
+        try
+        {
+            var wait = new NameWait(Dns.GetHostAddresses, TimeProvider.System, () => loggers.Value.CreateLogger<NameWait>());
+            return await wait.ReadAsync(configuration, environment, stop);
+        }
+        finally
+        {
+            if (loggers.IsValueCreated)
+            {
+                loggers.Value.Dispose();
+            }
+        }
     }
 
     /// <summary>Queues the reason for an exit. A direct write would keep the process alive while nothing reads the stream.</summary>
@@ -193,7 +214,8 @@ public static class QuicksilverProcess
 
         var fault = await first;
         Complain(errors, $"fatal error, shutting down: {Told(fault)}");
-        return ExitCode.For(fault) is var code and not ExitCode.Error ? code : ExitCode.Storage;
+        var code = ExitCode.For(fault);
+        return PassingTrouble.ExitCodeFor(fault, code == ExitCode.Error ? ExitCode.Storage : code, hasRun: true);
     }
 
     /// <summary>What happened, and the next step where the message does not name it: a database knows only which call failed.</summary>
@@ -276,7 +298,8 @@ public static class QuicksilverProcess
         if (!settings.IsDevelopment)
         {
             var node = settings.Nodes[0];
-            output.WriteLine($"Quicksilver node {node.NodeId} is ready: gateway {node.GatewayText}, http {node.Address}:{node.Ports.Http}");
+            var host = node.HasOnlyName ? node.Name!.Host : $"{node.Address}";
+            output.WriteLine($"Quicksilver node {node.NodeId} is ready: gateway {node.GatewayText}, http {host}:{node.Ports.Http}");
             return;
         }
 

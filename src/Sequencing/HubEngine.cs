@@ -235,6 +235,13 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
 
     IReadOnlyList<HubMember> IHubMembership.Locate(IReadOnlyList<HubMember> members) => [.. members.Select(_members.Addresses.Of)];
 
+    IReadOnlyList<(NodeId Node, string Text)> IHubMembership.Unreached =>
+    [
+        .. from port in Raft.Session?.Unreached.Lasting ?? []
+           where Agreed.Members.Concat(Agreed.Invited).Any(member => member.Node == port.Node)
+           select (port.Node, $"{_raft.Self} does not reach {port.Text}"),
+    ];
+
     HubConfiguration IHubMembership.AgreedNow
     {
         get

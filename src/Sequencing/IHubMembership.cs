@@ -71,6 +71,9 @@ public interface IHubMembership
     /// <summary>The members at the addresses that they have now.</summary>
     internal IReadOnlyList<HubMember> Locate(IReadOnlyList<HubMember> members) => members;
 
+    /// <summary>The members and joining nodes whose Raft ports this member does not reach, each with a sentence that says so.</summary>
+    internal IReadOnlyList<(NodeId Node, string Text)> Unreached => [];
+
     /// <inheritdoc cref="MemberMover.MoveAsync"/>
     internal Task<MoveVerdict> MoveAsync(CancellationToken cancellation) => throw new NotSupportedException();
 

@@ -13,9 +13,9 @@ public sealed class SystemdUnitTests
 
     /// <summary>Codes after which a restart changes nothing, or harms.</summary>
     private static readonly int[] NeedPerson =
-        [ExitCode.Configuration, ExitCode.Storage, ExitCode.ForeignData, ExitCode.PortInUse, ExitCode.FormationRefused];
+        [ExitCode.Configuration, ExitCode.Storage, ExitCode.ForeignData, ExitCode.NeedsRepair, ExitCode.PortInUse, ExitCode.FormationRefused];
 
-    private static readonly int[] Restart = [ExitCode.Error, ExitCode.NeedsRepair, ExitCode.MemberRemoved, ExitCode.DeclaredDead];
+    private static readonly int[] Restart = [ExitCode.Error, ExitCode.MemberRemoved, ExitCode.DeclaredDead];
 
     [Fact]
     public void Unit_handles_every_exit_code_of_a_node()
@@ -26,6 +26,9 @@ public sealed class SystemdUnitTests
         var line = File.ReadLines(UnitPath).Single(line => line.StartsWith("RestartPreventExitStatus=", StringComparison.Ordinal));
         Assert.Equal(NeedPerson.Order(), line.Split('=')[1].Split(' ').Select(int.Parse).Order());
         Assert.Contains("Restart=on-failure", File.ReadLines(UnitPath));
+        Assert.Contains("StartLimitIntervalSec=0", File.ReadLines(UnitPath));
+        Assert.Contains("Environment=QUICKSILVER_RETRY_EXIT_CODE=75", File.ReadLines(UnitPath));
+        Assert.DoesNotContain(75, codes);
     }
 
     [Fact]

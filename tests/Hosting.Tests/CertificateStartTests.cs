@@ -63,6 +63,26 @@ public sealed class CertificateStartTests : IDisposable
         Assert.True(_time.GetUtcNow() - start >= NodeSecurity.Patience);
     }
 
+    [Fact]
+    public async Task A_clock_that_is_behind_is_waited_for_and_one_that_is_ahead_is_left_to_the_supervisor()
+    {
+        var today = _time.GetUtcNow();
+        _time.AdjustTime(today.AddYears(-5));
+        await Assert.ThrowsAsync<ConfigurationException>(() => LoadAsync(hasRun: false));
+        var waiting = LoadAsync(hasRun: true);
+        await PassAsync(Eventually.TrueAsync(
+            () => waiting.IsCompleted || _log.Lines.Length > 1, "a minute", TestContext.Current.CancellationToken));
+        Assert.StartsWith("Waiting for the clock: it shows 2021-", _log.Lines[^1], StringComparison.Ordinal);
+        _time.SetUtcNow(today);
+        await PassAsync(waiting);
+        (await waiting)!.Dispose();
+
+        _time.SetUtcNow(today.AddYears(50));
+        var ending = LoadAsync(hasRun: true);
+        await PassAsync(ending);
+        Assert.True(PassingTrouble.MayPass(await Assert.ThrowsAsync<ConfigurationException>(() => ending), hasRun: true));
+    }
+
     public void Dispose() => _directory.Dispose();
 
     private sealed class OneLogger(ILogger logger) : ILoggerFactory

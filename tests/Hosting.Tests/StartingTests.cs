@@ -61,15 +61,16 @@ public sealed class StartingTests : IDisposable
                 return starting.IsCompleted || said.Contains("other members", StringComparison.Ordinal);
             },
             "a node that waits", Stop);
-        const string Step = "starting: waiting for the other members of a new hub: hub-1 does not answer; hub-2 does not answer";
-        Assert.Equal((HttpStatusCode.ServiceUnavailable, $"not ready: {Step}\n"), await AskAsync(settings, "/healthz/ready"));
+        var step = "starting: waiting for the other members of a new hub: hub-1 does not answer; hub-2 does not answer"
+            + $" (Raft ports: {string.Join(", ", settings.HubMembers.Skip(1))})";
+        Assert.Equal((HttpStatusCode.ServiceUnavailable, $"not ready: {step}\n"), await AskAsync(settings, "/healthz/ready"));
         Assert.Equal((HttpStatusCode.OK, "live\n"), await AskAsync(settings, "/healthz/live"));
         Assert.Equal((HttpStatusCode.ServiceUnavailable, "This node is starting.\n"), await AskAsync(settings, "/metrics"));
         await EachCallerHearsItInHisOwnTermsAsync(settings);
 
         // Its gateway says the same. A client of version 0.1 gets no answer: it would take any other than the hello for a wrong port.
         var probe = await GatewayProbe.AskAsync("127.0.0.1", settings.Ports.Gateway, Eventually.Deadline, TimeProvider.System, Stop);
-        Assert.Equal((ProbeResult.Silent, Step), (probe.Result, probe.Detail));
+        Assert.Equal((ProbeResult.Silent, step), (probe.Result, probe.Detail));
         using (var older = new TcpClient())
         {
             await older.ConnectAsync(IPAddress.Loopback, settings.Ports.Gateway, Stop);

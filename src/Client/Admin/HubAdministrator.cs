@@ -44,11 +44,15 @@ public sealed class HubAdministrator(IReadOnlyList<string> gateways, TimeProvide
     /// The voting members, as the leader knows them. Tries until <paramref name="timeout"/>, because there may be no leader at the
     /// moment; then throws <see cref="QuicksilverException"/> (Unavailable, NotAGateway).
     /// </summary>
-    public async Task<HubMembership> MembersAsync(TimeSpan timeout, CancellationToken cancellation)
+    public async Task<HubMembership> MembersAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        (await DescribeAsync(timeout, cancellation).ConfigureAwait(false)).Hub;
+
+    /// <summary>As <see cref="MembersAsync"/>, with a sentence about the Raft ports that the leader does not reach, if any.</summary>
+    internal async Task<(HubMembership Hub, string? Unreached)> DescribeAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         var answer = await RepeatAsync(
             hub => hub.Members(), answer => answer.Status == HubAnswerStatus.Ok, answer => answer.Problem, timeout, cancellation).ConfigureAwait(false);
-        return new(answer.Leader!.Value, answer.Members, answer.Invited ?? []);
+        return (new(answer.Leader!.Value, answer.Members, answer.Invited ?? []), answer.Problem);
     }
 
     /// <summary>

@@ -90,7 +90,9 @@ public sealed class HubGrain(NodeContext node, NodeDirectory nodes, HubServices 
     private string NoLeader =>
         node.Role != NodeRole.Hub ? "this is not a hub node; use a gateway of the hub"
         : hub.Sequencer?.Leadership.Leader is { } leader ? $"'{node.Node}' cannot reach the gateway port of the leader '{leader}'"
-        : "the hub has no leader";
+        : $"the hub has no leader{Unreached}";
+
+    private string Unreached => MemberChanges.Unreached(hub) is { } ports ? $": {ports}" : "";
 
     private async Task<HubChangeAnswer> ChangeAsync(Func<INodeService, Task<HubChangeAnswer>> change)
     {

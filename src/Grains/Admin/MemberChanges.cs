@@ -17,6 +17,10 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
     internal static HubMemberInfo[] Describe(IEnumerable<HubMember> members) =>
         [.. members.Select(member => new HubMemberInfo(member.Node, member.EndpointText))];
 
+    /// <summary>Names the Raft ports that this member does not reach; null if there are none.</summary>
+    internal static string? Unreached(HubServices hub) =>
+        hub.Membership?.Unreached is [_, ..] ports ? string.Join("; ", ports.Select(port => port.Text)) : null;
+
     public async Task<HubMembersAnswer> MembersAsync()
     {
         using var limit = new CancellationTokenSource(BarrierTimeout, time);
@@ -27,7 +31,7 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
                 // In this order: the committed entry is not before the change that led to these members.
                 var (agreed, committed, progress) = (hub.Membership!.Agreed, hub.Membership.Committed ?? default, node.Store.Progress);
                 var members = Describe(hub.Membership.Locate(agreed.Members));
-                return new(HubAnswerStatus.Ok, members, node.Node, progress.AppliedIndex, null, Describe(agreed.Invited), progress.Cluster)
+                return new(HubAnswerStatus.Ok, members, node.Node, progress.AppliedIndex, Unreached(hub), Describe(agreed.Invited), progress.Cluster)
                 {
                     CommitIndex = committed.Index, CommitTerm = committed.Term,
                 };
@@ -58,7 +62,7 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
 
         return membership.Agreed.Has(newcomer) ? Answer(null)
             : membership.BeginPromotion(new(newcomer, supportedLevel)) is { } refusal ? Answer(refusal)
-            : new(HubAnswerStatus.UnderWay, null);
+            : new(HubAnswerStatus.UnderWay, membership.Unreached.FirstOrDefault(port => port.Node == newcomer).Text);
     }
 
     public async Task<HubChangeAnswer> TransferAsync(NodeId from, NodeId? to)

@@ -31,6 +31,15 @@ public sealed record NodeSettings
     /// <summary>The address that other nodes connect to. Default loopback; another one needs a certificate, or AllowInsecure.</summary>
     public IPAddress Address { get; init; } = IPAddress.Loopback;
 
+    /// <summary>Null if the settings have an IP address.</summary>
+    internal OwnName? Name { get; init; }
+
+    /// <summary>
+    /// True if this machine cannot tell at which of its addresses the others reach its name. The node then listens on all of them, and
+    /// announces only the name. A node without TLS is never opened to the network in this way.
+    /// </summary>
+    internal bool HasOnlyName => Certificate is not null && Name is { } name && (name.IsHidden || (name.IsAmbiguous && KnownHub is not null));
+
     /// <summary>The address all ports are bound to; a wildcard for all addresses of the machine. Null, the default, for <see cref="Address"/>.</summary>
     public IPAddress? BindAddress { get; init; }
 
@@ -61,6 +70,10 @@ public sealed record NodeSettings
         { DataDirectory: "/data/node" } when Certificate?.Certificate == $"/etc/quicksilver/{NodeId}.pem" => SetupAdvice.Chart,
         _ => null,
     };
+
+    /// <summary>The same upstreams as they call themselves in their status, for clients that cannot resolve their names.</summary>
+    internal IReadOnlyList<string> ReportedUpstreams =>
+        LearnedUpstreams is null || KnownHub is null ? CurrentUpstreams : [.. CurrentUpstreams.Select(KnownHub.AtLastAddress)];
 
     /// <summary>As <see cref="PeerTransport.AllowsPlain"/>.</summary>
     internal bool AllowsPlain { get; init; }
@@ -176,11 +189,18 @@ public sealed record NodeSettings
     public long MaxValueBytes { get; init; } = KnownSettings.MaxValueBytes.Default;
 
     /// <summary>What ports are bound to. Kestrel and Orleans know the wildcard that is for IPv4 too by its object.</summary>
-    internal IPAddress Listening => BindAddress is null ? Address : BindAddress.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Any : BindAddress;
+    internal IPAddress Listening => BindAddress switch
+    {
+        null when HasOnlyName => ListenAddress.Parse("*")!,
+        null => Address,
+        var all when all.Equals(IPAddress.IPv6Any) => IPAddress.IPv6Any,
+        var one => one,
+    };
 
     /// <summary>The address at which this machine reaches the node's ports.</summary>
     internal IPAddress LocalAddress => Listening switch
     {
+        _ when BindAddress is null => Address,
         var all when all.Equals(IPAddress.Any) => IPAddress.Loopback,
         var all when all.Equals(IPAddress.IPv6Any) => IPAddress.IPv6Loopback,
         var one => one,
@@ -193,13 +213,29 @@ public sealed record NodeSettings
     internal IPEndPoint RaftEndpointOf(HubMember self) => BindAddress is null && self.Host is null ? self.Endpoint : new(Listening, self.Endpoint.Port);
 
     /// <summary>The gateway as other nodes and clients are told of it.</summary>
-    public string GatewayText => AdvertisedGateway ?? OwnGateway;
+    public string GatewayText => AdvertisedGateway ?? PeerGateway;
+
+    /// <summary>The gateway as the nodes of the same hub or region reach it while this process runs.</summary>
+    internal string PeerGateway => HasOnlyName ? GatewayByName : OwnGateway;
+
+    /// <summary>The gateway as the operator gave it, for records that outlive this process.</summary>
+    internal string LastingGateway => AdvertisedGateway ?? GatewayByName;
+
+    private string GatewayByName => Name is null ? OwnGateway : FormattableString.Invariant($"{Name.Host}:{Ports.Gateway}");
 
     /// <summary>The gateway as the node's silo knows it.</summary>
     internal string OwnGateway => new IPEndPoint(Address, Ports.Gateway).ToString();
 
     /// <summary>As in the hello of the gateway: the silo's first, because messages to it bear that one.</summary>
-    internal IReadOnlyList<string> GatewayNames => AdvertisedGateway is null || AdvertisedGateway == OwnGateway ? [OwnGateway] : [OwnGateway, AdvertisedGateway];
+    internal IReadOnlyList<string> GatewayNames => GatewayText == OwnGateway ? [OwnGateway] : [OwnGateway, GatewayText];
+
+    /// <summary>The name of a node that was set up by hand may mean nothing in other regions, as that of a pod.</summary>
+    internal RosterEntry ToRosterEntry()
+    {
+        // Regions fall back to the second gateway of a member with a name, and must not bypass an advertised one.
+        var local = KnownHub is not null && Role == NodeRole.Hub && AdvertisedGateway is not null ? GatewayByName : PeerGateway;
+        return new(NodeId, Region, Role, KnownHub is null ? GatewayText : LastingGateway, local, Version: 0, IsRetired: false);
+    }
 
     /// <summary>What of this the parts below the silo go by.</summary>
     internal RuntimeSettings ToRuntime() => new(NodeId, Region, DataDirectory, Upstreams, Keyspaces)

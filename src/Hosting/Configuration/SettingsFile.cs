@@ -33,7 +33,7 @@ internal sealed class SettingsFile(string path, IConfiguration values, Dictionar
                 FileNotFoundException or DirectoryNotFoundException or ArgumentException => "file not found. Set the path of a JSON file.",
                 JsonException json => TextFile.Describe(json),
                 _ => e.Message,
-            });
+            }) { Cause = e };
         }
     }
 

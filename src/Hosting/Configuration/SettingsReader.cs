@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.Configuration;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
@@ -39,7 +38,11 @@ public static class SettingsReader
     /// Reads the settings. Without any, the development cluster, unless <paramref name="environment"/> says otherwise. Throws
     /// <see cref="ConfigurationException"/>.
     /// </summary>
-    public static ProcessSettings Read(IConfiguration configuration, string? environment)
+    public static ProcessSettings Read(IConfiguration configuration, string? environment) =>
+        Read(configuration, environment, Dns.GetHostAddresses);
+
+    /// <param name="lookUp">Resolves the node's own name.</param>
+    internal static ProcessSettings Read(IConfiguration configuration, string? environment, Func<string, IPAddress[]> lookUp)
     {
         var section = configuration.GetSection(SectionName);
         var keys = Leaves(section).ToList();
@@ -72,7 +75,7 @@ public static class SettingsReader
             return layout.ToSettings() with { Ambiguous = ambiguous };
         }
 
-        return new(false, [Node(section)]) { Ambiguous = ambiguous };
+        return new(false, [Node(section, lookUp)]) { Ambiguous = ambiguous };
     }
 
     private static bool IsKnown(string key) =>
@@ -103,7 +106,7 @@ public static class SettingsReader
         }
     }
 
-    private static NodeSettings Node(IConfigurationSection section)
+    private static NodeSettings Node(IConfigurationSection section, Func<string, IPAddress[]> lookUp)
     {
         var role = section.Text(KnownSettings.Role) switch
         {
@@ -138,7 +141,7 @@ public static class SettingsReader
                 KnownSettings.Region.Name, regionText, "'hub' is reserved for the hub. Use another region name.");
         }
 
-        var address = Address(section);
+        var (address, name) = Address(section, lookUp);
         var ports = Distinct(new(
             section.Read(KnownSettings.GatewayPort), section.Read(KnownSettings.SiloPort), section.Read(KnownSettings.HttpPort)));
         var known = section.Text(KnownSettings.HubMembersFile) is { Length: > 0 } file ? HubFile.Read(file) : null;
@@ -156,6 +159,7 @@ public static class SettingsReader
             Region = region,
             DataDirectory = section.Text(KnownSettings.DataDirectory)!,
             Address = address,
+            Name = name,
             BindAddress = BindAddress(section),
             AdvertisedGateway = AdvertisedGateway(section),
             Certificate = Certificate(section),
@@ -219,10 +223,11 @@ public static class SettingsReader
         return settings;
     }
 
-    private static IPAddress Address(IConfigurationSection section)
+    private static (IPAddress, OwnName?) Address(IConfigurationSection section, Func<string, IPAddress[]> lookUp)
     {
         var text = section.Text(KnownSettings.Address) ?? "127.0.0.1";
-        var address = IPAddress.TryParse(text, out var literal) ? literal : Resolve(text);
+        var name = IPAddress.TryParse(text, out var literal) ? null : OwnName.Resolve(text, lookUp);
+        var address = literal ?? name!.Addresses[0];
         if (IsWildcard(address))
         {
             throw new ConfigurationException(
@@ -232,24 +237,8 @@ public static class SettingsReader
         }
 
         return IPAddress.IsLoopback(address) || IsProtected(section)
-            ? address
+            ? (address, name)
             : throw new ConfigurationException(KnownSettings.Address.Name, text, OpenAddress);
-    }
-
-    /// <summary>Of several addresses it takes the same one at each start, and prefers IPv4.</summary>
-    private static IPAddress Resolve(string host)
-    {
-        const string Fix = "Use an IP address of this machine, or a host name that resolves to one.";
-        try
-        {
-            return (HubMember.IsName(host) ? Dns.GetHostAddresses(host) : [])
-                .OrderBy(IPAddress.IsLoopback).ThenBy(found => found.AddressFamily).ThenBy(found => $"{found}", StringComparer.Ordinal)
-                .FirstOrDefault() ?? throw new ConfigurationException(KnownSettings.Address.Name, host, $"it is not an address. {Fix}");
-        }
-        catch (Exception e) when (e is SocketException or ArgumentException)
-        {
-            throw new ConfigurationException(KnownSettings.Address.Name, host, $"the name cannot be resolved ({e.Message}). {Fix}");
-        }
     }
 
     private static bool IsWildcard(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
@@ -331,7 +320,10 @@ public static class SettingsReader
         {
             if (!File.Exists(file))
             {
-                throw new ConfigurationException(setting.Name, file, "file not found. Set the path of a PEM file.");
+                throw new ConfigurationException(setting.Name, file, "file not found. Set the path of a PEM file.")
+                {
+                    Cause = new FileNotFoundException(null, file),
+                };
             }
         }
 
@@ -442,7 +434,10 @@ public static class SettingsReader
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException)
         {
-            throw new ConfigurationException(setting, path, $"the file cannot be read: {e.Message.TrimEnd('.')}. Set the path of a file with the connection string.");
+            throw new ConfigurationException(setting, path, $"the file cannot be read: {e.Message.TrimEnd('.')}. Set the path of a file with the connection string.")
+            {
+                Cause = e,
+            };
         }
     }
 

@@ -150,7 +150,7 @@ internal sealed class HubLocator(NodeSettings settings, DataDirectory directory,
     }
 
     /// <summary>The members that Raft agreed on, and the configured ones: either may be outdated on a node that was down for long.</summary>
-    private List<HubMember> Others()
+    public List<HubMember> Others()
     {
         IReadOnlyList<HubMember> agreed;
         try

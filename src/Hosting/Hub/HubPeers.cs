@@ -27,11 +27,16 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
     private readonly ILogger _logger = loggers.CreateLogger<HubPeers>();
     private (string? Why, long At) _complained;
 
+    // The leader's answer to the last request to join. A question that works in between does not outdate it.
+    private string? _joinProblem;
+
     // Questions and requests so far. An attempt to copy follows a question, so a member that cannot help is not the only one that is tried.
     private int _turn;
 
     /// <summary>True once the node runs. It truncates its change log itself then, and keeps what its downstreams need.</summary>
     public bool IsServing { get; set; }
+
+    public StartingStep? Step { get; init; }
 
     private ReplicaIdentity Identity => new(settings.NodeId, settings.Region, settings.GatewayText);
 
@@ -75,6 +80,7 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         var answer = await session.Grains.GetGrain<IHubGrain>(0).Members().WaitAsync(CallTimeout, time, cancellation);
         if (answer.Status == HubAnswerStatus.Ok)
         {
+            Step?.Explain(_joinProblem);
             return answer;
         }
 
@@ -175,6 +181,7 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         {
             var answer = await CallAsync(
                 session => JoinAsync(session.Grains.GetGrain<IHubGrain>(0)).WaitAsync(CallTimeout, time, cancellation), _turn++, only: null, cancellation);
+            Step?.Explain(_joinProblem = answer.Problem);
             if (answer.Problem is { } problem)
             {
                 Complain(problem);
@@ -202,6 +209,7 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
 
     private void Complain(string why)
     {
+        Step?.Explain(Diagnosis.InShort(why));
         if (_complained.Why != why || time.GetElapsedTime(_complained.At) > ComplainPeriod)
         {
             _complained = (why, time.GetTimestamp());
@@ -216,7 +224,9 @@ internal sealed partial class HubPeers(NodeSettings settings, HubLocator locator
         var gateways = (await locator.FindAllAsync(cancellation)).Where(member => only is null || member.Node == only).Select(member => member.Gateway).ToList();
         if (gateways.Count == 0)
         {
-            throw new QuicksilverException(QuicksilverErrorCode.Unavailable, "No other hub member answers at its Raft port. Start one, or check the network.");
+            throw new QuicksilverException(
+                QuicksilverErrorCode.Unavailable,
+                $"No other hub member answers at its Raft port ({string.Join(", ", locator.Others())}). Start one, or check the network.");
         }
 
         var first = turn % gateways.Count;

@@ -30,6 +30,7 @@ internal sealed class HubRole : INodeRole
     private readonly AuditTrail? _audit;
     private readonly string[] _configured;
     private readonly string? _endpoint;
+    private readonly Func<NodeId, Peer?> _findPeer;
 
     /// <param name="hub">Running; disposed with this.</param>
     /// <param name="findPeer">Another member, if it can be called now.</param>
@@ -37,9 +38,9 @@ internal sealed class HubRole : INodeRole
         NodeSettings settings, NodeStore store, HubEngine hub, HubLocator locator, Func<NodeId, Peer?> findPeer, TimeProvider time,
         ILoggerFactory loggers)
     {
-        _hub = hub;
-        _configured = [.. settings.HubMembers.Select(member => member.Node.Value)];
+        (_hub, _findPeer) = (hub, findPeer);
         _endpoint = settings.HubMembers.FirstOrDefault(member => member.Node == settings.NodeId)?.EndpointText;
+        _configured = [.. settings.HubMembers.Select(member => member.Node.Value)];
         var runtime = settings.ToRuntime();
         Node = new(runtime.NodeId, runtime.Role, runtime.Region, runtime.Gateway, runtime.Upstreams, store, hub.Clock)
         {
@@ -87,9 +88,28 @@ internal sealed class HubRole : INodeRole
                 return null;
             }
 
-            return _hub.IsCopying ? $"the node is {Copying}" : _hub.Misplacement ?? "the node has not caught up with the hub since it started";
+            return _hub.IsCopying ? $"the node is {Copying}" : _hub.Misplacement ?? NotCaughtUp();
         }
     }
+
+    private string NotCaughtUp()
+    {
+        const string Reason = "the node has not caught up with the hub since it started";
+        return RaftRole == RaftRole.Candidate
+            ? string.Join("; ", FindUnreached().Select(port => port.Text).Prepend($"{Reason}: no leader reaches its Raft port at {_endpoint}"))
+            : Reason;
+    }
+
+    /// <summary>A follower waits only for the gateway of its leader, which <see cref="NodeStatus.CannotForward"/> reports.</summary>
+    private IEnumerable<(NodeId Node, string Text)> FindUnreached() => RaftRole == RaftRole.Follower ? [] :
+    [
+        .. ((IHubMembership)_hub).Unreached,
+        .. from member in _hub.Agreed.Members
+           where RaftRole == RaftRole.Leader && member.Node != Node.Node && _findPeer(member.Node) is null
+           let trouble = TroubleOf(member.Node)
+           where trouble is not null
+           select (member.Node, $"{Node.Node} does not reach the gateway port of {member.Node} ({trouble})"),
+    ];
 
     public string? NotPreferred =>
         RaftRole == RaftRole.Candidate && Node.Clock.Age > MaxLeaderless ? "this hub member has no leader"
@@ -132,6 +152,7 @@ internal sealed class HubRole : INodeRole
             CannotForward = _router.CheckLeaderLink() is { } leader && TroubleOf(leader) is { } trouble
                 ? $"it does not reach the gateway port of the leader {leader} ({trouble})"
                 : null,
+            Unreached = FindUnreached().Select(port => $"{port.Node} {port.Text}").ToArray() is [_, ..] ports ? ports : null,
             SupportedFeatureLevel = EntryApplier.SupportedFeatureLevel,
             FeatureLevel = Node.Store.Progress.FeatureLevel,
             Holds = [.. Held().Take(MaxHolds).Select(staged => $"{staged.Name} {staged.State.Reason}")],

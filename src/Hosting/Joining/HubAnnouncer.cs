@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using Quicksilver.Client;
 using Quicksilver.Contracts;
@@ -33,11 +34,17 @@ internal sealed class HubAnnouncer(
             var port = member.Node != settings.NodeId && GatewayAddress.TryParse(http ?? "", out var named)
                 ? named.Port
                 : settings.Ports.Http;
-            known.Add(new(member.Node.Value, member.EndpointText, gateway, WithPort(gateway, port)));
+            known.Add(new(member.Node.Value, member.EndpointText, gateway, WithPort(gateway, port)) { LastAddress = AddressOf(member, entry) });
         }
 
         return known;
     }
+
+    private string? AddressOf(HubMember member, RosterEntry? entry) =>
+        settings.KnownHub is not null && entry is not null && IPEndPoint.TryParse(entry.LocalGateway, out var local)
+        && entry.Gateway.Equals(FormattableString.Invariant($"{member.Host}:{local.Port}"), StringComparison.OrdinalIgnoreCase)
+            ? local.Address.ToString()
+            : null;
 
     public static string WithPort(string endpoint, int port) =>
         FormattableString.Invariant($"{endpoint[..endpoint.LastIndexOf(':')]}:{port}");

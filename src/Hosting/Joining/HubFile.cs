@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -12,10 +13,32 @@ namespace Quicksilver.Hosting;
 internal sealed class HubFile(string path, KnownHub first)
 {
     private volatile KnownHub _current = first;
+    private volatile string[] _unresolved = [];
 
-    public KnownHub Current => _current;
+    /// <summary>What the file says.</summary>
+    public KnownHub Saved => _current;
 
-    public List<string> Gateways => [.. _current.Members.Select(member => GatewayAddress.Parse(member.Gateway).ToString())];
+    /// <summary>The members as this machine can reach them: by name, or at their last address while the name does not resolve.</summary>
+    public KnownHub Current => (_current, _unresolved) is (var hub, [_, ..] unresolved)
+        ? hub with { Members = [.. hub.Members.Select(member => unresolved.Contains(member.Gateway) ? AtLastAddress(member) : member)] }
+        : _current;
+
+    public List<string> Gateways => [.. Current.Members.Select(GatewayOf)];
+
+    /// <summary>Sets the gateways of <see cref="Saved"/> whose names do not resolve now.</summary>
+    public void SetUnresolved(string[] gateways) => _unresolved = gateways;
+
+    /// <param name="gateway">One of <see cref="Gateways"/>.</param>
+    public string AtLastAddress(string gateway) =>
+        _current.Members.FirstOrDefault(member => GatewayOf(member) == gateway) is { } found ? GatewayOf(AtLastAddress(found)) : gateway;
+
+    private static KnownMember AtLastAddress(KnownMember member) => IPAddress.TryParse(member.LastAddress, out var address)
+        ? member with { Gateway = WithHost(member.Gateway, $"{address}"), Http = WithHost(member.Http, $"{address}") }
+        : member;
+
+    private static string GatewayOf(KnownMember member) => GatewayAddress.Parse(member.Gateway).ToString();
+
+    private static string WithHost(string endpoint, string host) => InBrackets(host) + endpoint[endpoint.LastIndexOf(':')..];
 
     /// <summary>Throws <see cref="ConfigurationException"/>.</summary>
     public static HubFile Read(string path)
@@ -30,7 +53,7 @@ internal sealed class HubFile(string path, KnownHub first)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
-            throw new ConfigurationException(KnownSettings.HubMembersFile.Name, path, $"it cannot be read: {e.Message} {Advice}");
+            throw new ConfigurationException(KnownSettings.HubMembersFile.Name, path, $"it cannot be read: {e.Message} {Advice}") { Cause = e };
         }
     }
 
@@ -49,6 +72,22 @@ internal sealed class HubFile(string path, KnownHub first)
     public static bool AreSame(KnownHub one, KnownHub? other) =>
         other is not null && (one.Authorities, one.Issuer) == (other.Authorities, other.Issuer) && one.Members.SequenceEqual(other.Members);
 
+    /// <summary>Reads the file again. True if another program, such as <c>join</c>, has changed it.</summary>
+    public bool Reload()
+    {
+        try
+        {
+            var before = _current;
+            _current = Read(path).Saved;
+            return !AreSame(before, _current);
+        }
+        catch (ConfigurationException)
+        {
+            // The file is being edited or copied. The node continues with what it knows.
+            return false;
+        }
+    }
+
     public void Save(KnownHub hub)
     {
         if (IsValid(hub) && !AreSame(hub, _current))
@@ -65,7 +104,7 @@ internal sealed class HubFile(string path, KnownHub first)
         List<HubMember> members = [];
         foreach (var known in _current.Members)
         {
-            var raft = known.Name == self.Value ? InBrackets(address) + known.Raft[known.Raft.LastIndexOf(':')..] : known.Raft;
+            var raft = known.Name == self.Value ? WithHost(known.Raft, address) : known.Raft;
             if (HubMember.TryCreate(NodeId.Parse(known.Name), raft, out var member))
             {
                 members.Add(member);

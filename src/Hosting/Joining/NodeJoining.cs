@@ -18,6 +18,8 @@ internal sealed class NodeJoining : IAsyncDisposable
     private readonly CertificateRenewal? _renewal;
     private readonly BackgroundLoop _following;
     private readonly BackgroundLoop _renewing;
+    private readonly HubFollower? _follower;
+    private readonly NameWatch? _names;
 
     /// <param name="engine">Null on a replica.</param>
     public NodeJoining(
@@ -36,6 +38,8 @@ internal sealed class NodeJoining : IAsyncDisposable
         _renewal = settings.KnownHub is { } file ? new(settings, file, Signer, time, loggers.CreateLogger<CertificateRenewal>()) : null;
         _following = new(LoopKind.HubMembers, TimeSpan.FromSeconds(1), time);
         _renewing = new(LoopKind.Renewal, TimeSpan.FromSeconds(5), time);
+        _follower = settings.KnownHub is null ? null : new(settings.KnownHub, time);
+        _names = settings.KnownHub is null ? null : new(settings, settings.KnownHub, time);
     }
 
     /// <summary>Null on a replica.</summary>
@@ -67,24 +71,23 @@ internal sealed class NodeJoining : IAsyncDisposable
 
     private async Task FollowAsync(CancellationToken stop)
     {
+        _names?.StartIfNeeded(_node.Store.Loops);
+        if (_engine is null)
+        {
+            // A node that replays old records must not forget the members that it has got when it joined. The age is read before the row.
+            var age = _node.Clock.Age;
+            _follower!.Step(_node.IsEmpty ? null : Hub.Announced, age < _settings.MaxLag ? age : null);
+            return;
+        }
+
+        _settings.KnownHub?.Reload();
         if (_node.IsEmpty)
         {
             return;
         }
 
-        if (_engine is null)
-        {
-            // A node that replays old records must not forget the members that it has got when it joined.
-            if (_node.Clock.Age < _settings.MaxLag && Hub.Announced is { } announced)
-            {
-                _settings.KnownHub!.Save(announced);
-            }
-
-            return;
-        }
-
-        // A member that was removed keeps its file, with which it can be added again.
-        if (_engine.HasCaughtUp && _engine.Agreed.Has(_settings.NodeId))
+        // A member that was removed keeps its file, with which it can be added again. Without a leader, the file may know more.
+        if (_engine.HasCaughtUp && _engine.Agreed.Has(_settings.NodeId) && _engine.Raft.Leadership.Leader is not null)
         {
             _settings.KnownHub?.Save(new(Hub.Members()));
         }
@@ -101,13 +104,14 @@ internal sealed class NodeJoining : IAsyncDisposable
         if (_settings is { KnownHub: not null, Authority: not null } && _engine.HasCaughtUp && _engine.Agreed.Has(_settings.NodeId)
             && !_node.Store.Fence.IsReplaced && Hub.Announced is not null)
         {
-            await Machines.RecordAsync(Signer.Own.Own, HubAnnouncer.WithPort(_settings.GatewayText, _settings.Ports.Http), stop);
+            await Machines.RecordAsync(Signer.Own.Own, HubAnnouncer.WithPort(_settings.LastingGateway, _settings.Ports.Http), stop);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
         await _following.DisposeAsync();
+        await (_names?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _renewing.DisposeAsync();
         await _link.DisposeAsync();
     }

@@ -29,7 +29,7 @@ internal sealed class NodePeers : IAsyncDisposable
         (_store, _locator) = (store, hub?.Locator);
         _loop = new(LoopKind.Peers, Period, time);
         _restoreCheck = hub is null || table is null ? null : new(LoopKind.RestoreCheck, Period, time);
-        Roster = new(store.Path, new(settings.NodeId, settings.Region, settings.Role, settings.GatewayText, settings.OwnGateway, Version: 0, IsRetired: false))
+        Roster = new(store.Path, settings.ToRosterEntry())
         {
             Logger = loggers.CreateLogger<NodeRoster>(),
         };

@@ -1,7 +1,14 @@
+using System.Text.Json.Serialization;
+
 namespace Quicksilver.Model;
 
 /// <summary>The ports of a hub member, each as HOST:PORT.</summary>
-internal sealed record KnownMember(string Name, string Raft, string Gateway, string Http);
+internal sealed record KnownMember(string Name, string Raft, string Gateway, string Http)
+{
+    /// <summary>The IP address that the member's host name had at its last start; null if there is no name, or it is not known.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? LastAddress { get; init; }
+}
 
 /// <summary>What the leader tells all nodes about the hub.</summary>
 /// <param name="Authorities">

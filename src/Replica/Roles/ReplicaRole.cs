@@ -53,7 +53,7 @@ internal sealed class ReplicaRole : INodeRole
         var node = new NodeContext(settings.NodeId, settings.Role, settings.Region, settings.Gateway, settings.Upstreams, store, _clock)
         {
             Time = time, Steering = _steering, IgnoresRings = settings.IgnoresRings, Restores = _link.Restores,
-            LearnedUpstreams = neighbours.LearnedUpstreams,
+            LearnedUpstreams = neighbours.ReportedUpstreams ?? neighbours.LearnedUpstreams,
         };
         _router = new(node, _link, settings.Link.Transport is { } transport ? new(transport) : null);
         _access = new(store, () => _link.Session, _clock, time, loggers.CreateLogger<AccessFollower>()) { Believes = _link.Believes };
@@ -136,7 +136,9 @@ internal sealed class ReplicaRole : INodeRole
                 return age is { } lag ? $"the node lags its upstream by {lag.TotalSeconds:0} s" : "the node has not caught up with its upstream yet";
             }
 
-            return null;
+            return Node.IsEmpty && Describe() is (NodeCondition.Disconnected or NodeCondition.Retrying, var why)
+                ? $"the node has no data yet ({why})"
+                : null;
         }
     }
 

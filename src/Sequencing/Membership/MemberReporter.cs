@@ -8,6 +8,10 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
 {
     private string AwaitingApproval => $"waiting until it is added to the hub ('qs hub add {self.Node} --endpoint {self.EndpointText}')";
 
+    private string Obstacles => formation.Obstacles is { Length: > 0 } obstacles
+        ? $"{obstacles} (Raft ports: {string.Join(", ", formation.Missing)})"
+        : "";
+
     public void OnEntered(LifecycleState state, LifecycleState before, MemberFacts facts)
     {
         var (revision, index) = (facts.Store.Position.Revision.Value, facts.Store.AppliedIndex.Value);
@@ -47,14 +51,14 @@ internal sealed partial class MemberReporter(HubMember self, Action<string> repo
     }
 
     public void ReportForming() =>
-        report($"waiting for the other members of a new hub{(formation.Obstacles is { Length: > 0 } obstacles ? $": {obstacles}" : "")}");
+        report($"waiting for the other members of a new hub{(Obstacles is { Length: > 0 } obstacles ? $": {obstacles}" : "")}");
 
     public void Report(MemberAction.Report notice)
     {
         switch (notice.Notice)
         {
             case MemberNotice.MembersMissing:
-                LogMissing(formation.Obstacles);
+                LogMissing(Obstacles);
                 break;
             case MemberNotice.FormedWithoutIt:
                 LogFormedWithout(notice.Member!.Node, notice.Member.EndpointText);

@@ -1,3 +1,4 @@
+using DotNext.Net.Cluster;
 using Microsoft.Extensions.Logging;
 using Quicksilver.Model;
 using Quicksilver.Storage;
@@ -150,6 +151,11 @@ internal sealed partial class MembershipChanger(
             problem = await session.Leader.CatchUpAsync(learner, end.Token).ConfigureAwait(false)
                 ? await ChangeAsync(promote with { At = learner }, static _ => Task.CompletedTask, end.Token).ConfigureAwait(false)
                 : "it did not catch up with the leader's log";
+        }
+        catch (MemberUnavailableException e)
+        {
+            var cause = e.InnerException is OperationCanceledException ? "" : $" ({e.Message.TrimEnd('.')})";
+            problem = $"its Raft port at {learner.EndpointText} does not answer{cause}";
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

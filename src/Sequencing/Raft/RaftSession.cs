@@ -83,6 +83,8 @@ internal sealed partial class RaftSession : IAsyncDisposable
 
     public RaftLeader Leader { get; }
 
+    public UnreachedMembers Unreached => _network.Unreached;
+
     public HubCluster Cluster => _cluster;
 
     public DotNextLog Log => _log;

@@ -20,7 +20,7 @@ public sealed record ServiceRules(TimeSpan Delay, IReadOnlySet<int> Final, int B
         return new(
             Time(unit["RestartSec"].Single()),
             unit["RestartPreventExitStatus"].SelectMany(codes => codes.Split(' ')).Select(Number).ToHashSet(),
-            Number(unit["StartLimitBurst"].Single()), Time(unit["StartLimitIntervalSec"].Single()));
+            Number(unit["StartLimitBurst"].SingleOrDefault("5")), Time(unit["StartLimitIntervalSec"].Single()));
     }
 
     /// <summary>Why a process is not started again; null if it is.</summary>

@@ -22,6 +22,7 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
     private static readonly TimeSpan EndLimit = TimeSpan.FromMilliseconds(200);
 
     private readonly TimeProvider _time = time;
+    private readonly ILogger _logger = logger;
 
     private PeerTransport? Transport => transport;
     private readonly RaftPatience _patience = new(electionTimeout);
@@ -30,6 +31,8 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
     // By address, not by endpoint: a member that has only been asked by another one knows so how far it is.
     private readonly ConcurrentDictionary<IPAddress, TimeSpan> _roundTrips = new();
     private readonly OncePerMinute _refusals = new(time);
+
+    public UnreachedMembers Unreached { get; } = new(time, logger);
 
     /// <summary>As <see cref="RaftNodeOptions.Lookup"/>.</summary>
     public HostLookup Lookup { get; init; } = Dns.GetHostAddressesAsync;

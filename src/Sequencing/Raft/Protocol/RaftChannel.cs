@@ -63,7 +63,19 @@ internal sealed class RaftChannel(HubMember member, RaftNetwork network) : IDisp
     private async Task<ConnectionContext> ConnectAsync(CancellationToken cancellation)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
-        var connection = await network.ConnectAsync(network.AddressOf(member).Address, cancellation).ConfigureAwait(false);
+        var located = network.AddressOf(member);
+        ConnectionContext connection;
+        try
+        {
+            connection = await network.ConnectAsync(located.Address, cancellation).ConfigureAwait(false);
+            network.Unreached.OnConnected(member.Node);
+        }
+        catch (Exception e)
+        {
+            // Also if the caller has cancelled: an election ends before an attempt at a filtered port does.
+            network.Unreached.OnFailed(located, e);
+            throw;
+        }
 
         // Stored before the check: either Dispose closes it, or the caller does.
         Interlocked.Exchange(ref _connection, connection);
