@@ -44,11 +44,12 @@ internal sealed class PlannedNode
         _savedRaftPort = listed is null ? DefaultRaftPort : int.Parse(listed.Split(':')[^1], CultureInfo.InvariantCulture);
         var raftPort = arguments.RaftPort ?? _savedRaftPort;
         HasNewRaftPort = listed is not null && raftPort != _savedRaftPort;
-        _settings = ReadWithoutFiles(_chosen, RaftAt(raftPort));
-        Member = new(_name, RaftAt(raftPort), _settings.GatewayText, HubAnnouncer.WithPort(_settings.GatewayText, _settings.Ports.Http));
+        _settings = ReadWithoutFiles(_chosen, RaftAt(raftPort)) with { Certificate = layout.Files };
+        var gateway = _settings.LastingGateway;
+        Member = new(_name, RaftAt(raftPort), gateway, HubAnnouncer.WithPort(gateway, _settings.Ports.Http));
         NamedHosts = [.. AddressesIn(_chosen), .. arguments.Hosts];
-        string[] resolved = _settings.AdvertisedGateway is null ? [_settings.Address.ToString()] : [];
-        Hosts = [.. resolved.Prepend(NodePlaces.HostOf(_settings.GatewayText)).Union(NamedHosts)];
+        string[] resolved = _settings is { AdvertisedGateway: null, HasOnlyName: false } ? [_settings.Address.ToString()] : [];
+        Hosts = [.. resolved.Prepend(NodePlaces.HostOf(gateway)).Union(NamedHosts)];
     }
 
     public bool IsHub => _region == Invitation.HubRegion;
@@ -215,7 +216,7 @@ internal sealed class PlannedNode
         return SettingsReader.Read(new ConfigurationBuilder().AddInMemoryCollection(values).Build(), "Production").Nodes[0];
     }
 
-    private static void RequireFree(IEnumerable<(string Setting, IPEndPoint Endpoint)> ports)
+    private void RequireFree(IEnumerable<(string Setting, IPEndPoint Endpoint)> ports)
     {
         try
         {
@@ -224,7 +225,11 @@ internal sealed class PlannedNode
         catch (PortInUseException e) when (e.IsTaken)
         {
             var option = e.Setting == KnownSettings.HubMembers.Name ? "--raft-port PORT" : $"--{e.Setting}=PORT";
-            throw e.WithAdvice($"Stop the process that uses it, or add {option}.");
+            var why = _settings is { HasOnlyName: true, BindAddress: null }
+                ? $" The node would listen on all addresses, because {_settings.Name!.Host} leads to {_settings.Address} on this machine. "
+                    + $"To choose one, add --{KnownSettings.BindAddress.Name}=IP."
+                : "";
+            throw e.WithAdvice($"Stop the process that uses it, or add {option}.{why}");
         }
     }
 }
