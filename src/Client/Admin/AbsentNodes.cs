@@ -64,7 +64,8 @@ internal sealed class AbsentNodes
             let isSilent = _silent.ContainsKey(entry.Node.Value)
             where !names.Contains(entry.Node) && (entry.Role == NodeRole.Hub ? isSilent && !hasLeader : entry.IsExpected && !isSilent)
             select entry.Gateway;
-        var elsewhere = _all.Where(entry => entry.IsExpected && names.Contains(entry.Node) && !gateways.Contains(entry.Gateway));
+        var elsewhere = _all.Where(entry => entry.IsExpected && names.Contains(entry.Node) && !gateways.Contains(entry.Gateway)
+            && !gateways.Contains(entry.LocalGateway));
         return missing.Union(elsewhere.Select(entry => entry.Gateway)).Except([RosterEntry.NoAddress]);
     }
 
@@ -72,7 +73,8 @@ internal sealed class AbsentNodes
     public string[] SelectUnseen(IEnumerable<Unreachable> unreachable, IReadOnlyList<NodeStatus> found)
     {
         var unseen = unreachable.Select(one => one.Address).Except(found.Select(node => node.Node.Value)).ToList();
-        var gateways = _roster.Values.Where(entry => unseen.Contains(entry.Node.Value)).Select(entry => entry.Gateway);
+        var gateways = _roster.Values.Where(entry => unseen.Contains(entry.Node.Value))
+            .SelectMany(entry => new[] { entry.Gateway, entry.LocalGateway });
         return [.. unseen.Except(gateways)];
     }
 
@@ -88,7 +90,8 @@ internal sealed class AbsentNodes
             var entry = entries.GetValueOrDefault(name);
             if (names.Contains(name))
             {
-                yield return new(name, $"runs, but {_silent[name]} cannot reach its gateway port");
+                var endpoint = entry is null ? "" : $" at {entry.LocalGateway}";
+                yield return new(name, $"runs, but {_silent[name]} cannot reach its gateway port{endpoint}");
             }
             else if (_starting.TryGetValue(name, out var starting))
             {
