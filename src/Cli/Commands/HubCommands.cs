@@ -30,7 +30,7 @@ internal static class HubCommands
         async (_, run) =>
         {
             await using var administrator = run.HubAdministrator;
-            var hub = await administrator.MembersAsync(run.Deadline, run.Cancellation);
+            var (hub, unreached) = await administrator.DescribeAsync(run.Deadline, run.Cancellation);
             foreach (var member in hub.Members)
             {
                 Write(run, member, member.Node == hub.Leader ? "leader" : "follower");
@@ -39,6 +39,11 @@ internal static class HubCommands
             foreach (var invited in hub.Invited)
             {
                 Write(run, invited, "invited");
+            }
+
+            if (unreached is not null)
+            {
+                await run.Errors.WriteLineAsync($"qs: attention: {unreached}.");
             }
 
             return ExitCodes.Ok;

@@ -79,6 +79,7 @@ internal static class Diagnosis
         var region = hubs.Count > 0 ? hubs[0].Region : (RegionName?)null;
         Problem Say(HealthLevel level, string text, string help, NodeId? node = null, string? command = null) => new(level, text, command, region, node, Manual + help);
         var leaders = hubs.Where(node => node.RaftRole == RaftRole.Leader).OrderByDescending(node => node.Term).ToList();
+        var ports = new UnreachedPorts(hubs);
         if (hubs.Count == 0)
         {
             yield return Say(HealthLevel.Failed, "No hub node is reachable: writes fail. Nodes with data still serve reads.", "quicksilvernoleader");
@@ -87,7 +88,7 @@ internal static class Diagnosis
         {
             yield return Say(
                 HealthLevel.Failed,
-                "The hub has no leader: writes fail. Nodes with data still serve reads. A majority of the members must run and reach each other.",
+                "The hub has no leader: writes fail. Nodes with data still serve reads. A majority of the members must run and reach each other." + ports.All,
                 "quicksilvernoleader");
         }
 
@@ -113,7 +114,7 @@ internal static class Diagnosis
         foreach (var node in accepted.Where(node => leaders.Count > 0 && node is { RaftRole: RaftRole.Candidate, Restore: null } && !AwaitsMove(node)))
         {
             yield return Say(
-                HealthLevel.Attention, $"{node.Node} has no leader, but {leaders[0].Node} leads: check the Raft connection between them.",
+                HealthLevel.Attention, $"{node.Node} has no leader, but {leaders[0].Node} leads: check the Raft connection between them." + ports.Of(node.Node.Value),
                 "quicksilverhubdegraded", node.Node) with { StopsWrites = true };
         }
 
@@ -143,7 +144,7 @@ internal static class Diagnosis
                     waiting.AwaitsRepair && leaders.Count > 0 ? $"qs hub repair {member}" : null)
                 : Say(
                     HealthLevel.Attention,
-                    $"Hub member {member} is not reachable. {needs} Check its process and its network. {ifGone}",
+                    $"Hub member {member} is not reachable. {needs} Check its process and its network. {ifGone}{ports.Of(member)}",
                     "quicksilverhubdegraded", name);
         }
 
@@ -155,6 +156,13 @@ internal static class Diagnosis
                     ? "The operator adds it or removes its pod, as hub.members of the Helm release says."
                     : $"Run 'qs hub add {node.Node} --endpoint {node.RaftEndpoint ?? "HOST:PORT"}', or stop it."),
                 "quicksilverhubdegraded", node.Node, "qs hub list");
+        }
+
+        foreach (var joining in new UnreachedPorts(leaders.Take(1)).Nodes.Except(members))
+        {
+            yield return Say(
+                HealthLevel.Attention, $"{joining} cannot join the hub.{ports.Of(joining)} Open that port between the hub machines.",
+                "a-port-is-closed");
         }
 
         foreach (var hold in (leaders.FirstOrDefault()?.Holds ?? []).Select(hold => hold.Split(' ', 2)))
