@@ -5,7 +5,7 @@ namespace Quicksilver.Hosting;
 /// <summary>Gives the first machine of a new or restored hub its authority. Throws <see cref="SetupException"/>.</summary>
 internal sealed class AuthoritySetup(SetupArguments arguments, MachineLayout layout, PeerName name, TimeProvider time)
 {
-    private readonly SetupAdvice _advice = new(arguments, layout, name);
+    private readonly RepeatAdvice _advice = new(arguments, layout, name);
 
     /// <param name="data">The node's data directory.</param>
     public void Make(string data)

@@ -9,12 +9,12 @@ namespace Quicksilver.Hosting;
 /// </summary>
 internal static class InvokedProgram
 {
-    public static string ForShell() => string.Join(' ', Words().Select(SetupAdvice.Quoted));
+    public static string ForShell() => string.Join(' ', Words().Select(RepeatAdvice.Quoted));
 
-    public static string ForUnit() => string.Join(' ', Words().Select(ForService).Select(SetupAdvice.Quoted));
+    public static string ForUnit() => string.Join(' ', Words().Select(ForService).Select(RepeatAdvice.Quoted));
 
     /// <summary>The command without any links, as version 0.6 wrote it.</summary>
-    public static string Resolved() => string.Join(' ', ResolvedWords().Select(SetupAdvice.Quoted));
+    public static string Resolved() => string.Join(' ', ResolvedWords().Select(RepeatAdvice.Quoted));
 
     private static string[] ResolvedWords() => Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet"
         ? [Environment.ProcessPath!, Assembly.GetEntryAssembly()!.Location]

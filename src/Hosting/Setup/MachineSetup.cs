@@ -116,6 +116,6 @@ internal static class MachineSetup
             File.Delete(layout.RestartMark);
         }
 
-        report.Say($"Start the node with:\n  {program} --config {SetupAdvice.Quoted(layout.SettingsOf(node))}");
+        report.Say($"Start the node with:\n  {program} --config {RepeatAdvice.Quoted(layout.SettingsOf(node))}");
     }
 }

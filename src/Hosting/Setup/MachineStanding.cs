@@ -42,7 +42,7 @@ internal sealed class MachineStanding(ObservedMachine machine, JoinToken? token,
     private ProbeAnswer? StrangerOfToken => IsTokenOfOtherAuthority ? Strangers.FirstOrDefault(IsOfToken) : null;
 
     /// <summary>Throws <see cref="SetupException"/> if no admission could give this node what the command asks for.</summary>
-    public void RequireMayStay(SetupAdvice advice)
+    public void RequireMayStay(RepeatAdvice advice)
     {
         if (StrangerOfToken is { } stranger)
         {

@@ -74,8 +74,10 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
         if (kept is null || context.Gateways is [] || (File.Exists(layout.RestartMark) && gateways.Except(context.Gateways).Any()))
         {
             var admin = new PeerName(wanted.Name.Cluster, null, NodeId.Parse("admin"));
+            CertificateTerm? replaced = RenewedFiles.FindCertificates(files.Certificate) is [var old, ..] ? CertificateTerm.Of(old) : null;
             context.Save(
-                key => kept ?? authority.Sign(admin, key, [], time.GetUtcNow(), CertificateAuthority.AuthorityLife, own: null),
+                key => kept
+                    ?? authority.Sign(admin, key, [], time.GetUtcNow(), CertificateAuthority.AuthorityLife, own: null, replaced: replaced),
                 authorities, gateways);
             report.AddChange(What);
         }
@@ -84,7 +86,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
         Write(What, files.Authorities, authorities, isSecret: false);
         report.Say(login is null
             ? "To administer the cluster, pass these options to qs: "
-                + $"--certificate {SetupAdvice.Quoted(context.Certificate)} --gateway {own.Gateway}"
+                + $"--certificate {RepeatAdvice.Quoted(context.Certificate)} --gateway {own.Gateway}"
             : $"On this machine, when {Environment.UserName} runs qs, it uses the administrator's certificate in {context.Directory}.");
     }
 

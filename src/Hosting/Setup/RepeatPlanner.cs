@@ -7,7 +7,7 @@ namespace Quicksilver.Hosting;
 internal sealed class RepeatPlanner(
     SetupArguments arguments, MachineLayout layout, ObservedMachine machine, SetupReport report, TimeProvider time)
 {
-    private readonly SetupAdvice _advice = new(arguments, layout, machine.Name);
+    private readonly RepeatAdvice _advice = new(arguments, layout, machine.Name);
 
     private string Name => machine.Name.Name.Value;
 
@@ -118,7 +118,9 @@ internal sealed class RepeatPlanner(
             }
 
             using var key = KeyFile.ReadOrMake(layout.NewestKey);
-            var signed = authority.Sign(machine.Name, key, hosts.All, now, node.CertificateLife, own: null, CertificateSigning.RenewalMark);
+            var signed = authority.Sign(
+                machine.Name, key, hosts.All, now, node.CertificateLife, own: null, CertificateSigning.RenewalMark,
+                replaced: CertificateTerm.Of(machine.Certificate));
             return (wanted with { Certificate = signed }, null);
         }
         catch (CertificateException e) when (!arguments.IsInit)

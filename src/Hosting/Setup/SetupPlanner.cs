@@ -29,7 +29,7 @@ internal sealed class SetupPlanner(SetupArguments arguments, MachineLayout layou
         using var authority = SigningAuthority.Read(layout.Files.Authorities);
         setup.WarnIfBackupHasAnother(node.DataDirectory, authority.KeyIdentifier, report);
         using var key = KeyFile.ReadOrMake(layout.NewestKey);
-        var advice = new SetupAdvice(arguments, layout, name);
+        var advice = new RepeatAdvice(arguments, layout, name);
         return new(name, node)
         {
             Certificate = authority.Sign(

@@ -65,7 +65,7 @@ internal static class UnitFile
         var state = $"{RunningPrograms.WithoutLinks(SystemdHost.StateDirectory)}/";
         var outside = string.Join(' ', folders.Select(RunningPrograms.WithoutLinks)
             .Where(folder => !$"{folder}/".StartsWith(state, StringComparison.Ordinal))
-            .Select(folder => SetupAdvice.Quoted(folder.Replace("%", "%%", StringComparison.Ordinal))));
+            .Select(folder => RepeatAdvice.Quoted(folder.Replace("%", "%%", StringComparison.Ordinal))));
         return outside.Length == 0
             ? null
             : "# quicksilver init and join rewrite this file.\n"

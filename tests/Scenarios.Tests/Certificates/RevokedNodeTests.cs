@@ -82,7 +82,6 @@ public sealed class RevokedNodeTests : IAsyncDisposable
         await _nodes.StartAsync(Hub);
 
         await _nodes.StopAsync(Behind);
-        File.Delete(_nodes.PathOf(Behind, "certificates/node.key"));
         await _nodes.JoinAsync(Behind, advice);
         await _nodes.HealthyAsync();
     }

@@ -3,7 +3,7 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>The next steps that <c>init</c> and <c>join</c> recommend, for the way in which this machine was set up.</summary>
-internal sealed class SetupAdvice(SetupArguments arguments, MachineLayout layout, PeerName name)
+internal sealed class RepeatAdvice(SetupArguments arguments, MachineLayout layout, PeerName name)
 {
     private string Stop => layout.IsService ? $"run 'systemctl disable --now quicksilver@{name.Name}'" : "stop its node";
 
