@@ -179,8 +179,14 @@ internal static class CertificateCommands
             }
             else
             {
+                var key = CertificateFiles.Of(file).Key;
+                var hadKey = File.Exists(key);
                 using var renewed = authority.Renew(Path.GetFileName(file), life);
                 Tell(run, directory, renewed, "renewed", Path.GetFileNameWithoutExtension(file));
+                if (!hadKey)
+                {
+                    run.Warn($"{key} was missing, so the certificate has a new key. Copy both files.");
+                }
             }
         }
 

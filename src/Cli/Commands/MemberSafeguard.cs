@@ -12,7 +12,9 @@ internal static class MemberSafeguard
     /// <summary>Throws <see cref="InvalidDataException"/> unless the hub is known not to need the key.</summary>
     /// <param name="joinedKey">The key with which a machine has last joined under this name; null if none has.</param>
     /// <param name="regardless">How to revoke it anyway.</param>
-    public static async Task RequireUnusedAsync(Invocation run, NodeId name, string key, string? joinedKey, string regardless)
+    /// <param name="isFile">A name must have left the hub. A file is accepted as long as the other members are a majority.</param>
+    public static async Task RequireUnusedAsync(
+        Invocation run, NodeId name, string key, string? joinedKey, string regardless, bool isFile)
     {
         string cause = "it is a member of the hub", advice;
         try
@@ -31,7 +33,7 @@ internal static class MemberSafeguard
             // The key of a member is not known if it was made by hand, and the member is down or older than version 0.6.
             var used = nodes.FirstOrDefault(node => node.Node == name)?.CertificateKey ?? joinedKey;
             var isSpare = working.Count(other => other != name.Value) > leader.Members.Length / 2;
-            if (used is null ? isSpare : used != key && joinedKey != key)
+            if ((isFile && isSpare) || (used is not null && used != key && joinedKey != key))
             {
                 return;
             }

@@ -28,7 +28,7 @@ internal static class RevocationCommands
                 // To name the key has the effect of --force.
                 if (name.IsOfHub && !isUndo && !parsed.GetValue(force) && !(isNode && named == id))
                 {
-                    await RequireUnusedAsync(run, name.Name, id);
+                    await RequireUnusedAsync(run, name.Name, id, isFile: !isNode);
                 }
 
                 return await RevokeAsync(run, name, id, isUndo);
@@ -107,7 +107,7 @@ internal static class RevocationCommands
         ? await JoinLedger.ReadAsync(run.Client.Keyspace(AccessPolicy.Keyspace.Value), run.Cancellation)
         : new([], new HashSet<string>());
 
-    private static async Task RequireUnusedAsync(Invocation run, NodeId name, string id)
+    private static async Task RequireUnusedAsync(Invocation run, NodeId name, string id, bool isFile)
     {
         var ledger = await ReadLedgerAsync(run);
         if (!ledger.Revoked.Contains(id))
@@ -115,7 +115,7 @@ internal static class RevocationCommands
             var keys = ledger.Machines.Where(row => row.Id.Name == name.Value).OrderBy(row => row.Machine.AdmittedAt)
                 .Select(row => row.Id.Key).ToList();
             await MemberSafeguard.RequireUnusedAsync(
-                run, name, id, keys.LastOrDefault(), keys.Contains(id) ? $"run 'qs certificates revoke {id}'" : "add --force");
+                run, name, id, keys.LastOrDefault(), keys.Contains(id) ? $"run 'qs certificates revoke {id}'" : "add --force", isFile);
         }
     }
 

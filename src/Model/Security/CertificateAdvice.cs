@@ -144,7 +144,7 @@ internal static class CertificateAdvice
 
         return $"Run 'qs certificates renew {held.Name}{option} --directory .' in the directory that has ca.key, "
             + $"and copy {held.Name}.pem from there over {held.Path ?? "the old file"}"
-            + (withNewKey ? $", together with {held.Name}.key" : "")
+            + $", together with {held.Name}.key{(withNewKey ? "" : " if that is new")}"
             + (held.Origin == CertificateOrigin.ByHand ? "" : ". If qs certificates join has made it, repeat that command instead");
     }
 

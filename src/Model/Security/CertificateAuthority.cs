@@ -133,14 +133,10 @@ public sealed class CertificateAuthority
         }
 
         ThrowIfNotRenewable(file, withNewKey);
-        using var key = withNewKey ? NewKey() : FindKey(files, old);
-
-        // The private key may have been moved to its node. A new one would not fit there.
-        using var shown = (AsymmetricAlgorithm?)old.GetECDsaPublicKey() ?? old.GetRSAPublicKey();
+        using var key = withNewKey ? NewKey() : FindKey(files, old) ?? NewKey();
         var mark = CertificateSigning.RenewsItself(old) ? CertificateSigning.RenewalMark : null;
         var signed = With(authority => authority.Sign(
-            name, key ?? shown ?? throw new IOException($"'{files.Certificate}' needs an ECDSA or RSA key. Add --new-key."), hosts,
-            _time.GetUtcNow(), life, own: null, mark, CertificateOrigin.ByHand, CertificateTerm.Of(old)));
+            name, key, hosts, _time.GetUtcNow(), life, own: null, mark, CertificateOrigin.ByHand, CertificateTerm.Of(old)));
         return Install(files, signed, key);
     }
 
@@ -196,9 +192,9 @@ public sealed class CertificateAuthority
         return Install(CertificateFiles.Of(PathOf($"{name.Name}.pem")), signed, key);
     }
 
-    private static X509Certificate2 Install(CertificateFiles files, string signed, AsymmetricAlgorithm? key)
+    private static X509Certificate2 Install(CertificateFiles files, string signed, AsymmetricAlgorithm key)
     {
-        new RenewedFiles(signed, Key: key is null ? null : key.ExportPkcs8PrivateKeyPem() + Environment.NewLine).Install(files);
+        new RenewedFiles(signed, Key: key.ExportPkcs8PrivateKeyPem() + Environment.NewLine).Install(files);
         return Pem.RequireCertificates(signed)[0];
     }
 
