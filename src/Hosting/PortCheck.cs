@@ -45,7 +45,7 @@ internal static partial class PortCheck
     /// <summary>For the Raft port of a hub member that has data.</summary>
     public static string RaftAdvice =>
         $"It is the Raft port: stop the process that uses it. To use another port, set it in {KnownSettings.HubMembers.Name}, "
-        + "start the node and run 'qs hub move'.";
+        + "start the node and run 'qs hub move'. On a machine of init or join, set it by repeating that command with --raft-port.";
 
     public static bool IsFree(IPEndPoint endpoint)
     {

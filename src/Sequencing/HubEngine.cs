@@ -80,7 +80,8 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     /// <summary>What to do about an address in the settings that the hub does not know, for people; null if the two agree.</summary>
     internal string? Misplacement =>
         !_raft.MayMove && _members.Located.FirstOrDefault(member => member.Node == _raft.Self) is { } known && known != _raft.Configured
-            ? $"its Raft address in Hub:Members is {_raft.Configured.EndpointText}, but the hub knows it at {known.EndpointText}. "
+            ? $"its Raft address{(_raft.Setup == SetupAdvice.Joined ? "" : " in Hub:Members")} is {_raft.Configured.EndpointText}, "
+                + $"but the hub knows it at {known.EndpointText}. "
                 + "If this is a copy of a hub that still runs, stop it: a move would stop the original. Use a restore with --copy instead. "
                 + $"If it has moved and no longer runs there, run 'qs hub move --gateway {_raft.Gateway}'"
             : null;

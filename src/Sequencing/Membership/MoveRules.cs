@@ -49,7 +49,7 @@ internal static class MoveRules
                 return Refuse(
                     $"'{member.Node}' cannot move to {to.EndpointText}, which is or was the address of '{owner.Node}'. "
                     + $"Give '{member.Node}' another Raft port in Hub:Members, and restart the members. "
-                    + "If it was set up by init or join, give it another address instead.");
+                    + "If it was set up by init or join, repeat that command with another --raft-port instead.");
             }
         }
 
