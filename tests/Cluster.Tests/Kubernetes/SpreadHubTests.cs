@@ -44,6 +44,9 @@ public sealed class SpreadHubTests
         await us.Release.CreateBackupVolumeAsync();
         await Task.WhenAll(ApplyAsync(us, [.. values, .. BackupValues, "backup.url=/backup/spread"]), ApplyAsync(asia, values));
         await Task.WhenAll(us.CopyAuthorityAsync(eu), asia.CopyAuthorityAsync(eu));
+        await Eventually.TrueAsync(
+            async () => (await eu.Release.TryQsAsync("node", "retire", "small-local-0")).ExitCode == 0, "the retirement of the old replica",
+            TestContext.Current.CancellationToken, TimeSpan.FromMinutes(5));
         await ReadyAsync(sites, 300);
         await Task.WhenAll(sites.Select(site => FlagAsync(site, isOn: true)));
 
