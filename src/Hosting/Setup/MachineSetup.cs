@@ -68,7 +68,9 @@ internal static class MachineSetup
 
         var wanted = await new SetupPlanner(arguments, layout, report, time).PlanAsync(machine);
         var node = wanted.Name.Name.Value;
-        var service = layout.IsService ? new ServiceSetup(node, layout, report, time) : null;
+        var listed = machine?.Members.FirstOrDefault(one => one.Name == node);
+        var member = listed is null ? null : new LocalMember(wanted.Name.Name, listed.Gateway, layout.Files);
+        var service = layout.IsService ? new ServiceSetup(node, layout, member, report, time) : null;
         if (service is not null && machine is not null && wanted is { Node.IsHub: true, Hub: not null })
         {
             // A running member would write its own list of members back.

@@ -7,7 +7,8 @@ namespace Quicksilver.Hosting;
 /// Makes systemd run a node with its present files, and takes only the steps that are due. Throws
 /// <see cref="SetupException"/>.
 /// </summary>
-internal sealed class ServiceSetup(string node, MachineLayout layout, SetupReport report, TimeProvider time)
+/// <param name="member">The node as it was before this command; null unless it was a hub member.</param>
+internal sealed class ServiceSetup(string node, MachineLayout layout, LocalMember? member, SetupReport report, TimeProvider time)
 {
     private const string User = "quicksilver";
 
@@ -19,6 +20,7 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, SetupRepor
     {
         if (await IsActiveAsync())
         {
+            await RequireSpareAsync();
             await SystemdService.RequireAsync("systemctl", "stop", Unit);
         }
     }
@@ -42,6 +44,11 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, SetupRepor
             report.AddChange("service enabled");
         }
 
+        if (mustStart && isActive)
+        {
+            await RequireSpareAsync();
+        }
+
         if (mustStart)
         {
             await SystemdService.RunAsync("systemctl", "reset-failed", Unit);
@@ -53,6 +60,16 @@ internal sealed class ServiceSetup(string node, MachineLayout layout, SetupRepor
 
         report.WriteWarnings();
         await _service.WaitUntilReadyAsync(planned.LocalHttp, layout.Files);
+    }
+
+    private async Task RequireSpareAsync()
+    {
+        if (member is not null && await new MajorityCheck(report.Output, time).FindObstacleAsync([member]) is { } obstacle)
+        {
+            throw new SetupException(
+                $"The change is not in effect yet, because {obstacle} Then repeat this command. "
+                + $"To restart regardless, run 'systemctl stop {Unit}' first.", ExitCode.Error);
+        }
     }
 
     private async Task<bool> IsActiveAsync() => await Systemctl.ShowAsync(Unit, "ActiveState") == "active";

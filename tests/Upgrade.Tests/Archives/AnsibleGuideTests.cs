@@ -50,6 +50,7 @@ public sealed class AnsibleGuideTests
             var changed = Block("yaml").Replace("--address", "--Quicksilver:Retention:MaxBytes=2000000000 --address");
             Assert.Equal(5, Regex.Count(await PlayAsync(folder, changed), "changed=1 "));
             Assert.All(before.Zip(await ReadAsync()).Take(5), pair => Assert.NotEqual(pair.First.Split('\n')[0], pair.Second.Split('\n')[0]));
+            await AssertMajorityIsKeptAsync(machines.GetAt(0).Value, machines.GetAt(1).Value);
         }
         finally
         {
@@ -63,6 +64,19 @@ public sealed class AnsibleGuideTests
             var states = await Task.WhenAll(machines.Values.Select(machine => machine.TryAsync(State)));
             return [.. states.Select(state => state.Success()), await hub.RunAsync("sudo qs audit quicksilver.access --timeout 60")];
         }
+    }
+
+    private static async Task AssertMajorityIsKeptAsync(SystemdMachine needed, SystemdMachine down)
+    {
+        await down.RunAsync("sudo systemctl stop 'quicksilver@*'");
+        await needed.RunAsync("sudo qs put flags checkout on --timeout 60");
+        var repeat = await needed.TryAsync("sudo quicksilver init prod --Quicksilver:Retention:MaxBytes=3000000000");
+        var upgrade = await needed.TryAsync(
+            "sudo cd /opt/quicksilver; touch old.dll; sha256sum old.dll >> archive.sha256; /root/quicksilver-*/quicksilver install");
+        Assert.All([repeat, upgrade], run => Assert.True(run.Code == 1 && run.Errors.Contains("would stop all writes"), run.ToString()));
+
+        await down.RunAsync("sudo quicksilver init prod");
+        Assert.Contains("service restarted", await needed.RunAsync("sudo quicksilver init prod"), StringComparison.Ordinal);
     }
 
     private static async Task<string> PlayAsync(TempDirectory folder, string playbook)

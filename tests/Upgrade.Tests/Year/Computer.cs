@@ -19,7 +19,7 @@ internal sealed class Computer
         (_site, _home, Region, Place, Programs) = (site, home, region, place, site.Programs);
         _variables = new(HostPrograms.Runtime)
         {
-            ["HOME"] = home, ["QUICKSILVER_LOGIN"] = "", ["XDG_CONFIG_HOME"] = "",
+            ["HOME"] = home, ["QUICKSILVER_LOGIN"] = "", ["XDG_CONFIG_HOME"] = "", ["QUICKSILVER_RETRY_EXIT_CODE"] = "75",
             ["PATH"] = $"{Directory.CreateDirectory(PathOf("bin")).FullName}:{Environment.GetEnvironmentVariable("PATH")}",
         };
         Install(Programs);
