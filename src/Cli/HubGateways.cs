@@ -54,7 +54,7 @@ internal sealed class HubGateways(AdminContext context)
         var file = context.MembersFiles.FirstOrDefault(path => own.Length > 0
             && Read(CertificateFiles.Of(path).Authorities).Contains(own, StringComparison.Ordinal));
         var hub = file is null ? null : JoinRows.Read<KnownHub>(Encoding.UTF8.GetBytes(Read(file)));
-        return (hub?.Members ?? []).OfType<KnownMember>().Select(member => member.Gateway);
+        return (hub?.Members ?? []).OfType<KnownMember>().Select(member => member.ByName().Gateway);
     }
 
     private static string Read(string path)

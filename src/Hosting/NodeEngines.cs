@@ -104,7 +104,7 @@ internal sealed class NodeEngines : IAsyncDisposable
                 bool IsDownstream(string gateway) => engines is not null && relays.IsDownstream(gateway, engines._downstreams.Log);
                 var neighbours = new Neighbours(() => relays.Sources, IsDownstream, new OwnerLinks(peers.Links))
                 {
-                    FirstCopy = relays, LearnedUpstreams = settings.LearnedUpstreams, ReportedUpstreams = () => settings.ReportedUpstreams,
+                    FirstCopy = relays, LearnedUpstreams = settings.LearnedUpstreams,
                 };
                 role = new ReplicaRole(settings.ToRuntime(), store, neighbours, time, loggers);
             }

@@ -39,13 +39,17 @@ public sealed class HubFollowerTests
     }
 
     [Fact]
-    public void A_member_is_reached_at_its_last_address_only_while_its_name_does_not_resolve()
+    public void A_moved_member_is_reached_by_its_name_until_its_new_address_is_known()
     {
-        var file = new HubFile("unused", new([Hub("a").Members[0] with { LastAddress = "fd00::1" }]));
-        file.SetUnresolved(["a:2"]);
-        Assert.Equal(("[fd00::1]:2", "[fd00::1]:3"), (file.Gateways[0], file.Current.Members[0].Http));
-        file.SetUnresolved([]);
-        Assert.Equal(("a:2", "[fd00::1]:2"), (file.Gateways[0], file.AtLastAddress("a:2")));
+        using var directory = new TempDirectory();
+        var member = new KnownMember("a", "a:1", "[fd00::1]:2", "[fd00::1]:3") { Host = "a" };
+        var file = new HubFile(directory.Sub("hub.json"), new([member]));
+        Assert.Equal(["[fd00::1]:3", "a:3"], file.Current.ListHttp());
+        Assert.Equal(["[fd00::1]:2"], file.Gateways);
+        file.Moved = [member];
+        Assert.Equal(["a:2"], file.Gateways);
+        file.Save(new([member with { Gateway = "[fd00::2]:2" }]));
+        Assert.Equal(["[fd00::2]:2"], file.Gateways);
     }
 
     private static KnownHub Hub(string hosts) =>

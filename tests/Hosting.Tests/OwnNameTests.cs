@@ -8,7 +8,7 @@ using Quicksilver.Testing;
 namespace Quicksilver.Hosting.Tests;
 
 /// <summary>
-/// Goal: a node with a name waits for it, listens where it leads, and is remembered by it. Method: real settings, and a resolver that
+/// Goal: a node with a name waits for it, listens where it leads, and tells that address. Method: real settings, and a resolver that
 /// the test owns.
 /// </summary>
 public sealed class OwnNameTests : IDisposable
@@ -23,7 +23,7 @@ public sealed class OwnNameTests : IDisposable
     public OwnNameTests()
     {
         CertificateAuthority.Create(_directory.Sub("ca"), "prod", TimeProvider.System)
-            .IssueNode("eu-0", "eu", [], CertificateAuthority.DefaultLife).Dispose();
+            .IssueNode("eu-0", "eu", ["192.168.0.5", "127.0.1.1"], CertificateAuthority.DefaultLife).Dispose();
         HubFile.Write(_directory.Sub("hub.json"), new([new("hub-0", "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3")]));
         var section = _configuration.GetSection("Quicksilver");
         (section["Role"], section["Region"], section["NodeId"], section["Address"]) = ("replica", "eu", "eu-0", Name);
@@ -71,17 +71,26 @@ public sealed class OwnNameTests : IDisposable
     [InlineData("127.0.1.1", "other", true)]
     [InlineData("127.0.1.1 fe80::1", Name, true)]
     [InlineData("127.0.0.1 ::1", "eu0", true)]
-    [InlineData("127.0.1.1 172.17.0.1 192.168.0.5", Name, true)]
+    [InlineData("127.0.1.1 172.17.0.1 192.168.0.5", Name, false)]
     public void A_node_listens_everywhere_only_if_its_name_does_not_tell_the_address(string found, string machine, bool isEverywhere)
     {
         var node = SettingsReader.Read(_configuration, null, _ => [.. found.Split(' ').Select(IPAddress.Parse)]).Nodes[0];
         node = node with { Name = node.Name! with { Machine = machine } };
         Assert.Equal(isEverywhere ? ListenAddress.Parse("*") : node.Address, node.Listening);
         Assert.Equal(isEverywhere ? $"{Name}:30000" : $"{node.Address}:30000", node.GatewayText);
-        Assert.Equal(($"{Name}:30000", node.GatewayText), (node.ToRosterEntry().Gateway, node.ToRosterEntry().LocalGateway));
+        Assert.Equal((node.GatewayText, node.GatewayText), (node.ToRosterEntry().Gateway, node.ToRosterEntry().LocalGateway));
 
-        var plain = node with { Certificate = null, KnownHub = null };
-        Assert.Equal((node.Address, $"{node.Address}:30000"), (plain.Listening, plain.ToRosterEntry().Gateway));
+        NodeSettings[] closed = [node with { Certificate = null }, node with { KnownHub = null }, node with { AdvertisedGateway = "proxy:1" }];
+        Assert.All(closed, one => Assert.Equal((node.Address, $"{node.Address}:30000"), (one.Listening, one.PeerGateway)));
+    }
+
+    [Theory]
+    [InlineData("127.0.1.1 172.17.0.1 192.168.0.5", "192.168.0.5")]
+    [InlineData("127.0.1.1 172.17.0.1 10.0.0.5", "10.0.0.5")]
+    public void Of_several_addresses_a_node_prefers_that_of_its_certificate(string found, string expected)
+    {
+        var node = SettingsReader.Read(_configuration, null, _ => [.. found.Split(' ').Select(IPAddress.Parse)]).Nodes[0];
+        Assert.Equal((expected, $"{expected}:30000"), ($"{node.Listening}", node.GatewayText));
     }
 
     private Task<ProcessSettings> ReadAsync(CancellationToken stop) =>

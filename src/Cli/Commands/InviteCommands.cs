@@ -123,8 +123,7 @@ internal static class InviteCommands
             throw new InvalidDataException("The hub cannot sign. On each member, set Security:Authority to ca.pem, with ca.key beside it.");
         }
 
-        string[] members = [.. hub.Members.Select(member => member.Http)];
-        Print(run, invitation, new(invitation.Region, members, [.. authorities.Select(JoinToken.PinOf)], secret));
+        Print(run, invitation, new(invitation.Region, hub.ListHttp(), [.. authorities.Select(JoinToken.PinOf)], secret));
         return ExitCodes.Ok;
     }
 

@@ -35,10 +35,11 @@ public sealed record NodeSettings
     internal OwnName? Name { get; init; }
 
     /// <summary>
-    /// True if this machine cannot tell at which of its addresses the others reach its name. The node then listens on all of them, and
-    /// announces only the name. A node without TLS is never opened to the network in this way.
+    /// True if the name that <c>init</c> or <c>join</c> got leads only to loopback here. The node then listens on all addresses, and
+    /// announces only the name. A node that was set up by hand, or behind a proxy, may be on loopback on purpose.
     /// </summary>
-    internal bool HasOnlyName => Certificate is not null && Name is { } name && (name.IsHidden || (name.IsAmbiguous && KnownHub is not null));
+    internal bool HasOnlyName =>
+        this is { Certificate: not null, KnownHub: not null, Name.IsHidden: true } && (AdvertisedGateway is null || BindAddress is not null);
 
     /// <summary>The address all ports are bound to; a wildcard for all addresses of the machine. Null, the default, for <see cref="Address"/>.</summary>
     public IPAddress? BindAddress { get; init; }
@@ -70,10 +71,6 @@ public sealed record NodeSettings
         { DataDirectory: "/data/node" } when Certificate?.Certificate == $"/etc/quicksilver/{NodeId}.pem" => SetupAdvice.Chart,
         _ => null,
     };
-
-    /// <summary>The same upstreams as they call themselves in their status, for clients that cannot resolve their names.</summary>
-    internal IReadOnlyList<string> ReportedUpstreams =>
-        LearnedUpstreams is null || KnownHub is null ? CurrentUpstreams : [.. CurrentUpstreams.Select(KnownHub.AtLastAddress)];
 
     /// <summary>As <see cref="PeerTransport.AllowsPlain"/>.</summary>
     internal bool AllowsPlain { get; init; }
@@ -229,13 +226,13 @@ public sealed record NodeSettings
     /// <summary>As in the hello of the gateway: the silo's first, because messages to it bear that one.</summary>
     internal IReadOnlyList<string> GatewayNames => GatewayText == OwnGateway ? [OwnGateway] : [OwnGateway, GatewayText];
 
-    /// <summary>The name of a node that was set up by hand may mean nothing in other regions, as that of a pod.</summary>
-    internal RosterEntry ToRosterEntry()
-    {
-        // Regions fall back to the second gateway of a member with a name, and must not bypass an advertised one.
-        var local = KnownHub is not null && Role == NodeRole.Hub && AdvertisedGateway is not null ? GatewayByName : PeerGateway;
-        return new(NodeId, Region, Role, KnownHub is null ? GatewayText : LastingGateway, local, Version: 0, IsRetired: false);
-    }
+    internal RosterEntry ToRosterEntry() => new(NodeId, Region, Role, GatewayText, PeerGateway, Version: 0, IsRetired: false);
+
+    /// <summary>Reads the certificate if the name has several addresses, so that a new interface does not move the node.</summary>
+    internal NodeSettings AtCertifiedAddress() =>
+        Name is { Addresses.Count: > 1 } && Certificate is not null && RenewedFiles.FindCertificates(Certificate.Certificate) is [var own, ..]
+            ? this with { Address = Name.Choose(CertificateSigning.HostsOf(own)) }
+            : this;
 
     /// <summary>What of this the parts below the silo go by.</summary>
     internal RuntimeSettings ToRuntime() => new(NodeId, Region, DataDirectory, Upstreams, Keyspaces)

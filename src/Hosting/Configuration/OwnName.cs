@@ -6,7 +6,7 @@ using Quicksilver.Sequencing;
 namespace Quicksilver.Hosting;
 
 /// <summary>The host name in the setting <c>Address</c>, and what it stood for on this machine at one time.</summary>
-/// <param name="Addresses">At least one. The node uses the first, which is the same at each start, and IPv4 if possible.</param>
+/// <param name="Addresses">At least one. The first is the same at each start, and IPv4 if possible.</param>
 /// <param name="Machine">The host name that the operating system has.</param>
 internal sealed record OwnName(string Host, IReadOnlyList<IPAddress> Addresses, string Machine)
 {
@@ -20,7 +20,9 @@ internal sealed record OwnName(string Host, IReadOnlyList<IPAddress> Addresses, 
         && (Addresses.Contains(s_debianLine) || (Addresses.Contains(IPAddress.Loopback) && Same(Host.Split('.')[0], Machine.Split('.')[0])));
 
     /// <summary>For the machine's host name, .NET also returns the addresses of all interfaces, such as Docker's bridge.</summary>
-    public bool IsAmbiguous => Same(Host, Machine) && Outside.Count(address => address.AddressFamily == Addresses[0].AddressFamily) > 1;
+    /// <param name="certified">The hosts in the node's certificate.</param>
+    public IPAddress Choose(string[] certified) => Outside.FirstOrDefault(
+        address => address.AddressFamily == Addresses[0].AddressFamily && certified.Contains($"{address}"), Addresses[0]);
 
     private IEnumerable<IPAddress> Outside => Addresses.Where(address => !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal);
 

@@ -75,7 +75,7 @@ public static class SettingsReader
             return layout.ToSettings() with { Ambiguous = ambiguous };
         }
 
-        return new(false, [Node(section, lookUp)]) { Ambiguous = ambiguous };
+        return new(false, [Node(section, lookUp).AtCertifiedAddress()]) { Ambiguous = ambiguous };
     }
 
     private static bool IsKnown(string key) =>

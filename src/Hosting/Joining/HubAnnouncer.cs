@@ -34,16 +34,16 @@ internal sealed class HubAnnouncer(
             var port = member.Node != settings.NodeId && GatewayAddress.TryParse(http ?? "", out var named)
                 ? named.Port
                 : settings.Ports.Http;
-            known.Add(new(member.Node.Value, member.EndpointText, gateway, WithPort(gateway, port)) { LastAddress = AddressOf(member, entry) });
+            known.Add(new(member.Node.Value, member.EndpointText, gateway, WithPort(gateway, port)) { Host = HostOf(member, entry) });
         }
 
         return known;
     }
 
-    private string? AddressOf(HubMember member, RosterEntry? entry) =>
-        settings.KnownHub is not null && entry is not null && IPEndPoint.TryParse(entry.LocalGateway, out var local)
-        && entry.Gateway.Equals(FormattableString.Invariant($"{member.Host}:{local.Port}"), StringComparison.OrdinalIgnoreCase)
-            ? local.Address.ToString()
+    /// <summary>Regions must not bypass an advertised gateway, and a name that was set by hand may be that of a pod.</summary>
+    private string? HostOf(HubMember member, RosterEntry? entry) =>
+        settings.KnownHub is not null && entry is not null && entry.Gateway == entry.LocalGateway && IPEndPoint.TryParse(entry.Gateway, out _)
+            ? member.Host
             : null;
 
     public static string WithPort(string endpoint, int port) =>

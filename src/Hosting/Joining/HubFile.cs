@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -13,28 +12,14 @@ namespace Quicksilver.Hosting;
 internal sealed class HubFile(string path, KnownHub first)
 {
     private volatile KnownHub _current = first;
-    private volatile string[] _unresolved = [];
+    private volatile KnownMember[] _moved = [];
 
-    /// <summary>What the file says.</summary>
-    public KnownHub Saved => _current;
+    public KnownHub Current => _current;
 
-    /// <summary>The members as this machine can reach them: by name, or at their last address while the name does not resolve.</summary>
-    public KnownHub Current => (_current, _unresolved) is (var hub, [_, ..] unresolved)
-        ? hub with { Members = [.. hub.Members.Select(member => unresolved.Contains(member.Gateway) ? AtLastAddress(member) : member)] }
-        : _current;
+    /// <summary>The members that have left their recorded addresses, and were found by their names.</summary>
+    public KnownMember[] Moved { get => _moved; set => _moved = value; }
 
-    public List<string> Gateways => [.. Current.Members.Select(GatewayOf)];
-
-    /// <summary>Sets the gateways of <see cref="Saved"/> whose names do not resolve now.</summary>
-    public void SetUnresolved(string[] gateways) => _unresolved = gateways;
-
-    /// <param name="gateway">One of <see cref="Gateways"/>.</param>
-    public string AtLastAddress(string gateway) =>
-        _current.Members.FirstOrDefault(member => GatewayOf(member) == gateway) is { } found ? GatewayOf(AtLastAddress(found)) : gateway;
-
-    private static KnownMember AtLastAddress(KnownMember member) => IPAddress.TryParse(member.LastAddress, out var address)
-        ? member with { Gateway = WithHost(member.Gateway, $"{address}"), Http = WithHost(member.Http, $"{address}") }
-        : member;
+    public List<string> Gateways => [.. _current.Members.Select(member => GatewayOf(_moved.Contains(member) ? member.ByName() : member))];
 
     private static string GatewayOf(KnownMember member) => GatewayAddress.Parse(member.Gateway).ToString();
 
@@ -78,7 +63,7 @@ internal sealed class HubFile(string path, KnownHub first)
         try
         {
             var before = _current;
-            _current = Read(path).Saved;
+            _current = Read(path).Current;
             return !AreSame(before, _current);
         }
         catch (ConfigurationException)

@@ -29,5 +29,5 @@ internal sealed class HubFollower(HubFile file, TimeProvider time)
     /// <summary>The hub from before a restore may still run, and keep the replica in sync after <c>join</c> has named another one.</summary>
     private bool IsLeft(KnownHub announced) =>
         _knownThen is not null && _knownThen.Members.SequenceEqual(announced.Members)
-        && !announced.Members.IntersectBy(file.Saved.Members.Select(member => member.Raft), member => member.Raft).Any();
+        && !announced.Members.IntersectBy(file.Current.Members.Select(member => member.Raft), member => member.Raft).Any();
 }

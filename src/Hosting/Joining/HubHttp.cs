@@ -52,7 +52,7 @@ internal sealed class HubHttp(TimeProvider time)
     /// <summary>Returns the first answer that can replace the certificate in use.</summary>
     public static Task<MachineFiles> RenewAsync(PeerTransport transport, KnownHub hub, CancellationToken cancellation)
     {
-        return SigningMembers.AskInTurnAsync(hub.Members.Select(member => member.Http), AskAsync, cancellation);
+        return SigningMembers.AskInTurnAsync(hub.ListHttp(), AskAsync, cancellation);
 
         async Task<MachineFiles> AskAsync(string member)
         {

@@ -72,7 +72,8 @@ internal sealed class MachineRegistry(
 
         var places = await ReadPlacesAsync(ledger, cancellation);
         var name = NameOf(request, invitation, ledger, places, own);
-        if (isSame && own[0].Machine.Http == request.Member?.Http && places.IsAt(request.Region, name, request.Hosts.Take(1)))
+        var http = request.Member?.ByName().Http;
+        if (isSame && own[0].Machine.Http == http && places.IsAt(request.Region, name, request.Hosts.Take(1)))
         {
             return new(name, [], []);
         }
@@ -81,7 +82,7 @@ internal sealed class MachineRegistry(
         var (conditions, changes) = await SupersededRows.PruneAsync(Rows, ledger, id, History, time.GetUtcNow(), cancellation);
         changes.Add(Put(id, NewMachine(ledger, name, request.Region, request.Hosts) with
         {
-            Http = request.Member?.Http, FormerGateway = roster.Entries.FirstOrDefault(entry => entry.Node.Value == name)?.Gateway,
+            Http = http, FormerGateway = roster.Entries.FirstOrDefault(entry => entry.Node.Value == name)?.Gateway,
         }));
         if (!isRepeated)
         {

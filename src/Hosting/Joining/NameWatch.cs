@@ -1,12 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
 using Quicksilver.Client;
+using Quicksilver.Model;
 using Quicksilver.Storage;
 
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// Looks up the names of a joined node again while it runs. It tells the <see cref="HubFile"/> which members do not resolve, and reports
+/// Looks up the names of a joined node again while it runs. It tells the <see cref="HubFile"/> which members have moved, and reports
 /// if the node's own name no longer leads to it. Owns one loop.
 /// </summary>
 internal sealed class NameWatch(NodeSettings settings, HubFile hub, TimeProvider time) : IAsyncDisposable
@@ -16,10 +17,10 @@ internal sealed class NameWatch(NodeSettings settings, HubFile hub, TimeProvider
 
     private readonly BackgroundLoop _loop = new(new("own-name", "other machines may not reach this node"), s_period, time);
 
-    private IEnumerable<string> NamedUpstreams =>
-        from member in hub.Saved.Members
-        where settings.LearnedUpstreams is not null && member.LastAddress is not null
-        select member.Gateway;
+    private IEnumerable<KnownMember> NamedUpstreams =>
+        from member in hub.Current.Members
+        where settings.LearnedUpstreams is not null && member.Host is not null
+        select member;
 
     /// <summary>Starts the loop once there is a name to look up. May be repeated.</summary>
     public void StartIfNeeded(NodeLoops loops)
@@ -32,9 +33,9 @@ internal sealed class NameWatch(NodeSettings settings, HubFile hub, TimeProvider
 
     private async ValueTask<TimeSpan> StepAsync(CancellationToken stop)
     {
-        var gateways = NamedUpstreams.ToList();
-        var found = await Task.WhenAll(gateways.Select(gateway => LookUpAsync(GatewayAddress.Parse(gateway).Host, stop)));
-        hub.SetUnresolved([.. gateways.Where((_, i) => found[i] is [])]);
+        var members = NamedUpstreams.ToList();
+        var haveMoved = await Task.WhenAll(members.Select(member => HasMovedAsync(member, stop)));
+        hub.Moved = [.. members.Where((_, i) => haveMoved[i])];
         if (settings is { Name.Host: var host, HasOnlyName: false }
             && await LookUpAsync(host, stop) is [var first, ..] own && !own.Contains(settings.Address))
         {
@@ -42,6 +43,33 @@ internal sealed class NameWatch(NodeSettings settings, HubFile hub, TimeProvider
         }
 
         return s_period;
+    }
+
+    /// <summary>A name may mean another machine in this region, so it never replaces an address that works.</summary>
+    private async Task<bool> HasMovedAsync(KnownMember member, CancellationToken stop)
+    {
+        if (hub.Moved.Contains(member))
+        {
+            return !await IsHubAtAsync(member.Http, stop);
+        }
+
+        var found = await LookUpAsync(member.Host!, stop);
+        return found is not [] && IPEndPoint.TryParse(member.Gateway, out var recorded) && !found.Contains(recorded.Address)
+            && await IsHubAtAsync(member.ByName().Http, stop) && !await IsHubAtAsync(member.Http, stop);
+    }
+
+    private async Task<bool> IsHubAtAsync(string endpoint, CancellationToken stop)
+    {
+        try
+        {
+            using var http = HubHttp.Open(settings.Transport!.ForClient(peer => peer.IsOfHub ? null : $"{peer} is not a hub member"));
+            using var response = await http.GetAsync(new Uri($"https://{endpoint}{Health.LivePath}"), stop);
+            return true;
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException && !stop.IsCancellationRequested)
+        {
+            return false;
+        }
     }
 
     private async Task<IPAddress[]> LookUpAsync(string host, CancellationToken stop)

@@ -148,7 +148,7 @@ internal sealed class RegionRelays(
             var status = await peer.Service.Describe().WaitOrAbandonAsync(Patience, time, stop);
             var isUninformed = store.Progress.Cluster.IsNone && exchange.UpstreamCluster.IsNone
                 && time.GetElapsedTime(_startedAt) > UpstreamPatience;
-            if (SpeaksFor(settings.CurrentUpstreams.Union(settings.ReportedUpstreams), status, isUninformed))
+            if (SpeaksFor(settings.CurrentUpstreams, status, isUninformed))
             {
                 store.Fence.Vouch(status.Position.History);
             }

@@ -42,11 +42,11 @@ internal sealed class HubProbe(ObservedMachine machine, X509Certificate2Collecti
     /// <param name="local">The HTTP port of the own node.</param>
     public async Task<List<ProbeAnswer>> AskAllAsync(string local, JoinToken? token)
     {
-        var known = machine.Members.Select(member => member.Http).Union(token?.Hubs ?? []).Union([local]).ToList();
+        var known = (machine.Hub?.ListHttp() ?? []).Union(token?.Hubs ?? []).Union([local]).ToList();
         var answers = await Task.WhenAll(known.Select(endpoint => AskAsync(endpoint, endpoint == local)));
 
         // The leader, or a member that has taken this machine's name, may be new to this machine.
-        var learned = answers.SelectMany(answer => answer.Standing?.Hub.Members ?? []).Select(member => member.Http).Except(known);
+        var learned = answers.SelectMany(answer => answer.Standing?.Hub.ListHttp() ?? []).Except(known);
         return [.. answers, .. await Task.WhenAll(learned.Select(endpoint => AskAsync(endpoint, isLocal: false)))];
     }
 

@@ -67,7 +67,7 @@ internal sealed class MachineStanding(ObservedMachine machine, JoinToken? token,
             throw new SetupException($"The hub has another member named {Name}, at {namesake.Endpoint}. {advice.JoinUnderNewName}");
         }
 
-        bool IsOfBestHub(ProbeAnswer answer) => answer.IsTrusted && Members?.Any(member => member.Http == answer.Endpoint) == true;
+        bool IsOfBestHub(ProbeAnswer answer) => answer.IsTrusted && Members?.Any(member => member.HasHttp(answer.Endpoint)) == true;
 
         bool IsNewHub(ProbeAnswer answer) => StrangerOfToken is not null && IsOfToken(answer);
     }
@@ -108,7 +108,7 @@ internal sealed class MachineStanding(ObservedMachine machine, JoinToken? token,
             member => member.Gateway == known.Gateway || (member.Raft == known.Raft && (machine.Name.IsOfHub || Answers(known)))));
         return isFound ? null : $"The hub is now at {best.Endpoint}, where this machine does not look for it.";
 
-        bool Answers(KnownMember member) => answers.Exists(answer => answer.Endpoint == member.Http && answer.IsTrusted);
+        bool Answers(KnownMember member) => answers.Exists(answer => member.HasHttp(answer.Endpoint) && answer.IsTrusted);
     }
 
     /// <summary>The endpoint of a member that signs with another authority than that of the machine's certificate, or null.</summary>
@@ -117,7 +117,7 @@ internal sealed class MachineStanding(ObservedMachine machine, JoinToken? token,
             ? best.Endpoint
             : null;
 
-    private bool IsKnown(ProbeAnswer answer) => machine.Members.Any(member => member.Http == answer.Endpoint);
+    private bool IsKnown(ProbeAnswer answer) => machine.Members.Any(member => member.HasHttp(answer.Endpoint));
 
     private bool IsOfToken(ProbeAnswer answer) => token?.Hubs.Contains(answer.Endpoint) == true;
 }

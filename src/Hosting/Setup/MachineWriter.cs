@@ -57,7 +57,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
     {
         const string What = "files of qs";
         var context = layout.AdministratorOf(login);
-        var (files, own) = (CertificateFiles.Of(context.Certificate), wanted.Node.Member);
+        var (files, own) = (CertificateFiles.Of(context.Certificate), wanted.Node.Member.ByName());
         if (File.Exists(layout.NextKey) && File.Exists(files.Key))
         {
             // This key was exposed together with the revoked one.
@@ -68,7 +68,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
         var authorities = HubSigner.ReadAuthorities(layout.Files.Authorities);
         var kept = IsUsable(files, authority) ? File.ReadAllText(files.Certificate) : null;
         var gateways = HubFile.Read(layout.MembersFile).Current.Members.Where(member => member.Name != own.Name)
-            .Select(member => member.Gateway).Prepend(own.Gateway).Distinct().ToList();
+            .Select(member => member.ByName().Gateway).Prepend(own.Gateway).Distinct().ToList();
 
         // qs follows the members by itself, so only a change of this machine is a reason to write the list again.
         if (kept is null || context.Gateways is [] || (File.Exists(layout.RestartMark) && gateways.Except(context.Gateways).Any()))

@@ -44,12 +44,16 @@ internal sealed class PlannedNode
         _savedRaftPort = listed is null ? DefaultRaftPort : int.Parse(listed.Split(':')[^1], CultureInfo.InvariantCulture);
         var raftPort = arguments.RaftPort ?? _savedRaftPort;
         HasNewRaftPort = listed is not null && raftPort != _savedRaftPort;
-        _settings = ReadWithoutFiles(_chosen, RaftAt(raftPort)) with { Certificate = layout.Files };
-        var gateway = _settings.LastingGateway;
-        Member = new(_name, RaftAt(raftPort), gateway, HubAnnouncer.WithPort(gateway, _settings.Ports.Http));
+        var read = ReadWithoutFiles(_chosen, RaftAt(raftPort));
+        _settings = (read with { Certificate = layout.Files, KnownHub = new(layout.MembersFile, new([])) }).AtCertifiedAddress();
+        var gateway = _settings.GatewayText;
+        Member = new(_name, RaftAt(raftPort), gateway, HubAnnouncer.WithPort(gateway, _settings.Ports.Http))
+        {
+            Host = gateway == _settings.LastingGateway ? null : _settings.Name?.Host,
+        };
         NamedHosts = [.. AddressesIn(_chosen), .. arguments.Hosts];
         string[] resolved = _settings is { AdvertisedGateway: null, HasOnlyName: false } ? [_settings.Address.ToString()] : [];
-        Hosts = [.. resolved.Prepend(NodePlaces.HostOf(gateway)).Union(NamedHosts)];
+        Hosts = [.. resolved.Prepend(NodePlaces.HostOf(_settings.LastingGateway)).Union(NamedHosts)];
     }
 
     public bool IsHub => _region == Invitation.HubRegion;

@@ -39,8 +39,8 @@ internal static class KnownSettings
 
     /// <summary>
     /// Other nodes connect to it, and all ports bind to it. No wildcard. A name is resolved at each start, with IPv4 preferred.
-    /// Clients are told the IP address. If <c>init</c> or <c>join</c> has set up the node, other nodes remember the name. If the name leads
-    /// to 127.0.1.1, a node with a certificate binds to all addresses, and announces only the name.
+    /// Others are told the IP address. If <c>init</c> or <c>join</c> has set up the node, and the name leads only to 127.0.1.1, the node
+    /// binds to all addresses, and announces the name.
     /// </summary>
     /// <value><c>127.0.0.1</c></value>
     /// <remarks>IP address or host name</remarks>

@@ -14,9 +14,6 @@ internal sealed record Neighbours(Func<IReadOnlyList<string>> Upstreams, Func<st
 
     /// <summary>Null unless the upstreams of this node follow the hub's members.</summary>
     public Func<IReadOnlyList<string>>? LearnedUpstreams { get; init; }
-
-    /// <summary>The upstreams for the node's status; null for those that it connects to.</summary>
-    public Func<IReadOnlyList<string>>? ReportedUpstreams { get; init; }
 }
 
 /// <summary>Keeps a node without data from copying over the WAN what its region has, or is receiving.</summary>

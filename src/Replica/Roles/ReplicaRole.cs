@@ -53,7 +53,7 @@ internal sealed class ReplicaRole : INodeRole
         var node = new NodeContext(settings.NodeId, settings.Role, settings.Region, settings.Gateway, settings.Upstreams, store, _clock)
         {
             Time = time, Steering = _steering, IgnoresRings = settings.IgnoresRings, Restores = _link.Restores,
-            LearnedUpstreams = neighbours.ReportedUpstreams ?? neighbours.LearnedUpstreams,
+            LearnedUpstreams = neighbours.LearnedUpstreams,
         };
         _router = new(node, _link, settings.Link.Transport is { } transport ? new(transport) : null);
         _access = new(store, () => _link.Session, _clock, time, loggers.CreateLogger<AccessFollower>()) { Believes = _link.Believes };

@@ -26,7 +26,7 @@ public sealed class MachineNameTests
         await NamedMachines.SeeAsync(machines["a"], "Waiting for the name a.test");
         Point("127.0.0.3 a.test");
         await WriteThroughRegionAsync("moved");
-        await machines.SeeAsync("e", "grep a.test:30000 node/certificates/hub.json", "127.0.0.3");
+        await machines.SeeAsync("e", "cat node/certificates/hub.json", "127.0.0.3:30000");
 
         await machines.StopAsync("e");
         machines.SetHosts("e", "127.0.1.1 e.test");
