@@ -1,5 +1,4 @@
 using System.Text;
-using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Storage;
@@ -78,9 +77,8 @@ internal sealed class JoinedMachines(NodeStore store, NodeRoster roster)
         return entry with { Absence = $"{Lost} If the hub has a new address, {advice}" };
     }
 
-    /// <summary>For the leader, after <see cref="Enter"/>. Writes nothing unless a machine was retired, or has returned.</summary>
-    /// <param name="rows">The keyspace of the access rights.</param>
-    public async Task RecordRetirementsAsync(IKeyspace rows, CancellationToken cancellation)
+    /// <summary>What the leader writes after <see cref="Enter"/>. It is empty unless a machine was retired, or has returned.</summary>
+    public (List<Condition> Conditions, List<Mutation> Changes) FindUnrecordedRetirements()
     {
         List<Condition> conditions = [];
         List<Mutation> changes = [];
@@ -97,11 +95,7 @@ internal sealed class JoinedMachines(NodeStore store, NodeRoster roster)
             }
         }
 
-        if (changes.Count > 0)
-        {
-            // If a row has changed meanwhile, the next call decides again.
-            await rows.CommitAsync(conditions, changes, cancellation: cancellation);
-        }
+        return (conditions, changes);
     }
 
     private static Registry Read(NodeStore source, Registry? last)

@@ -1,7 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Storage;

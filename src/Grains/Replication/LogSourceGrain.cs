@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
-using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
 using Quicksilver.Replication;

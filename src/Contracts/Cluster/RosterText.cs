@@ -1,9 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Quicksilver.Contracts;
 using Quicksilver.Model;
 
-namespace Quicksilver.Client;
+namespace Quicksilver.Contracts;
 
 /// <summary>A roster as the files of a node and of a backup have it (docs/internals/log-format.md).</summary>
 internal static class RosterText
