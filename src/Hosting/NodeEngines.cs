@@ -76,6 +76,11 @@ internal sealed class NodeEngines : IAsyncDisposable
         Action<string> report, CancellationToken cancellation)
     {
         report("opening its store");
+        if (settings is { Role: NodeRole.Hub, HubMembers.Count: 1 })
+        {
+            settings.KnownHub?.Formed.RequireData(settings.DataDirectory);
+        }
+
         var directory = DataDirectory.Take(settings.DataDirectory);
         NodeStore? store = null;
         INodeRole? role = null;

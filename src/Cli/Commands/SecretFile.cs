@@ -28,7 +28,7 @@ internal sealed record SecretFile(string Name, string Target, string Text)
         // The file is replaced, which root could also do to a device.
         if (name == "-" || Directory.Exists(target) || DevicePaths.Has(file.FullName) || DevicePaths.Has(target))
         {
-            throw new ArgumentException($"--output is '{name}'; it must be an ordinary file. Without --output, qs prints the result.");
+            throw new ArgumentException($"--output is '{name}'; it must be an ordinary file. Without --output, the result is printed.");
         }
 
         return new(name, target, File.Exists(target) ? TextFile.Read(target, isStrict: false).Trim() : "");

@@ -19,11 +19,15 @@ internal sealed partial class CertificateRenewal(
 
     private long? _renewedAt;
 
-    public async Task StepAsync(CancellationToken cancellation)
+    public Task StepAsync(CancellationToken cancellation) => RenewAsync(IsDue, cancellation);
+
+    public Task RenewNowAsync(CancellationToken cancellation) => RenewAsync(static _ => true, cancellation);
+
+    private async Task RenewAsync(Func<X509Certificate2, bool> isDue, CancellationToken cancellation)
     {
         var (transport, files) = (settings.Transport!, settings.Certificate!);
         var own = transport.Current.Own;
-        if (!CertificateSigning.RenewsItself(own) || !IsDue(own))
+        if (!CertificateSigning.RenewsItself(own) || !isDue(own))
         {
             return;
         }

@@ -16,6 +16,8 @@ internal sealed class HubFile(string path, KnownHub first)
 
     public KnownHub Current => _current;
 
+    public FormedMark Formed { get; } = new(path);
+
     /// <summary>The members that have left their recorded addresses, and were found by their names.</summary>
     public KnownMember[] Moved { get => _moved; set => _moved = value; }
 

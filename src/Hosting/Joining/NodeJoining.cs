@@ -20,6 +20,7 @@ internal sealed class NodeJoining : IAsyncDisposable
     private readonly BackgroundLoop _renewing;
     private readonly HubFollower? _follower;
     private readonly NameWatch? _names;
+    private string? _renewedHistory;
 
     /// <param name="engine">Null on a replica.</param>
     public NodeJoining(
@@ -65,8 +66,18 @@ internal sealed class NodeJoining : IAsyncDisposable
 
         if (_settings.Transport is not null && _renewal is not null)
         {
-            _renewing.Start(_node.Store.Loops, stop => _renewal.StepAsync(stop));
+            _renewing.Start(_node.Store.Loops, stop => RenewAsync(_renewal, stop));
         }
+    }
+
+    /// <summary>A restore can drop the row of a replica, which a revocation by name needs. The hub writes it again at a renewal.</summary>
+    private async Task RenewAsync(CertificateRenewal renewal, CancellationToken stop)
+    {
+        var history = _node.Store.Progress.Position.History;
+        var isUnrecorded = _engine is null && history.IsRestored && history.ToString() != _renewedHistory
+            && _node.Clock.Age < _settings.MaxLag && !Machines.Knows(Signer.Own.Own);
+        await (isUnrecorded ? renewal.RenewNowAsync(stop) : renewal.StepAsync(stop));
+        _renewedHistory = isUnrecorded ? history.ToString() : _renewedHistory;
     }
 
     private async Task FollowAsync(CancellationToken stop)
@@ -90,6 +101,7 @@ internal sealed class NodeJoining : IAsyncDisposable
         if (_engine.HasCaughtUp && _engine.Agreed.Has(_settings.NodeId) && _engine.Raft.Leadership.Leader is not null)
         {
             _settings.KnownHub?.Save(new(Hub.Members()));
+            _settings.KnownHub?.Formed.Set();
         }
 
         Joined.Enter();
@@ -97,7 +109,11 @@ internal sealed class NodeJoining : IAsyncDisposable
             && _node.Store.Progress.FeatureLevel >= FeatureLevels.Machines)
         {
             await Hub.AnnounceAsync(stop);
-            await Joined.RecordRetirementsAsync(_rows, stop);
+            if (Joined.FindUnrecordedRetirements() is (var conditions, [_, ..] changes))
+            {
+                // If a row has changed meanwhile, the next step decides again.
+                await _rows.CommitAsync(conditions, changes, cancellation: stop);
+            }
         }
 
         // 'quicksilver init' changes the hosts of a member without an admission.

@@ -58,7 +58,9 @@ internal sealed class NodePlaces
 
             if (machine.Region == Invitation.HubRegion && _taken.Exists(IsOfNode))
             {
-                _hostsOfHub.AddRange(machine.Hosts.Except(recorded).Concat(place.Hosts));
+                // A member with a name has its IP address of the setup in its certificate. The roster has the present one.
+                var resolved = !recorded.Any(IsIp) && place.Hosts.Any(IsIp) ? machine.Hosts.Where(IsIp).Take(1) : [];
+                _hostsOfHub.AddRange(machine.Hosts.Except(recorded).Except(resolved).Concat(place.Hosts));
             }
         }
 
@@ -124,6 +126,8 @@ internal sealed class NodePlaces
 
         return name;
     }
+
+    private static bool IsIp(string host) => IPAddress.TryParse(host, out _);
 
     private static bool AreSame(string one, string other) =>
         IPAddress.TryParse(one, out var first) && IPAddress.TryParse(other, out var second)

@@ -15,10 +15,10 @@ internal sealed record CertificateHosts(IReadOnlyList<string> All, bool Differ, 
         var differ = Normalize(node.NamedHosts).Except(present).Any() || former.Except(wanted).Intersect(present).Any();
 
         // The first IP address is the one that the machine had at the signing. The settings do not have it if they have a DNS name,
-        // or if they were edited since.
+        // or if they were edited since. A machine that is known only by its name has none, except for the loopback address of version 0.6.
         if (former is [var saved] && !(IsAddress(saved) && present.Contains(saved)))
         {
-            former.AddRange(present.Where(IsAddress).Take(1));
+            former.AddRange(present.Where(IsAddress).Take(1).Where(first => node.CertifiesIpAddress || first is "127.0.1.1"));
         }
 
         return new([.. node.Hosts, .. present.Except(former).Except(wanted)], differ, Normalize([node.Address]).Except(present).Any());

@@ -111,6 +111,12 @@ internal sealed class MachineStanding(ObservedMachine machine, JoinToken? token,
         bool Answers(KnownMember member) => answers.Exists(answer => member.HasHttp(answer.Endpoint) && answer.IsTrusted);
     }
 
+    /// <summary>The hub, if it has none of the gateways that this machine knows; otherwise null.</summary>
+    public KnownHub? FindNewGateways() =>
+        Members?.IntersectBy(machine.Members.Select(known => known.Gateway), member => member.Gateway).Any() == false
+            ? Best!.Standing!.Hub
+            : null;
+
     /// <summary>The endpoint of a member that signs with another authority than that of the machine's certificate, or null.</summary>
     public string? FindNewSigner() =>
         Best is { Standing.Hub.Issuer: { Length: > 0 } issuer } best && issuer != SigningAuthority.KeyIdentifierIn(machine.Certificate)

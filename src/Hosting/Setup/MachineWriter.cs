@@ -64,6 +64,13 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
             File.Delete(files.Key);
         }
 
+        var old = RenewedFiles.FindCertificates(files.Certificate).FirstOrDefault();
+        if (old is not null && PeerName.Of(old)?.Cluster is { } other && other != wanted.Name.Cluster)
+        {
+            report.AddWarning($"For this user, qs now goes to the cluster {wanted.Name.Cluster}, and no longer to {other}. "
+                + $"To change that back, repeat this machine's init or join of {other}.");
+        }
+
         using var authority = SigningAuthority.Read(layout.Files.Authorities);
         var authorities = HubSigner.ReadAuthorities(layout.Files.Authorities);
         var kept = IsUsable(files, authority) ? File.ReadAllText(files.Certificate) : null;
@@ -74,7 +81,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
         if (kept is null || context.Gateways is [] || (File.Exists(layout.RestartMark) && gateways.Except(context.Gateways).Any()))
         {
             var admin = new PeerName(wanted.Name.Cluster, null, NodeId.Parse("admin"));
-            CertificateTerm? replaced = RenewedFiles.FindCertificates(files.Certificate) is [var old, ..] ? CertificateTerm.Of(old) : null;
+            CertificateTerm? replaced = old is null ? null : CertificateTerm.Of(old);
             context.Save(
                 key => kept
                     ?? authority.Sign(admin, key, [], time.GetUtcNow(), CertificateAuthority.AuthorityLife, own: null, replaced: replaced),

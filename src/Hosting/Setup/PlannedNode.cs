@@ -52,7 +52,7 @@ internal sealed class PlannedNode
             Host = gateway == _settings.LastingGateway ? null : _settings.Name?.Host,
         };
         NamedHosts = [.. AddressesIn(_chosen), .. arguments.Hosts];
-        string[] resolved = _settings is { AdvertisedGateway: null, HasOnlyName: false } ? [_settings.Address.ToString()] : [];
+        string[] resolved = CertifiesIpAddress ? [_settings.Address.ToString()] : [];
         Hosts = [.. resolved.Prepend(NodePlaces.HostOf(_settings.LastingGateway)).Union(NamedHosts)];
     }
 
@@ -64,6 +64,8 @@ internal sealed class PlannedNode
     public KnownMember Member { get; }
 
     public bool HasNewRaftPort { get; }
+
+    public bool CertifiesIpAddress => _settings is { AdvertisedGateway: null, HasOnlyName: false };
 
     /// <summary>The hosts that the settings and the arguments name.</summary>
     public IReadOnlyList<string> NamedHosts { get; }

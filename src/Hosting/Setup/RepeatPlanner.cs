@@ -44,11 +44,17 @@ internal sealed class RepeatPlanner(
             report.AddWarning(warning);
         }
 
+        if (node.IsHub && machine.Members.Count == 1)
+        {
+            new FormedMark(layout.MembersFile).RequireData(node.DataDirectory);
+        }
+
         if (node.IsHub)
         {
             return wanted with { NextSteps = isRestoring ? null : FindMoveAdvice(node, standing) };
         }
 
+        wanted = wanted with { Hub = standing.FindNewGateways() };
         if (standing.FindNewSigner() is not { } signer)
         {
             return wanted;

@@ -32,7 +32,7 @@ public sealed partial class PullStateMachine
     private string OfOtherCluster(ClusterUuid upstream) =>
         $"the upstream belongs to cluster {upstream}, this replica to {_pull.Cluster}; "
         + "a copy from 'qs restore --copy' is another cluster too. "
-        + "Correct Quicksilver:Upstreams, or stop this node and empty its data directory";
+        + "Correct Quicksilver:Upstreams, or stop this node and empty its data directory, unless it has the last copy of a lost hub";
 
     private sealed record Contradiction(LogPosition Own, HistoryId History, ChainHash Chain, NodeId[] Path, bool IsNeighbour);
 

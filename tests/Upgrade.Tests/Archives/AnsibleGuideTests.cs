@@ -16,7 +16,7 @@ public sealed class AnsibleGuideTests
     private const string State = """
         sudo systemctl show -P InvocationID 'quicksilver@*'
         find /etc/quicksilver /etc/systemd/system /opt/quicksilver /var/lib/quicksilver/certificates /root/.config /root/*.key \
-            ! -type d ! -name hub.json ! -name gateways -printf '%p %i %T@\n' 2> /dev/null | sort
+            ! -type d ! -name 'hub.json*' ! -name gateways -printf '%p %i %T@\n' 2> /dev/null | sort
         """;
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;

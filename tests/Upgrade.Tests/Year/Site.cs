@@ -75,11 +75,7 @@ internal sealed class Site : IAsyncDisposable
     public void Move(Computer computer, Place place)
     {
         _freed.Remove(place);
-        if (computer.Place.Address != place.Address)
-        {
-            _freed.Add(computer.Place);
-        }
-
+        _freed.Add(computer.Place.Address == place.Address ? new(computer.Place.Ip, Name: null) : computer.Place);
         computer.Place = place;
         PublishNames();
     }
