@@ -64,8 +64,7 @@ internal sealed class AbsentNodes
             let isSilent = _silent.ContainsKey(entry.Node.Value)
             where !names.Contains(entry.Node) && (entry.Role == NodeRole.Hub ? isSilent && !hasLeader : entry.IsExpected && !isSilent)
             select entry.Gateway;
-        var elsewhere = _all.Where(entry => entry.IsExpected && names.Contains(entry.Node) && !gateways.Contains(entry.Gateway)
-            && !gateways.Contains(entry.LocalGateway));
+        var elsewhere = _all.Where(entry => entry.IsExpected && names.Contains(entry.Node) && !gateways.Contains(entry.Gateway));
         return missing.Union(elsewhere.Select(entry => entry.Gateway)).Except([RosterEntry.NoAddress]);
     }
 

@@ -186,7 +186,7 @@ public sealed class BackupReaderTests : IDisposable
         Assert.Equal((50, 45), (Restored(place), Restored(place, TimeOf(45))));
 
         // The first state and the neighbour are compared with it if they can be read.
-        Assert.Equal([StateOf(10), StateOf(30)], place.Opened.Except(needed).Order());
+        Assert.Equal(["expected-nodes", StateOf(10), StateOf(30)], place.Opened.Except(needed).Order());
         Assert.Contains("archive tier", Assert.Throws<InvalidDataException>(() => Restored(place, TimeOf(25))).Message, StringComparison.Ordinal);
         Assert.Equal(needed, BackupReader.Check(place, Stop).Where(file => file.Problem is null).Select(file => file.Name));
         place.Archived.ExceptWith([StateOf(20), Changes(21, 30)]);
