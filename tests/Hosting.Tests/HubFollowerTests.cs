@@ -4,7 +4,9 @@ using Quicksilver.Testing;
 
 namespace Quicksilver.Hosting.Tests;
 
-/// <summary>Goal: of a replica's row and its file, the newer one counts. Method: a real file, which the test rewrites as join does.</summary>
+/// <summary>
+/// Goal: of a replica's row and its file, the newer one counts. Method: a real file, which the test rewrites as join does.
+/// </summary>
 public sealed class HubFollowerTests
 {
     [Fact]

@@ -80,7 +80,8 @@ public sealed class OwnNameTests : IDisposable
         Assert.Equal(isEverywhere ? $"{Name}:30000" : $"{node.Address}:30000", node.GatewayText);
         Assert.Equal((node.GatewayText, node.GatewayText), (node.ToRosterEntry().Gateway, node.ToRosterEntry().LocalGateway));
 
-        NodeSettings[] closed = [node with { Certificate = null }, node with { KnownHub = null }, node with { AdvertisedGateway = "proxy:1" }];
+        NodeSettings[] closed =
+            [node with { Certificate = null }, node with { KnownHub = null }, node with { AdvertisedGateway = "proxy:1" }];
         Assert.All(closed, one => Assert.Equal((node.Address, $"{node.Address}:30000"), (one.Listening, one.PeerGateway)));
     }
 

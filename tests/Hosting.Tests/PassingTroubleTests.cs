@@ -32,6 +32,7 @@ public sealed class PassingTroubleTests
             (new NeedsRepairException("log lost"), false, false),
         ];
         Assert.All(cases, one => Assert.Equal(
-            (one.AtFirst, one.Later), (PassingTrouble.MayPass(one.Failure!, hasRun: false), PassingTrouble.MayPass(one.Failure!, hasRun: true))));
+            (one.AtFirst, one.Later),
+            (PassingTrouble.MayPass(one.Failure!, hasRun: false), PassingTrouble.MayPass(one.Failure!, hasRun: true))));
     }
 }

@@ -57,7 +57,8 @@ public sealed class UnreachedLearnerTests
         NodeSettings Settings(params HubMember[] members) => new()
         {
             Role = NodeRole.Hub, NodeId = members[^1].Node, Region = RegionName.Parse("hub"), BindAddress = IPAddress.Loopback,
-            DataDirectory = directory.Sub(members[^1].Node.Value), Ports = new(Ports.Free(), Ports.Free(), Ports.Free()), HubMembers = members,
+            DataDirectory = directory.Sub(members[^1].Node.Value), Ports = new(Ports.Free(), Ports.Free(), Ports.Free()),
+            HubMembers = members,
         };
     }
 }

@@ -24,7 +24,8 @@ internal static class RepeatedPrincipal
         var fix = $"To change that, run qs access set {found.Name} with the options of this command, but without --output.";
         if (!LinesOf(found.Rule).ToHashSet().SetEquals(LinesOf(wanted)))
         {
-            return $"'{found.Name}' exists already, with other rights: {string.Join(", ", LinesOf(found.Rule).DefaultIfEmpty("none"))}. {fix}";
+            return $"'{found.Name}' exists already, with other rights: "
+                + $"{string.Join(", ", LinesOf(found.Rule).DefaultIfEmpty("none"))}. {fix}";
         }
 
         return found.Rule.Expires != LogTime.None && run.Corrections.ToDate(found.Rule.Expires) <= TimeProvider.System.GetUtcNow()

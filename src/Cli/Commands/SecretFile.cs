@@ -46,7 +46,9 @@ internal sealed record SecretFile(string Name, string Target, string Text)
         try
         {
             using var credentials = Credentials.Parse(Text);
-            return (credentials.Principal, credentials.Cluster) == (principal, cluster.ToString()) ? credentials.PublicKey : throw Lacks(wanted);
+            return (credentials.Principal, credentials.Cluster) == (principal, cluster.ToString())
+                ? credentials.PublicKey
+                : throw Lacks(wanted);
         }
         catch (FormatException)
         {

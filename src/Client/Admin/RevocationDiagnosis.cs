@@ -8,7 +8,8 @@ internal static class RevocationDiagnosis
     /// <summary>For a node that has answered; null unless it is revoked. Of an older build, only the leader knows that.</summary>
     public static string? OfRunning(NodeStatus node, IReadOnlyList<NodeStatus> nodes)
     {
-        var advice = node.Revocation ?? nodes.Where(other => other.RaftRole == RaftRole.Leader).SelectMany(leader => leader.RevokedNodes ?? [])
+        var advice =
+            node.Revocation ?? nodes.Where(other => other.RaftRole == RaftRole.Leader).SelectMany(leader => leader.RevokedNodes ?? [])
             .FirstOrDefault(revoked => revoked.Key == node.CertificateKey)?.Advice;
         if (advice is null)
         {
@@ -16,8 +17,10 @@ internal static class RevocationDiagnosis
         }
 
         // The usual advice would revoke the successor.
-        return nodes.FirstOrDefault(other => other.Node == node.Node && other.Gateway != node.Gateway && other.Revocation is null) is { } next
-            ? $"{node.Node} is revoked at {node.Gateway}, and the machine at {next.Gateway} has replaced it. Stop the node at {node.Gateway}."
+        return nodes.FirstOrDefault(
+            other => other.Node == node.Node && other.Gateway != node.Gateway && other.Revocation is null) is { } next
+            ? $"{node.Node} is revoked at {node.Gateway}, and the machine at {next.Gateway} has replaced it. "
+                + $"Stop the node at {node.Gateway}."
             : Describe(node.Node.Value, advice, nodes);
     }
 

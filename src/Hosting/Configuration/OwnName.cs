@@ -17,7 +17,8 @@ internal sealed record OwnName(string Host, IReadOnlyList<IPAddress> Addresses, 
     /// and cloud-init on other systems 127.0.0.1.
     /// </summary>
     public bool IsHidden => !Outside.Any() && !Host.Split('.').Contains("localhost", StringComparer.OrdinalIgnoreCase)
-        && (Addresses.Contains(s_debianLine) || (Addresses.Contains(IPAddress.Loopback) && Same(Host.Split('.')[0], Machine.Split('.')[0])));
+        && (Addresses.Contains(s_debianLine)
+            || (Addresses.Contains(IPAddress.Loopback) && Same(Host.Split('.')[0], Machine.Split('.')[0])));
 
     /// <summary>For the machine's host name, .NET also returns the addresses of all interfaces, such as Docker's bridge.</summary>
     /// <param name="certified">The hosts in the node's certificate.</param>

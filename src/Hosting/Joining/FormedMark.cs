@@ -21,7 +21,8 @@ internal sealed class FormedMark(string membersFile)
     /// <summary>For the only member. Throws <see cref="ConfigurationException"/> if its data is gone.</summary>
     public void RequireData(string data)
     {
-        if (!File.Exists(_path) || PreparedRestore.IsIn(data) || (Directory.Exists(data) && Directory.EnumerateDirectories(data, "db*").Any()))
+        if (!File.Exists(_path) || PreparedRestore.IsIn(data)
+            || (Directory.Exists(data) && Directory.EnumerateDirectories(data, "db*").Any()))
         {
             return;
         }

@@ -26,7 +26,9 @@ internal sealed class HubFollower(HubFile file, TimeProvider time)
         }
     }
 
-    /// <summary>The hub from before a restore may still run, and keep the replica in sync after <c>join</c> has named another one.</summary>
+    /// <summary>
+    /// The hub from before a restore may still run, and keep the replica in sync after <c>join</c> has named another one.
+    /// </summary>
     private bool IsLeft(KnownHub announced) =>
         _knownThen is not null && _knownThen.Members.SequenceEqual(announced.Members)
         && !announced.Members.IntersectBy(file.Current.Members.Select(member => member.Raft), member => member.Raft).Any();

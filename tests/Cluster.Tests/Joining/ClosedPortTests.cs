@@ -6,6 +6,7 @@ namespace Quicksilver.Cluster.Tests.Joining;
 /// Goal: whichever port a firewall drops, the operator reads its endpoint. Method: <see cref="NamedMachines"/>. All ports that a join
 /// needs are closed at first, and each is opened when it has been named.
 /// </summary>
+[Trait(Testing.Tier.Name, Testing.Tier.Proof)]
 public sealed class ClosedPortTests
 {
     private const string Status = "qs status 2>&1 || true";

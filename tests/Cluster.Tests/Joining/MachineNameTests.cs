@@ -1,6 +1,9 @@
 namespace Quicksilver.Cluster.Tests.Joining;
 
-/// <summary>Goal: machines that were set up with names need no command when the names change. Method: <see cref="NamedMachines"/>.</summary>
+/// <summary>
+/// Goal: machines that were set up with names need no command when the names change. Method: <see cref="NamedMachines"/>.
+/// </summary>
+[Trait(Testing.Tier.Name, Testing.Tier.Proof)]
 public sealed class MachineNameTests
 {
     [Fact(Explicit = true)]

@@ -71,7 +71,8 @@ internal sealed class NamedMachines : IAsyncDisposable
         () => (process.Output + process.Errors).Contains(text, StringComparison.Ordinal), text, Stop, found: () => process.Errors);
 
     public Task SeeReadinessAsync(string machine, string text) => SeeAsync(
-        machine, $"cd node/certificates; curl -s --noproxy '*' --cacert ca.pem -E node.pem --key node.key https://{machine}.test:8080/healthz/ready",
+        machine,
+        $"cd node/certificates; curl -s --noproxy '*' --cacert ca.pem -E node.pem --key node.key https://{machine}.test:8080/healthz/ready",
         text);
 
     public ChildProcess Start(string machine, string script)

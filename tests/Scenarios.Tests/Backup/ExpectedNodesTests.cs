@@ -110,7 +110,8 @@ public sealed class ExpectedNodesTests(LimitedCluster limited) : IClassFixture<L
     }
 
     private Task RecordedAsync(bool isRetired) => Eventually.TrueAsync(
-        async () => (await limited.QsAsync("scan", AccessRows.Keyspace.Value)).Contains("retiredVersion", StringComparison.Ordinal) == isRetired,
+        async () => (await limited.QsAsync("scan", AccessRows.Keyspace.Value)).Contains(
+            "retiredVersion", StringComparison.Ordinal) == isRetired,
         "the row of eu-1", Stop);
 
     private async Task RestoreAsync(string backup, string hub, params string[] options)
@@ -134,7 +135,8 @@ public sealed class ExpectedNodesTests(LimitedCluster limited) : IClassFixture<L
                 async () =>
                 {
                     var run = await QsAsync(hub, command);
-                    var named = Regex.Matches(said = run.Errors, "(?m)^qs: (?!attention|warning)(\\S+): ").Select(line => line.Groups[1].Value);
+                    var named =
+                        Regex.Matches(said = run.Errors, "(?m)^qs: (?!attention|warning)(\\S+): ").Select(line => line.Groups[1].Value);
                     Assert.Empty(missing.Except(named));
                     return named.SequenceEqual(missing) && run.ExitCode == (missing is [] ? ExitCodes.Ok : ExitCodes.Unavailable);
                 },

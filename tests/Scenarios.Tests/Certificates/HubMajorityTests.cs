@@ -84,7 +84,8 @@ public sealed class HubMajorityTests : IAsyncDisposable
             var line = command.Replace("KEY", Key).Replace("FILE", Certificate).Replace("COPY", copy);
             Assert.All(
                 await Task.WhenAll(callers.Select(caller => _nodes.TryAsync(line, caller))),
-                run => Assert.True(run.ExitCode != 0 && run.Errors.Contains(refusal, StringComparison.Ordinal), $"{command}: {run.Errors}"));
+                run => Assert.True(
+                    run.ExitCode != 0 && run.Errors.Contains(refusal, StringComparison.Ordinal), $"{command}: {run.Errors}"));
         }
 
         Assert.Equal("", (await _nodes.QsAsync("certificates revoked")).Output);

@@ -77,7 +77,8 @@ internal sealed class JoinedNodes(int network) : IAsyncDisposable
         return run;
     }
 
-    public Task HealthyAsync() => Eventually.AnswerAsync(() => TryAsync("status"), "a healthy cluster", Stop, status => status.ExitCode == 0);
+    public Task HealthyAsync() =>
+        Eventually.AnswerAsync(() => TryAsync("status"), "a healthy cluster", Stop, status => status.ExitCode == 0);
 
     /// <summary>Waits until the warnings of <c>qs status</c> have a text, and returns them.</summary>
     public async Task<QsRun> StatusAsync(string text, string? caller = null)

@@ -17,7 +17,8 @@ public sealed class RevokedByFileTests(LimitedCluster limited) : IClassFixture<L
         await cluster.StopAsync("us");
         await limited.QsAsync("certificates", "revoke", limited.CertificateOf("us"));
         await cluster.StartAsync("us", Stop);
-        await Eventually.TrueAsync(() => cluster["us"].NotReady?.Contains("is revoked", StringComparison.Ordinal) == true, "the notice", Stop);
+        await Eventually.TrueAsync(
+            () => cluster["us"].NotReady?.Contains("is revoked", StringComparison.Ordinal) == true, "the notice", Stop);
         await Eventually.AnswerAsync(
             () => QsAsync("status"), "the cause", Stop, status => status.Errors.Contains("us is revoked", StringComparison.Ordinal));
         await limited.QsAsync("certificates", "renew", "us", "--new-key", "--directory", limited.PathOf("ca"));
@@ -35,7 +36,8 @@ public sealed class RevokedByFileTests(LimitedCluster limited) : IClassFixture<L
         await Eventually.TrueAsync(() => hub.NotReady is not null, "a revoked member", Stop);
         await limited.QsAsync("certificates", "revoke", old, "--undo");
 
-        await limited.QsAsync([.. Regex.Match(refused.Errors, "'qs ([^']+)'").Groups[1].Value.Split(' '), "--directory", limited.PathOf("ca")]);
+        await limited.QsAsync(
+            [.. Regex.Match(refused.Errors, "'qs ([^']+)'").Groups[1].Value.Split(' '), "--directory", limited.PathOf("ca")]);
         hub.Settings.Transport!.Look();
         await limited.QsAsync("certificates", "revoke", old);
         await limited.Cluster.LevelAsync("eu", Stop);

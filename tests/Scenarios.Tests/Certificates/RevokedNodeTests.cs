@@ -45,7 +45,8 @@ public sealed class RevokedNodeTests : IAsyncDisposable
         await Eventually.TrueAsync(() => _nodes[Behind].Status.Path is [{ Value: "eu-0" }, ..], "a relay", Stop);
         await _nodes.QsAsync("certificates revoke eu-0");
         await _nodes.RevokedAsync(Relay);
-        using var handler = new HttpClientHandler { UseProxy = false, ServerCertificateCustomValidationCallback = static (_, _, _, _) => true };
+        using var handler =
+            new HttpClientHandler { UseProxy = false, ServerCertificateCustomValidationCallback = static (_, _, _, _) => true };
         using var http = new HttpClient(handler);
         using var health = await http.GetAsync(new Uri($"https://{_nodes.AddressOf(Relay)}:8080/healthz/ready"), Stop);
         Assert.Equal((HttpStatusCode.ServiceUnavailable, Staleness.NotReady), (health.StatusCode, _nodes[Relay].Engines.Monitor.Staleness));

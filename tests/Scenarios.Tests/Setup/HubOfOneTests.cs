@@ -4,7 +4,9 @@ using Quicksilver.Testing;
 
 namespace Quicksilver.Scenarios.Tests;
 
-/// <summary>Goal: a change of the only member never leaves a region behind in silence. Method: real nodes, and the printed advice.</summary>
+/// <summary>
+/// Goal: a change of the only member never leaves a region behind in silence. Method: real nodes, and the printed advice.
+/// </summary>
 public sealed class HubOfOneTests
 {
     private static CancellationToken Stop => TestContext.Current.CancellationToken;

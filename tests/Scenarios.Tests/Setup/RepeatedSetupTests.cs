@@ -75,7 +75,8 @@ public sealed class RepeatedSetupTests(RepeatedSetupTests.Network network) : ICl
             async () => (await hub.QsAsync("invite list")).Contains(" expired", StringComparison.Ordinal), "the end", Stop);
         var ofFormerAuthority = new JoinToken("eu", JoinToken.Parse(fresh).Hubs, ["former"], JoinToken.NewSecret());
         var rows = await hub.QsAsync($"scan {AccessRows.Keyspace}");
-        foreach (var command in new[] { expired, used, withdrawn, $"join {machine.PathOf("deleted")}", $"join {ofFormerAuthority.Format()}" })
+        string[] commands = [expired, used, withdrawn, $"join {machine.PathOf("deleted")}", $"join {ofFormerAuthority.Format()}"];
+        foreach (var command in commands)
         {
             await machine.KeepAsync(command);
             await machine.RefuseAsync($"{command} --host new.example.test", "needs a new certificate.*qs invite");
@@ -100,7 +101,8 @@ public sealed class RepeatedSetupTests(RepeatedSetupTests.Network network) : ICl
         await machine.KeepAsync("join gone --Quicksilver:Ports:Http=8443");
         await machine.RefuseAsync("join gone --Quicksilver:Ports:Http=none", "Ports:Http");
 
-        Assert.Contains("must be restarted", await machine.ChangeAsync("join gone --Quicksilver:Ports:Http=8444"), StringComparison.Ordinal);
+        Assert.Contains(
+            "must be restarted", await machine.ChangeAsync("join gone --Quicksilver:Ports:Http=8444"), StringComparison.Ordinal);
         Assert.Equal(edited.Replace(": 8443", ": \"8444\""), await File.ReadAllTextAsync(file, Stop));
         await machine.ChangeAsync("join gone --Quicksilver:Ports:Gateway=30001");
         Assert.Equal((30001, 8444), (machine.Settings.Ports.Gateway, machine.Settings.Ports.Http));

@@ -23,7 +23,8 @@ public sealed class AnsibleGuideTests
 
     [Fact]
     public void The_guide_names_the_archive_of_this_version() =>
-        Assert.Contains($"archive={Path.GetFileName(ArchiveGuideTests.Built).Replace(".tar.gz", "")}", Block("ini"), StringComparison.Ordinal);
+        Assert.Contains(
+            $"archive={Path.GetFileName(ArchiveGuideTests.Built).Replace(".tar.gz", "")}", Block("ini"), StringComparison.Ordinal);
 
     [Fact(Explicit = true)]
     public async Task A_second_run_changes_and_restarts_nothing()
@@ -49,7 +50,8 @@ public sealed class AnsibleGuideTests
             // The same check must notice a run that has something to do.
             var changed = Block("yaml").Replace("--address", "--Quicksilver:Retention:MaxBytes=2000000000 --address");
             Assert.Equal(5, Regex.Count(await PlayAsync(folder, changed), "changed=1 "));
-            Assert.All(before.Zip(await ReadAsync()).Take(5), pair => Assert.NotEqual(pair.First.Split('\n')[0], pair.Second.Split('\n')[0]));
+            Assert.All(
+                before.Zip(await ReadAsync()).Take(5), pair => Assert.NotEqual(pair.First.Split('\n')[0], pair.Second.Split('\n')[0]));
             await AssertMajorityIsKeptAsync(machines.GetAt(0).Value, machines.GetAt(1).Value);
         }
         finally
@@ -87,7 +89,8 @@ public sealed class AnsibleGuideTests
         Dictionary<string, string> variables = new()
         {
             ["HOME"] = folder.Path, ["LC_ALL"] = "C.UTF-8", ["ANSIBLE_REMOTE_USER"] = "root", ["ANSIBLE_PIPELINING"] = "true",
-            ["ANSIBLE_SSH_TRANSFER_METHOD"] = "piped", ["ANSIBLE_GATHERING"] = "explicit", ["ANSIBLE_PYTHON_INTERPRETER"] = "/usr/bin/python3",
+            ["ANSIBLE_SSH_TRANSFER_METHOD"] = "piped", ["ANSIBLE_GATHERING"] = "explicit",
+            ["ANSIBLE_PYTHON_INTERPRETER"] = "/usr/bin/python3",
         };
 
         // In a network of its own, Ansible can reach no real machine that has an address of the guide.

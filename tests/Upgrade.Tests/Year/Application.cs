@@ -41,7 +41,8 @@ internal sealed class Application : IAsyncDisposable
     public async Task<string?> WriteAsync(Computer through)
     {
         var key = $"k{Interlocked.Increment(ref _writes)}";
-        return await SendAsync(HttpMethod.Put, through, $"/v1/{Keyspace}/{key}") is not null && _acknowledged.TryAdd(key, true) ? key : null;
+        var answer = await SendAsync(HttpMethod.Put, through, $"/v1/{Keyspace}/{key}");
+        return answer is not null && _acknowledged.TryAdd(key, true) ? key : null;
     }
 
     public async Task<bool> IsReadyAsync(Computer computer) => await SendAsync(HttpMethod.Get, computer, "/healthz/ready") is not null;

@@ -17,7 +17,8 @@ public sealed class YearTests
     [Fact]
     public Task A_bad_week() => RunAsync(
         new(Machines.Node, HostPrograms.Qs), null, seed: 1,
-        (events, _) => [events.LoseMemberAsync, events.RevokeAsync, events.LosePowerAsync, events.RestoreElsewhereAsync, events.RepeatAsync]);
+        (events, _) =>
+            [events.LoseMemberAsync, events.RevokeAsync, events.LosePowerAsync, events.RestoreElsewhereAsync, events.RepeatAsync]);
 
     [Fact(Explicit = true)]
     public async Task A_new_cluster() => await RunAsync(
