@@ -33,7 +33,8 @@ internal sealed class NodePlaces
         _taken.AddRange(roster.Where(entry => entry.IsExpected)
             .Select(entry => new Place(entry.Node.Value, entry.Region.Value, [HostOf(entry.Gateway)])));
         var retired = roster.Where(entry => entry.IsRetired).ToDictionary(entry => entry.Node.Value, entry => entry.Version);
-        var gateways = roster.ToDictionary(entry => (entry.Node.Value, entry.Region.Value), entry => entry.Gateway);
+        var gateways = roster.Where(entry => entry.HasAddress)
+            .ToDictionary(entry => (entry.Node.Value, entry.Region.Value), entry => entry.Gateway);
         foreach (var (id, machine) in ledger.Newest.Where(row => !ledger.Revoked.Contains(row.Id.Key) && !(row.Machine.End < now)))
         {
             var holdsPlace = machine.Region == Invitation.HubRegion
