@@ -24,7 +24,8 @@ public sealed class StaleRegionTests
         await using var table = await client.OpenAsync("rows");
         var reasons = new ConcurrentQueue<string?>();
         await using var orleans = cluster.Connect("eu");
-        var watching = orleans.Keyspace("rows").WatchAsync(new() { Stale = reasons.Enqueue }, Stop).AnyAsync(one => one is WatchEvent.Changed, Stop);
+        var watching = orleans.Keyspace("rows").WatchAsync(new() { Stale = reasons.Enqueue }, Stop)
+            .Where(one => one is WatchEvent.Changed).Skip(1).AnyAsync(Stop);
         using var http = new HttpClient();
         using var lines = new StreamReader(await http.GetStreamAsync($"{cluster.UrlOf("eu")}/v1/rows?watch&stale", Stop));
         if (state == "paused")
@@ -46,8 +47,11 @@ public sealed class StaleRegionTests
         await table.HasAsync("a", 2);
         await table.SaysAsync(null);
         await HasLineAsync(lines, "\"changes\"");
+
+        // The first change can arrive before the node knows that it has caught up, so only a second one ends the watch.
+        await Eventually.TrueAsync(() => reasons.Last() is null, "a current watch", Stop);
+        await cluster.RunAsync("put rows a 3");
         Assert.True(await watching);
-        Assert.Null(reasons.Last());
     }
 
     [Theory]
