@@ -155,7 +155,7 @@ internal static class AccessCommands
             {
                 return RepeatedPrincipal.ProblemOf(run, found, rule, file, held) is { } problem
                     ? await RefuseAsync(run, problem)
-                    : file.Report(run, change: null);
+                    : file.Report(run, file.AddAuthorities(AuthoritiesOf(run)) ? "added an authority" : null);
             }
 
             rule = await InLogTimeAsync(run, rule);

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Security.Cryptography.X509Certificates;
 using Quicksilver.Model;
 
 namespace Quicksilver.Cli.Commands;
@@ -54,6 +55,19 @@ internal sealed record SecretFile(string Name, string Target, string Text)
         {
             throw Lacks(wanted);
         }
+    }
+
+    /// <summary>Credentials from before a change of the authority reach no node. Returns true if the file lacked one of these.</summary>
+    public bool AddAuthorities(X509Certificate2Collection authorities)
+    {
+        using var credentials = Credentials.Parse(Text);
+        var missing = authorities.ExceptBy(credentials.Authorities.Select(one => one.Thumbprint), one => one.Thumbprint).ToList();
+        if (missing.Count > 0)
+        {
+            Write($"{Text}\n{SigningAuthority.PemOf(missing)}");
+        }
+
+        return missing.Count > 0;
     }
 
     public InvalidDataException Lacks(string wanted) =>

@@ -35,6 +35,12 @@ public sealed class RepeatedAccessTests(LimitedCluster limited) : IClassFixture<
         Assert.Matches("'qs access key writer --output writer.key'", (await QsAsync("access add writer")).Errors);
         await limited.QsAsync(Regex.Match((await QsAsync(add)).Errors, "'qs ([^']+)'").Groups[1].Value.Split(' '));
         Assert.Equal("Nothing was changed.\n", (await QsAsync(add)).Output);
+
+        var credentials = Read(limited.PathOf("lost.key"));
+        await File.WriteAllTextAsync(
+            limited.PathOf("lost.key"), credentials.Split("-----BEGIN CERTIFICATE")[0], TestContext.Current.CancellationToken);
+        Assert.Matches("added an authority", (await QsAsync(add)).Output);
+        Assert.Equal(credentials, Read(limited.PathOf("lost.key")));
         Assert.Matches("other rights.*qs access set writer", (await QsAsync($"{add} --operate")).Errors);
     }
 
