@@ -140,6 +140,7 @@ internal sealed class NodeEngines : IAsyncDisposable
             ListenAt = self => RaftEndpointOf(settings, self), MayMove = settings.IsOfDevelopment,
             CanListenAt = self => PortCheck.IsFree(settings.RaftEndpointOf(self)),
             Transport = settings.Transport, Report = step.Enter, Gateway = settings.PeerGateway, Setup = settings.Setup,
+            BeforeForming = () => settings.KnownHub?.Formed.RequireNew(settings.DataDirectory),
         };
         try
         {

@@ -165,6 +165,15 @@ internal static class Diagnosis
                 "a-port-is-closed");
         }
 
+        foreach (var awaited in (setup == SetupAdvice.Joined ? leaders.FirstOrDefault()?.Invited : null) ?? [])
+        {
+            yield return Say(
+                HealthLevel.Attention,
+                $"{awaited} is approved as a hub member, but has not joined yet. Start it, or check its log if it runs. "
+                + $"If its machine is gone for good, {SetupAdvice.ReplaceMember(setup, awaited)}.",
+                "quicksilverhubdegraded", null, "qs hub list") with { StopsWrites = true };
+        }
+
         foreach (var hold in (leaders.FirstOrDefault()?.Holds ?? []).Select(hold => hold.Split(' ', 2)))
         {
             yield return Say(

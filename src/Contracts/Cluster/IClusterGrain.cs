@@ -231,6 +231,10 @@ public sealed record NodeStatus(
     [Id(139)]
     internal string[]? Unreached { get; init; }
 
+    /// <summary>Of a hub node: the nodes that are approved as members, and have not joined yet. Null if there are none.</summary>
+    [Id(140)]
+    internal string[]? Invited { get; init; }
+
     /// <summary>Null if no background loop keeps failing, and from older nodes.</summary>
     [Id(110)]
     internal FailingLoop[]? FailingLoops { get; init; }

@@ -148,6 +148,7 @@ internal sealed class HubRole : INodeRole
         {
             RaftRole = RoleOf(leadership), Term = leadership.Term, QueuedCommands = _hub.Sequencer.QueuedCommands,
             Members = [.. _hub.Agreed.Members.Select(member => member.Node.Value)],
+            Invited = _hub.Agreed.Invited.Select(member => member.Node.Value).ToArray() is [_, ..] invited ? invited : null,
             ConfiguredMembers = _configured, RaftEndpoint = _endpoint,
             CannotForward = _router.CheckLeaderLink() is { } leader && TroubleOf(leader) is { } trouble
                 ? $"it does not reach the gateway port of the leader {leader} ({trouble})"

@@ -3,8 +3,8 @@ using Quicksilver.Model;
 namespace Quicksilver.Hosting;
 
 /// <summary>
-/// A file beside <c>hub.json</c> that says that this hub machine has had data. The only member of a hub has no peer to tell it so, and
-/// would start a new, empty cluster on a new or unmounted disk.
+/// A file beside <c>hub.json</c> that says that this hub machine has had data. Without it, members that all have new or unmounted disks
+/// would start a new, empty cluster.
 /// </summary>
 internal sealed class FormedMark(string membersFile)
 {
@@ -18,21 +18,30 @@ internal sealed class FormedMark(string membersFile)
         }
     }
 
-    /// <summary>For the only member. Throws <see cref="ConfigurationException"/> if its data is gone.</summary>
+    /// <summary>For the only member, which can tell that it would form a new hub before it has written anything.</summary>
     public void RequireData(string data)
     {
-        if (!File.Exists(_path) || PreparedRestore.IsIn(data)
-            || (Directory.Exists(data) && Directory.EnumerateDirectories(data, "db*").Any()))
+        if (!PreparedRestore.IsIn(data) && !(Directory.Exists(data) && Directory.EnumerateDirectories(data, "db*").Any()))
+        {
+            RequireNew(data);
+        }
+    }
+
+    /// <summary>For a node that is about to form a hub. Throws <see cref="ConfigurationException"/> if the hub has run before.</summary>
+    public void RequireNew(string data)
+    {
+        if (!File.Exists(_path))
         {
             return;
         }
 
         throw new ConfigurationException(
             KnownSettings.DataDirectory.Name, data,
-            "it has no data, but this node is the only member of a hub that has run before. If a disk is missing, mount it. "
-            + $"If the data is lost, stop the node, run 'qs restore BACKUP {RepeatAdvice.Quoted(data)}', and repeat quicksilver init. "
+            "no member has data, but this hub has run before. If a disk is missing, mount it. If the data is lost, stop one member, "
+            + $"empty its data directory, and run 'qs restore BACKUP {RepeatAdvice.Quoted(data)}' there. "
+            + "Then repeat init or join on each member. "
             + "A replica can supply the backup (backup.md#recover-from-the-loss-of-the-hub-majority). "
-            + $"To start a new, empty cluster instead, delete {_path}.")
+            + $"To start a new, empty cluster instead, delete {_path} on each member.")
         {
             Cause = new DirectoryNotFoundException(),
         };

@@ -100,8 +100,7 @@ internal sealed class NodeJoining : IAsyncDisposable
         // A member that was removed keeps its file, with which it can be added again. Without a leader, the file may know more.
         if (_engine.HasCaughtUp && _engine.Agreed.Has(_settings.NodeId) && _engine.Raft.Leadership.Leader is not null)
         {
-            _settings.KnownHub?.Save(new(Hub.Members()));
-            _settings.KnownHub?.Formed.Set();
+            SaveMembers(_engine);
         }
 
         Joined.Enter();
@@ -121,6 +120,17 @@ internal sealed class NodeJoining : IAsyncDisposable
             && !_node.Store.Fence.IsReplaced && Hub.Announced is not null)
         {
             await Machines.RecordAsync(Signer.Own.Own, HubAnnouncer.WithPort(_settings.LastingGateway, _settings.Ports.Http), stop);
+        }
+    }
+
+    /// <summary>Members that have yet to return after a restore stay in the file, so that a second restore approves them again.</summary>
+    private void SaveMembers(HubEngine engine)
+    {
+        if (_settings.KnownHub is { } file)
+        {
+            var awaited = file.Current.Members.IntersectBy(engine.Agreed.Invited.Select(one => one.Node.Value), known => known.Name);
+            file.Save(new([.. Hub.Members().UnionBy(awaited, known => known.Name)]));
+            file.Formed.Set();
         }
     }
 

@@ -56,6 +56,14 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
     public void WriteAdministrator(WantedMachine wanted, string? login)
     {
         const string What = "files of qs";
+        var usual = layout.AdministratorOf(login);
+        var isOfOtherNode = usual.Gateways is not [] && !usual.MembersFiles.Contains(layout.MembersFile);
+        if (isOfOtherNode && (PreparedRestore.IsCopyIn(wanted.Node.DataDirectory) || layout.AdministratorOf(null).Gateways is not []))
+        {
+            // A drill on a hub machine must not send the commands and the backups of that machine to the copy.
+            (login, isOfOtherNode) = (null, false);
+        }
+
         var context = layout.AdministratorOf(login);
         var (files, own) = (CertificateFiles.Of(context.Certificate), wanted.Node.Member.ByName());
         if (File.Exists(layout.NextKey) && File.Exists(files.Key))
@@ -65,20 +73,22 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
         }
 
         var old = RenewedFiles.FindCertificates(files.Certificate).FirstOrDefault();
-        if (old is not null && PeerName.Of(old)?.Cluster is { } other && other != wanted.Name.Cluster)
-        {
-            report.AddWarning($"For this user, qs now goes to the cluster {wanted.Name.Cluster}, and no longer to {other}. "
-                + $"To change that back, repeat this machine's init or join of {other}.");
-        }
-
         using var authority = SigningAuthority.Read(layout.Files.Authorities);
         var authorities = HubSigner.ReadAuthorities(layout.Files.Authorities);
         var kept = IsUsable(files, authority) ? File.ReadAllText(files.Certificate) : null;
         var gateways = HubFile.Read(layout.MembersFile).Current.Members.Where(member => member.Name != own.Name)
             .Select(member => member.ByName().Gateway).Prepend(own.Gateway).Distinct().ToList();
 
+        var isSwitched = isOfOtherNode && !gateways.Intersect(context.Gateways).Any();
+        if (isSwitched)
+        {
+            report.AddWarning($"For this user, qs now goes to {own.Gateway}, and no longer to {context.Gateways[0]}. "
+                + "To change that back, repeat the init or join of that other node.");
+        }
+
         // qs follows the members by itself, so only a change of this machine is a reason to write the list again.
-        if (kept is null || context.Gateways is [] || (File.Exists(layout.RestartMark) && gateways.Except(context.Gateways).Any()))
+        if (kept is null || context.Gateways is [] || isSwitched
+            || (File.Exists(layout.RestartMark) && gateways.Except(context.Gateways).Any()))
         {
             var admin = new PeerName(wanted.Name.Cluster, null, NodeId.Parse("admin"));
             CertificateTerm? replaced = old is null ? null : CertificateTerm.Of(old);

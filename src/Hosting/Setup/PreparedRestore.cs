@@ -11,6 +11,9 @@ internal sealed record PreparedRestore(bool IsCopy, string Issuer, IReadOnlyList
 {
     public static bool IsIn(string data) => File.Exists(Path.Combine(data, BackupReader.RestoreDirectory, BackupReader.PlanFile));
 
+    public static bool IsCopyIn(string data) =>
+        IsIn(data) && RestorePlan.Parse(File.ReadAllText(Path.Combine(data, BackupReader.RestoreDirectory, BackupReader.PlanFile))).IsCopy;
+
     /// <summary>Null if there is none, or it is corrupted, which the node reports.</summary>
     public static PreparedRestore? Read(string data)
     {

@@ -195,6 +195,8 @@ internal sealed partial class MemberDriver : IAsyncDisposable
         switch (action)
         {
             case MemberAction.Form form:
+                _options.BeforeForming?.Invoke();
+
                 // In this order: a node that has members never asks the others again.
                 _files!.SetFirstLevel(form.Level);
                 _members!.Form();

@@ -58,6 +58,9 @@ public sealed record RaftNodeOptions
     /// <summary>See <see cref="SetupAdvice"/>.</summary>
     internal string? Setup { get; init; }
 
+    /// <summary>Is called when no member has data. It throws if the node must not form a new hub.</summary>
+    internal Action? BeforeForming { get; init; }
+
     /// <summary>For its <see cref="MemberCard"/>.</summary>
     internal Func<LogTime> SkewedUntil { get; init; } = static () => LogTime.None;
 

@@ -14,6 +14,9 @@ internal sealed class SetupMachine(string address) : IAsyncDisposable
 
     public string Address => address;
 
+    /// <summary>Another node that the same user has set up on the same computer.</summary>
+    public SetupMachine? SharesUserOf { get; init; }
+
     public NodeSettings Settings => SettingsReader.Read(SettingsFile.Read(PathOf("settings.json")).Values, "Production").Nodes[0];
 
     public PeerCertificate Certificate =>
@@ -30,7 +33,8 @@ internal sealed class SetupMachine(string address) : IAsyncDisposable
         Assert.SkipUnless(OperatingSystem.IsLinux(), "This needs Linux, where all of 127.0.0.0/8 is loopback.");
         await using var said = new StringWriter();
         string[] args = [.. command.Split(' ', StringSplitOptions.RemoveEmptyEntries), "--directory", _directory.Path];
-        var code = await MachineSetup.RunAsync(args, said, said, name => name == AdminContext.LoginVariable ? PathOf("login.json") : null);
+        var login = (SharesUserOf ?? this).PathOf("login.json");
+        var code = await MachineSetup.RunAsync(args, said, said, name => name == AdminContext.LoginVariable ? login : null);
         return (code, said.ToString().Trim());
     }
 
