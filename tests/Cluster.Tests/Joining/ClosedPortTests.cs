@@ -26,7 +26,7 @@ public sealed class ClosedPortTests
             ("127.0.0.2", Host.HttpPort, SeeJoinAsync),
             ("127.0.0.2", Host.RaftPort, port => BootAndSeeAsync("b", "hub", $"a.test:{port}")),
             ("127.0.0.2", Host.GatewayPort,
-                port => Task.WhenAll(SeeNodeAsync("b", $"127.0.0.2:{port}"), BootAndSeeAsync("e", "eu", $"a.test:{port}"))),
+                port => Task.WhenAll(SeeNodeAsync("b", $"127.0.0.2:{port}"), BootAndSeeAsync("e", "eu", $"127.0.0.2:{port}"))),
             ("127.0.0.3", Host.RaftPort, port => SeeEverywhereAsync($"Raft port of hub-1 at b.test:{port}")),
             ("127.0.0.3", Host.GatewayPort, port => machines.SeeAsync("a", Status, $"gateway port of hub-1 (127.0.0.3:{port}")),
         ];
