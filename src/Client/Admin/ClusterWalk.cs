@@ -159,6 +159,11 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
                 .ConfigureAwait(false);
         }
 
+        if (_nodes.Count == 0 && AreRemembered && gateways.Count > 1 && _firstFailure is { Code: QuicksilverErrorCode.Unavailable } first)
+        {
+            throw new QuicksilverException(first.Code, $"{first.Message.TrimEnd('.')}. None of {string.Join(", ", gateways)} answers.");
+        }
+
         if (_nodes.Count == 0)
         {
             throw _firstFailure ?? new QuicksilverException(QuicksilverErrorCode.Unavailable, "No gateway is reachable.");

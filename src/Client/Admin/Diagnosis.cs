@@ -167,10 +167,11 @@ internal static class Diagnosis
 
         foreach (var awaited in (setup == SetupAdvice.Joined ? leaders.FirstOrDefault()?.Invited : null) ?? [])
         {
+            var ifGone = members.Length == 3 ? $"run 'qs hub remove {awaited}'" : SetupAdvice.ReplaceMember(setup, awaited);
             yield return Say(
                 HealthLevel.Attention,
                 $"{awaited} is approved as a hub member, but has not joined yet. Start it, or check its log if it runs. "
-                + $"If its machine is gone for good, {SetupAdvice.ReplaceMember(setup, awaited)}.",
+                + $"If its machine is gone for good, {ifGone}.",
                 "quicksilverhubdegraded", null, "qs hub list") with { StopsWrites = true };
         }
 

@@ -87,7 +87,7 @@ internal sealed class RepeatPlanner(
 
         if ((arguments.IsInit ? Invitation.HubRegion : token?.Region) is { } region && region != Region)
         {
-            throw _advice.CannotBecome($"of region {region}");
+            throw _advice.CannotBecome($"of region {region}", $"To keep {Name}, run join with a token of its own region. ");
         }
 
         if (arguments.Name is { } name && name != Name)
