@@ -45,7 +45,7 @@ public sealed class SerializerTests : IDisposable
         CommitOutcome.Expired, CommitOutcome.FromFuture, CommitOutcome.KeyspaceNotFound, CommitOutcome.KeyspaceExists(new(8)),
         CommitOutcome.Invalid("because"), CommitOutcome.Overloaded(TimeSpan.FromMilliseconds(50)), CommitOutcome.Unavailable, CommitOutcome.Unknown, CommitOutcome.TooManyRows(new(9)), CommitOutcome.Guarded("no"), CommitOutcome.UploadAgain,
         new OpenPullRequest(Node, Region, "eu:1", Cluster, Position, Chain, PageEncoding.Zstd, ["flags", "route-*"], Proof) { Newest = Position.History, IsBackedUp = true, AcceptsStubs = true, RestoreProof = Proof },
-        new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [Node], Chain),
+        new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [Node], Chain) { Roster = "nodes" },
         new SourceDescription(Node, Cluster, Position, new(4), TimeSpan.FromSeconds(3), [Node]), new SourceDescription(Node, Cluster, Position, new(4), null, []),
         new NextPageRequest(5, 6, new(7), 8, TimeSpan.FromSeconds(3), TimeSpan.FromMilliseconds(4)),
         new LogPage(PageStatus.SourceDamaged, Cluster, Position, new(4), new(99), TimeSpan.MaxValue, new(10), new(20), Bytes),
@@ -82,7 +82,13 @@ public sealed class SerializerTests : IDisposable
         new HubProgress(Cluster, Position, Chain, new(3), new(88), new(99), 1, new(7), new(55), [new(NodeId.Parse("hub-1"), "127.0.0.1:1")], new(66), [new(NodeId.Parse("hub-3"), "127.0.0.1:3")]) { AppliedTerm = new(7) },
         new ClusterStatus(Context, [Status, Status with { Lag = null }], ["silent-0"]) { Starting = [new(Node, "opening")] }, new StartingNode(Node, "opening"),
         new PeerRequest(Node, NodeId.Parse("eu-1"), Cluster, Position.History, Proof), new PeerAnswer(Cluster, Position.History, "problem"),
-        new RosterEntry(Node, Region, NodeRole.Replica, "eu:5022", "10.0.0.1:5022", 3, IsRetired: true),
+        new RosterEntry(Node, Region, NodeRole.Replica, "eu:5022", "10.0.0.1:5022", 3, IsRetired: true) { Absence = "has joined" },
+        new RevokedNode("eu-0", "key", "Run"),
+        Status with
+        {
+            Unreached = ["hub-1 port"], Invited = ["hub-2"], Revocation = "Run", RevokedNodes = [new("eu-0", "key", "Run")],
+            Setup = "joined", RaftEndpoint = "10.0.0.1:32000",
+        },
         Pin, Steering, Status with { Steering = Steering }, new SteeringAnswer(Status, "refusal"),
         Copy, Scrub, Status with { Condition = NodeCondition.Pulling, ReadsPerSecond = 1.5, Copy = Copy, Scrub = Scrub },
         Disk, Status with { Disk = Disk },
