@@ -82,7 +82,7 @@ internal sealed class MachineWriter(MachineLayout layout, SetupReport report, Ti
         var isSwitched = isOfOtherNode && !gateways.Intersect(context.Gateways).Any();
         if (isSwitched)
         {
-            report.AddWarning($"For this user, qs now goes to {own.Gateway}, and no longer to {context.Gateways[0]}. "
+            report.AddWarning($"The commands of this user now go to {own.Gateway}, and no longer to {context.Gateways[0]}. "
                 + "To change that back, repeat the init or join of that other node.");
         }
 

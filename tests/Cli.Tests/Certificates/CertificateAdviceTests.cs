@@ -215,7 +215,7 @@ public sealed class CertificateAdviceTests : IClassFixture<CertificateAdviceTest
         return holder;
     }
 
-    /// <summary>The private key is moved to the node, and does not stay with the authority.</summary>
+    /// <summary>As in the guide, the files are copied to the node, and also stay with the authority.</summary>
     private async Task<Holder> MakeByHandAsync(string region, bool isOld)
     {
         var (holder, made) = (ReplicaOf(region), CertificateFiles.Of($"{CopyAuthority("safe")}/{region}-0.pem"));
@@ -226,7 +226,7 @@ public sealed class CertificateAdviceTests : IClassFixture<CertificateAdviceTest
         }
 
         File.Copy(made.Certificate, holder.File);
-        File.Move(made.Key, holder.Node!.Certificate!.Key);
+        File.Copy(made.Key, holder.Node!.Certificate!.Key);
         return holder with { Finish = CopyAsync };
 
         Task CopyAsync(string advice)
@@ -235,7 +235,7 @@ public sealed class CertificateAdviceTests : IClassFixture<CertificateAdviceTest
             File.Copy(made.Certificate, holder.File, overwrite: true);
             if (advice.Contains($"together with {region}-0.key", StringComparison.Ordinal))
             {
-                File.Move(made.Key, holder.Node.Certificate.Key, overwrite: true);
+                File.Copy(made.Key, holder.Node.Certificate.Key, overwrite: true);
             }
 
             return Task.CompletedTask;
