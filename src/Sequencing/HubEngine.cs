@@ -132,7 +132,8 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     {
         // A machine that has joined corrects its list of the other members by itself.
         if (Agreed is var agreed && agreed.Has(_raft.Self) && !_members.Located.ToHashSet().SetEquals(_raft.Members)
-            && !(_raft.MayMove && agreed.Members.Count == 1) && !AwaitsMembers && (_raft.Setup != SetupAdvice.Joined || Misplacement is not null))
+            && !(_raft.MayMove && agreed.Members.Count == 1) && !AwaitsMembers
+            && (_raft.Setup != SetupAdvice.Joined || Misplacement is not null))
         {
             LogOtherMembers(string.Join(", ", _raft.Members), string.Join(", ", _members.Located));
         }

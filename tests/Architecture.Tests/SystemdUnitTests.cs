@@ -13,7 +13,9 @@ public sealed class SystemdUnitTests
 
     /// <summary>Codes after which a restart changes nothing, or harms.</summary>
     private static readonly int[] NeedPerson =
-        [ExitCode.Configuration, ExitCode.Storage, ExitCode.ForeignData, ExitCode.NeedsRepair, ExitCode.PortInUse, ExitCode.FormationRefused];
+    [
+        ExitCode.Configuration, ExitCode.Storage, ExitCode.ForeignData, ExitCode.NeedsRepair, ExitCode.PortInUse, ExitCode.FormationRefused,
+    ];
 
     private static readonly int[] Restart = [ExitCode.Error, ExitCode.MemberRemoved, ExitCode.DeclaredDead];
 

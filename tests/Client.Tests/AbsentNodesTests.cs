@@ -59,7 +59,10 @@ public sealed class AbsentNodesTests
         NodeStatus[] found = [Found("hub-0", RaftRole.Candidate), Found("hub-1", RaftRole.Leader)];
         Assert.Empty(_absent.GatewaysToTry(found));
         Assert.Equal(
-            [new("hub-1", $"runs, but hub-0 cannot reach its gateway port at {Entry("hub-1").LocalGateway}"), new Unreachable("hub-2", "is starting: copying")],
+            [
+                new("hub-1", $"runs, but hub-0 cannot reach its gateway port at {Entry("hub-1").LocalGateway}"),
+                new Unreachable("hub-2", "is starting: copying"),
+            ],
             _absent.Describe(found));
     }
 }

@@ -130,7 +130,8 @@ internal static class AccessCommands
     private static Command Add(Func<Command, Func<ParseResult, Invocation, Task<int>>, Command> add)
     {
         var (principal, rights, roles, expires) = (PrincipalArgument(), new Rights(), RoleOption(), ExpiresOption());
-        var output = SecretFile.Option("Writes the credentials to this private file. Changes nothing if it has them, and the rights are the same");
+        var output = SecretFile.Option(
+            "Writes the credentials to this private file. Changes nothing if it has them, and the rights are the same");
         var verb = new Verb(
             "add", Needs.ChangeAccess, "Adds an application or person, and prints its credentials. Keep them secret",
             "qs access add checkout --read flags --write flags/shop/ > checkout.key") { principal, roles, expires, output };

@@ -14,7 +14,10 @@ internal static class RevocationCommands
     {
         var file = new Argument<string>("file") { Description = "The certificate, in PEM, or the name of a node that has joined" };
         var undo = new Option<bool>("--undo") { Description = "Accepts the certificate again, after a revocation by mistake" };
-        var force = new Option<bool>("--force") { Description = "Even if a hub member uses the certificate. The hub can lose its majority" };
+        var force = new Option<bool>("--force")
+        {
+            Description = "Even if a hub member uses the certificate. The hub can lose its majority",
+        };
         return add(
             new Verb(
                 "revoke", Needs.ChangeAccess, "Makes all nodes reject a certificate and its renewals, and close its connections",

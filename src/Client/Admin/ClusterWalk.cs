@@ -48,7 +48,7 @@ internal sealed class ClusterWalk(Func<string, LinkCache.Lease> open, TimeSpan t
 
     /// <summary>A gateway that a node named.</summary>
     /// <param name="Group">What one answer is enough of: a region, or the upstreams of one.</param>
-    /// <param name="IsReported">True if its silence is not a problem in itself, for example because only a report or a file names it.</param>
+    /// <param name="IsReported">True if its silence is not a problem in itself, as when only a report or a file names it.</param>
     private sealed record Place(string Gateway, string Group, bool IsReported = false);
 
     /// <summary>What a gateway said. Without a status it did not, and the exception says why.</summary>

@@ -88,7 +88,8 @@ internal static class Diagnosis
         {
             yield return Say(
                 HealthLevel.Failed,
-                "The hub has no leader: writes fail. Nodes with data still serve reads. A majority of the members must run and reach each other." + ports.All,
+                "The hub has no leader: writes fail. Nodes with data still serve reads. "
+                    + "A majority of the members must run and reach each other." + ports.All,
                 "quicksilvernoleader");
         }
 
@@ -111,10 +112,13 @@ internal static class Diagnosis
                 "quicksilverelectionsfrequent");
         }
 
-        foreach (var node in accepted.Where(node => leaders.Count > 0 && node is { RaftRole: RaftRole.Candidate, Restore: null } && !AwaitsMove(node)))
+        var candidates = accepted.Where(node => node is { RaftRole: RaftRole.Candidate, Restore: null });
+        foreach (var node in candidates.Where(node => leaders.Count > 0 && !AwaitsMove(node)))
         {
             yield return Say(
-                HealthLevel.Attention, $"{node.Node} has no leader, but {leaders[0].Node} leads: check the Raft connection between them." + ports.Of(node.Node.Value),
+                HealthLevel.Attention,
+                $"{node.Node} has no leader, but {leaders[0].Node} leads: check the Raft connection between them."
+                    + ports.Of(node.Node.Value),
                 "quicksilverhubdegraded", node.Node) with { StopsWrites = true };
         }
 
@@ -274,7 +278,8 @@ internal static class Diagnosis
         }
         else if (condition is NodeCondition.Disconnected or NodeCondition.Retrying)
         {
-            yield return Explain(2, $"{node.Node} does not replicate ({node.State}). {reads}{HowToFindHub(node, nodes)}", "quicksilverdisconnected");
+            yield return Explain(
+                2, $"{node.Node} does not replicate ({node.State}). {reads}{HowToFindHub(node, nodes)}", "quicksilverdisconnected");
         }
         else if (node.Role == NodeRole.Replica && isEmpty && node.NotReady is not null)
         {

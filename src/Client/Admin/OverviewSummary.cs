@@ -63,7 +63,8 @@ internal static class OverviewSummary
         var problems = silent.Except(owners.Select(owner => owner.Value))
             .Select(node => new Problem(
                 HealthLevel.Attention,
-                RevocationDiagnosis.OfAbsent(node, nodes) ?? $"{node} is a member of region {region} and does not respond. {Diagnosis.IfGone(node)}",
+                RevocationDiagnosis.OfAbsent(node, nodes)
+                    ?? $"{node} is a member of region {region} and does not respond. {Diagnosis.IfGone(node)}",
                 null, region, NodeId.TryParse(node, out var id) ? id : null,
                 "troubleshooting.md#quicksilvernodedown"))
             .Concat(Diagnosis.OfShards(region, nodes)).Concat(Diagnosis.OfNodes(nodes)).OrderByDescending(problem => problem.Severity).ToList();
@@ -136,7 +137,8 @@ internal static class OverviewSummary
         string[] gateways = [.. nodes.Where(node => node.HasAddress).Select(node => node.Gateway).Take(MaxGateways)];
         var command = gateways is [var first, ..] ? $"qs status --gateway {first}" : "qs status";
         Problem[] problems = [new(level, text, command, region, null, "troubleshooting.md#quicksilvernodedown"), .. Absences(nodes)];
-        return new(region, level, "no report", null, 0, nodes.Count, default, null, null, 0, gateways, [.. problems.Take(MaxRegionProblems)], waited);
+        return new(
+            region, level, "no report", null, 0, nodes.Count, default, null, null, 0, gateways, [.. problems.Take(MaxRegionProblems)], waited);
     }
 
     /// <summary>Adds the nodes that only the hub expects to the report of their region.</summary>

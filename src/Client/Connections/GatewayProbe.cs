@@ -203,7 +203,10 @@ public static class GatewayProbe
             length += read;
             if (isSecured && buffer.AsSpan(0, length).StartsWith(RevocationNotice.Answer))
             {
-                return new(ProbeResult.Closed, null, "it does not accept the certificate of this client, which is revoked") { IsRevoked = true };
+                return new(ProbeResult.Closed, null, "it does not accept the certificate of this client, which is revoked")
+                {
+                    IsRevoked = true,
+                };
             }
 
             switch (GatewayHello.TryDecode(buffer.AsSpan(0, length), out var hello))

@@ -46,7 +46,9 @@ internal sealed record RosterEntry(
 
     public RosterEntry WithoutAddress() => this with { Gateway = NoAddress, LocalGateway = NoAddress };
 
-    /// <summary>The newer of two entries of one node. It keeps a known address, so that it reaches the node, which can correct it.</summary>
+    /// <summary>
+    /// The newer of two entries of one node. It keeps a known address, so that it reaches the node, which can correct it.
+    /// </summary>
     public RosterEntry MergedWith(RosterEntry other)
     {
         var (newer, older) = IsNewerThan(other) ? (this, other) : (other, this);

@@ -31,7 +31,9 @@ public sealed class MemberChanges(NodeContext node, HubServices hub, NodeDirecto
                 // In this order: the committed entry is not before the change that led to these members.
                 var (agreed, committed, progress) = (hub.Membership!.Agreed, hub.Membership.Committed ?? default, node.Store.Progress);
                 var members = Describe(hub.Membership.Locate(agreed.Members));
-                return new(HubAnswerStatus.Ok, members, node.Node, progress.AppliedIndex, Unreached(hub), Describe(agreed.Invited), progress.Cluster)
+                return new(
+                    HubAnswerStatus.Ok, members, node.Node, progress.AppliedIndex, Unreached(hub), Describe(agreed.Invited),
+                    progress.Cluster)
                 {
                     CommitIndex = committed.Index, CommitTerm = committed.Term,
                 };

@@ -39,7 +39,8 @@ public sealed record NodeSettings
     /// announces only the name. A node that was set up by hand, or behind a proxy, may be on loopback on purpose.
     /// </summary>
     internal bool HasOnlyName =>
-        this is { Certificate: not null, KnownHub: not null, Name.IsHidden: true } && (AdvertisedGateway is null || BindAddress is not null);
+        this is { Certificate: not null, KnownHub: not null, Name.IsHidden: true }
+        && (AdvertisedGateway is null || BindAddress is not null);
 
     /// <summary>The address all ports are bound to; a wildcard for all addresses of the machine. Null, the default, for <see cref="Address"/>.</summary>
     public IPAddress? BindAddress { get; init; }
@@ -230,7 +231,8 @@ public sealed record NodeSettings
 
     /// <summary>Reads the certificate if the name has several addresses, so that a new interface does not move the node.</summary>
     internal NodeSettings AtCertifiedAddress() =>
-        Name is { Addresses.Count: > 1 } && Certificate is not null && RenewedFiles.FindCertificates(Certificate.Certificate) is [var own, ..]
+        Name is { Addresses.Count: > 1 } && Certificate is not null
+        && RenewedFiles.FindCertificates(Certificate.Certificate) is [var own, ..]
             ? this with { Address = Name.Choose(CertificateSigning.HostsOf(own)) }
             : this;
 

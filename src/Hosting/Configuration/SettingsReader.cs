@@ -434,7 +434,8 @@ public static class SettingsReader
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or FormatException)
         {
-            throw new ConfigurationException(setting, path, $"the file cannot be read: {e.Message.TrimEnd('.')}. Set the path of a file with the connection string.")
+            throw new ConfigurationException(
+                setting, path, $"the file cannot be read: {e.Message.TrimEnd('.')}. Set the path of a file with the connection string.")
             {
                 Cause = e,
             };

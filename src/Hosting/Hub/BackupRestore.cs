@@ -92,7 +92,9 @@ internal sealed partial class BackupRestore(NodeSettings settings, DataDirectory
         DirectorySync.Flush(directory.Path);
     }
 
-    /// <summary>A copy has the rows of the original's machines. It retires them, so that a restore of the copy expects none either.</summary>
+    /// <summary>
+    /// A copy has the rows of the original's machines. It retires them, so that a restore of the copy expects none either.
+    /// </summary>
     private void WriteRoster(NodeStore store, RestorePlan plan, CancellationToken cancellation)
     {
         var (cluster, joined) = (store.Progress.Cluster, JoinedMachines.EntriesOf(store));

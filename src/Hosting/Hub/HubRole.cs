@@ -96,7 +96,8 @@ internal sealed class HubRole : INodeRole
     {
         const string Reason = "the node has not caught up with the hub since it started";
         return RaftRole == RaftRole.Candidate
-            ? string.Join("; ", FindUnreached().Select(port => port.Text).Prepend($"{Reason}: no leader reaches its Raft port at {_endpoint}"))
+            ? string.Join(
+                "; ", FindUnreached().Select(port => port.Text).Prepend($"{Reason}: no leader reaches its Raft port at {_endpoint}"))
             : Reason;
     }
 

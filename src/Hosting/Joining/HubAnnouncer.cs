@@ -42,7 +42,8 @@ internal sealed class HubAnnouncer(
 
     /// <summary>Regions must not bypass an advertised gateway, and a name that was set by hand may be that of a pod.</summary>
     private string? HostOf(HubMember member, RosterEntry? entry) =>
-        settings.KnownHub is not null && entry is not null && entry.Gateway == entry.LocalGateway && IPEndPoint.TryParse(entry.Gateway, out _)
+        settings.KnownHub is not null && entry is not null && entry.Gateway == entry.LocalGateway
+        && IPEndPoint.TryParse(entry.Gateway, out _)
             ? member.Host
             : null;
 

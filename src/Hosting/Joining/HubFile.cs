@@ -40,7 +40,10 @@ internal sealed class HubFile(string path, KnownHub first)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
-            throw new ConfigurationException(KnownSettings.HubMembersFile.Name, path, $"it cannot be read: {e.Message} {Advice}") { Cause = e };
+            throw new ConfigurationException(KnownSettings.HubMembersFile.Name, path, $"it cannot be read: {e.Message} {Advice}")
+            {
+                Cause = e,
+            };
         }
     }
 

@@ -55,7 +55,9 @@ internal sealed class PeerTransport : IDisposable
     /// <summary>Told whose open connections were closed, why, and how many.</summary>
     public Action<PeerName?, string, int>? OnClosed { get; init; }
 
-    /// <summary>Told which certificate a probe has shown to which node, and whether that node has called it revoked or accepted it.</summary>
+    /// <summary>
+    /// Told which certificate a probe has shown to which node, and whether that node has called it revoked or accepted it.
+    /// </summary>
     public Action<PeerCertificate, PeerName, bool>? OnProbed { get; set; }
 
     public RevokedCallers RevokedCallers { get; } = new();

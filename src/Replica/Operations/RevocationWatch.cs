@@ -26,7 +26,8 @@ internal sealed partial class RevocationWatch(NodeStore store, PeerTransport tra
 
     /// <summary>Why the node is not ready; null unless it is revoked.</summary>
     public string? NotReady => own.Advice is { } advice
-        ? $"the certificate of this node is revoked, so it gets no changes. If another machine has replaced it, stop it. Otherwise: {advice}"
+        ? "the certificate of this node is revoked, so it gets no changes. "
+            + $"If another machine has replaced it, stop it. Otherwise: {advice}"
         : null;
 
     /// <summary>The revoked nodes that have called this one. A hub member adds all that have joined. Null if there are none.</summary>

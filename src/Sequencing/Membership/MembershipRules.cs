@@ -155,8 +155,8 @@ internal static class MembershipRules
         if (!VotingRules.IsMajority(next, member => view.Responding.Contains(member.Node)))
         {
             var silent = next.Members.First(member => !view.Responding.Contains(member.Node)).Node;
-            return Reject($"Member '{silent}' does not respond. Without '{name}' and '{silent}' the hub has no majority. Start '{silent}' first. "
-                + $"If its machine is gone for good, {SetupAdvice.ReplaceMember(view.Setup, silent.Value)}.");
+            return Reject($"Member '{silent}' does not respond. Without '{name}' and '{silent}' the hub has no majority. "
+                + $"Start '{silent}' first. If its machine is gone for good, {SetupAdvice.ReplaceMember(view.Setup, silent.Value)}.");
         }
 
         if (!remove.Force && view.Responding.Contains(name))
