@@ -131,9 +131,15 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
     internal void Start()
     {
         // A machine that has joined corrects its list of the other members by itself.
-        if (Agreed is var agreed && agreed.Has(_raft.Self) && !_members.Located.ToHashSet().SetEquals(_raft.Members)
-            && !(_raft.MayMove && agreed.Members.Count == 1) && !AwaitsMembers
-            && (_raft.Setup != SetupAdvice.Joined || Misplacement is not null))
+        if (_raft.Setup == SetupAdvice.Joined)
+        {
+            if (Misplacement is { } advice)
+            {
+                LogUnconfirmedMove(advice);
+            }
+        }
+        else if (Agreed is var agreed && agreed.Has(_raft.Self) && !_members.Located.ToHashSet().SetEquals(_raft.Members)
+            && !(_raft.MayMove && agreed.Members.Count == 1) && !AwaitsMembers)
         {
             LogOtherMembers(string.Join(", ", _raft.Members), string.Join(", ", _members.Located));
         }
@@ -292,6 +298,9 @@ public sealed partial class HubEngine : IHubMembership, IAsyncDisposable
 
     [LoggerMessage(2, LogLevel.Warning, "Quicksilver:Hub:Members is {Configured} but the committed membership is {Agreed}; using the committed membership. Correct the setting, or run 'qs hub move' if members have new addresses")]
     private partial void LogOtherMembers(string configured, string agreed);
+
+    [LoggerMessage(6, LogLevel.Warning, "The move of this member is not confirmed: {Advice}")]
+    private partial void LogUnconfirmedMove(string advice);
 
     [LoggerMessage(5, LogLevel.Information, "Hub membership: {Members} (Raft index {AsOf})")]
     private partial void LogMembers(string members, long asOf);
