@@ -67,7 +67,7 @@ internal static partial class NodeSecurity
                 if (start is null)
                 {
                     start = time.GetTimestamp();
-                    LogNotUsable(logger, (int)Patience.TotalSeconds, e.Message);
+                    LogNotUsable(logger, (int)Patience.TotalSeconds, e.Message.TrimEnd('.'));
                 }
 
                 await Task.Delay(Pause, time, cancellation);

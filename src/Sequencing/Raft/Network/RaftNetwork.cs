@@ -201,7 +201,7 @@ internal sealed partial class RaftNetwork(TimeSpan electionTimeout, PeerTranspor
     {
         if (_refusals.IsNew(why))
         {
-            LogRefused((from as IPEndPoint)?.Address.ToString() ?? "another machine", why);
+            LogRefused((from as IPEndPoint)?.Address.ToString() ?? "another machine", why.TrimEnd('.'));
         }
     }
 
