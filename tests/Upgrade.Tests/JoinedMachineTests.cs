@@ -1,4 +1,5 @@
 using Quicksilver.Cluster.Tests.Joining;
+using Quicksilver.Testing.Hosts;
 
 namespace Quicksilver.Upgrade.Tests;
 
@@ -30,7 +31,7 @@ public sealed class JoinedMachineTests
         Assert.False(await RunsTodaysBuildAsync());
 
         // Today's commands ask the released hub, and find nothing to do in the released files.
-        machines.Install(Machines.Node, Testing.Hosts.HostPrograms.Qs);
+        machines.Install(HostPrograms.Node, HostPrograms.Qs);
         foreach (var (machine, command) in new[] { (Hub0, "quicksilver init prod"), (Hub1, "quicksilver init prod"), (Eu0, invitation) })
         {
             var repeated = await machines.TryAsync(machine, command);

@@ -23,13 +23,9 @@ internal sealed class Machines : IAsyncDisposable
         Assert.SkipUnless(OperatingSystem.IsLinux(), "This needs Linux, where all of 127.0.0.0/8 is loopback.");
         _network = network;
         Directory.CreateDirectory(_directory.Sub("bin"));
-        File.CreateSymbolicLink(_directory.Sub("bin/quicksilver"), Node);
+        File.CreateSymbolicLink(_directory.Sub("bin/quicksilver"), HostPrograms.Node);
         File.CreateSymbolicLink(_directory.Sub("bin/qs"), HostPrograms.Qs);
     }
-
-    public static string Node =>
-        Repository.PathOf(
-            "artifacts", "bin", "Quicksilver.Silo", new DirectoryInfo(AppContext.BaseDirectory).Name, "Quicksilver.Orleans.Silo");
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 

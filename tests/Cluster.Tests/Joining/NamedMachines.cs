@@ -83,7 +83,7 @@ internal sealed class NamedMachines : IAsyncDisposable
         Dictionary<string, string> variables = new(HostPrograms.Runtime)
         {
             ["HOME"] = _directory.Sub(machine), ["QUICKSILVER_LOGIN"] = "", ["XDG_CONFIG_HOME"] = "",
-            ["NODE"] = Machines.Node, ["QS"] = HostPrograms.Qs,
+            ["NODE"] = HostPrograms.Node, ["QS"] = HostPrograms.Qs,
         };
         return ChildProcess.StartFile(
             "nsenter", ["--net", "--target", $"{_network.Id}", "unshare", "--mount", "bash", "-ec", $"{Prelude}\n{script}"], variables,

@@ -100,7 +100,7 @@ public sealed class SystemdTests
             [
                 "--directory", root.Sub("root"), "--private-network", "--register=no", "--keep-unit", "--link-journal=no",
                 "--console=read-only",
-                "--bind-ro=/usr", $"--bind-ro={dotnet}:/opt/dotnet", $"--bind-ro={Path.GetDirectoryName(Machines.Node)}:/opt/quicksilver",
+                "--bind-ro=/usr", $"--bind-ro={dotnet}:/opt/dotnet", $"--bind-ro={Path.GetDirectoryName(HostPrograms.Node)}:/opt/quicksilver",
                 $"--bind-ro={Path.GetDirectoryName(HostPrograms.Qs)}:/opt/qs", "--boot", "--", "--unit=basic.target",
             ]);
     }

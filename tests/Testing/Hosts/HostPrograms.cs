@@ -14,6 +14,9 @@ public static class HostPrograms
 
     public static string Qs => Find("Quicksilver.Cli", "qs");
 
+    /// <summary>For a short test, which does not wait for <see cref="NodeAsync"/> to precompile the node.</summary>
+    public static string Node => Find("Quicksilver.Silo", NodeName);
+
     /// <summary>
     /// Many processes share few cores, and live for minutes at most: less compiling and no spinning leave time for their work.
     /// </summary>
@@ -26,7 +29,7 @@ public static class HostPrograms
 
     /// <summary>The executable of the node. That of this source tree is precompiled at the first call, as docs/deployment.md says.</summary>
     public static Task<string> NodeAsync() =>
-        Environment.GetEnvironmentVariable(Variable) is null ? Published.Value : Task.FromResult(Find("Quicksilver.Silo", NodeName));
+        Environment.GetEnvironmentVariable(Variable) is null ? Published.Value : Task.FromResult(Node);
 
     private static async Task<string> PublishAsync()
     {

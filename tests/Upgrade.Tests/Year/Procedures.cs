@@ -72,12 +72,23 @@ internal sealed class Procedures(Site site, Application application, Programs to
 
     public async Task MoveMemberAsync()
     {
+        const string Waits = "takes no part in the hub";
         var member = site.Pick(site.Hub);
+        var hadName = member.Place.Name is not null;
         await member.Service.StopAsync();
         site.Move(member, site.NewPlace());
         await member.SetUpAsync("quicksilver init prod --address ADDRESS");
-        await member.WaitForLogAsync("qs hub move");
-        await RepairAsync([member]);
+        await member.WaitForLogAsync(hadName ? "qs hub move" : $"Hub leader is hub-|{Waits}");
+        if (hadName || member.Log.Contains(Waits, StringComparison.Ordinal))
+        {
+            await RepairAsync([member]);
+            return;
+        }
+
+        // The machine still has its old IP address, so the member keeps that for Raft until the move is confirmed.
+        await _oracle.SeeGreenAsync();
+        await _follower.FollowAsync(status: "", member, desk: member);
+        await member.WaitForLogAsync($"Hub membership: .*{member.Node}={member.Place.Address}:");
     }
 
     /// <summary>A machine boots with another IP address, and its name follows. No command is needed.</summary>

@@ -1,4 +1,3 @@
-using Quicksilver.Cluster.Tests.Joining;
 using Quicksilver.Testing;
 using Quicksilver.Testing.Hosts;
 
@@ -16,7 +15,7 @@ public sealed class YearTests
 
     [Fact]
     public Task A_bad_week() => RunAsync(
-        new(Machines.Node, HostPrograms.Qs), null, seed: 1,
+        new(HostPrograms.Node, HostPrograms.Qs), null, seed: 1,
         (events, _) =>
             [events.LoseMemberAsync, events.RevokeAsync, events.LosePowerAsync, events.RestoreElsewhereAsync, events.RepeatAsync]);
 
