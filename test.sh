@@ -222,8 +222,10 @@ run_project() {
     [ "$tier" = proof ] && threads="-maxThreads 1"
     # The many nodes of the scenarios share one large heap. With the default sizes, a sixth of the time would go to collecting it.
     [ "$explicit $name" = "off Scenarios.Tests" ] && export DOTNET_GCgen0size=0x10000000
+    # These tests start many short-lived nodes. Optimizing a method after 0x400 calls instead of 30 saves up to a fifth of their CPU time.
+    [[ $tier != soak && $name =~ ^(Cluster|Upgrade|Scenarios)\. ]] && export DOTNET_TC_CallCountThreshold=400
     # Far above what any takes: one that hangs must not hang everything in silence. At an interrupt it ends its nodes, which would go on without it.
-    limit="timeout --foreground -s INT -k 60 2400 env --default-signal=INT"
+    limit="timeout --foreground -s INT -k 60 3600 env --default-signal=INT"
     if [ "$tier" = soak ]; then
         # A project takes many minutes, so each test is shown when it ends, and a failure at once.
         "$runner" "${options[@]}" -reporter verbose $threads 2>&1 | tee "$work/$name.log" |

@@ -56,6 +56,7 @@ build() {
         echo '</Solution>'
     } >released.slnx
     dotnet build released.slnx -c Release --nologo -v quiet -clp:ErrorsOnly -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false \
+        -p:DebugType=none -p:GenerateDocumentationFile=false -p:CreateHardLinksForCopyLocalIfPossible=true \
         -p:NuGetAudit=false -p:ShouldUnsetParentConfigurationAndPlatform=false >build.log 9>&- || { cat build.log >&2; exit 1; }
 
     rm -rf "$output"
