@@ -137,8 +137,8 @@ internal static class OverviewSummary
         string[] gateways = [.. nodes.Where(node => node.HasAddress).Select(node => node.Gateway).Take(MaxGateways)];
         var command = gateways is [var first, ..] ? $"qs status --gateway {first}" : "qs status";
         Problem[] problems = [new(level, text, command, region, null, "troubleshooting.md#quicksilvernodedown"), .. Absences(nodes)];
-        return new(
-            region, level, "no report", null, 0, nodes.Count, default, null, null, 0, gateways, [.. problems.Take(MaxRegionProblems)], waited);
+        var shown = problems.Take(MaxRegionProblems);
+        return new(region, level, "no report", null, 0, nodes.Count, default, null, null, 0, gateways, [.. shown], waited);
     }
 
     /// <summary>Adds the nodes that only the hub expects to the report of their region.</summary>
