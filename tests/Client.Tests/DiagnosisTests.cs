@@ -62,6 +62,19 @@ public sealed class DiagnosisTests
         Assert.Equal(TimeSpan.FromSeconds(shown), WriteReach.ShownLag(TimeSpan.FromSeconds(seconds), revisions));
 
     [Theory]
+    [InlineData(3, 0, true, 0L)]
+    [InlineData(40, 0, true, 3L)]
+    [InlineData(40, 7, true, 7L)]
+    [InlineData(40, 0, false, null)]
+    [InlineData(40, 7, false, 7L)]
+    public void A_replica_that_hears_nothing_is_compared_with_the_hub(int seconds, long heard, bool hasHubsHistory, long? shown)
+    {
+        var position = new LogPosition(LogId.Main, new(1, hasHubsHistory ? 1UL : 2UL), new(2));
+        var replica = Replica("eu-0") with { Lag = TimeSpan.FromSeconds(seconds), LagRevisions = heard, Position = position };
+        Assert.Equal(shown, WriteReach.ShownBehind(replica, [.. s_healthy[..3], replica]));
+    }
+
+    [Theory]
     [InlineData(null, "'qs hub remove hub-2'.*start a new hub node", "'qs hub add hub-2 --endpoint c:32000'", "invite --hub|kubectl")]
     [InlineData("joined", "'qs hub remove hub-2'.*'qs invite --hub'", "--endpoint c:32000'.*'qs invite --hub'", "Hub:Members|kubectl")]
     [InlineData("chart", "pvc/data-hub-2 pod/hub-2", "hub.members.*hub.members", "qs hub (add|remove)|qs invite")]

@@ -79,7 +79,7 @@ internal static class StatusCommand
                 node.Role == NodeRole.Hub ? $"{NodeStatusJson.Name(node.RaftRole)} (term {node.Term})" : "",
                 node.Position.Revision.ToString(),
                 node.Path is [var source, ..] ? source.Value : "",
-                node.LagRevisions?.ToString(CultureInfo.InvariantCulture) ?? "?",
+                WriteReach.ShownBehind(node, nodes)?.ToString(CultureInfo.InvariantCulture) ?? "?",
                 WriteReach.ShownLag(node.Lag, node.LagRevisions) is { } lag ? $"{lag.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture)} s" : "?",
                 Duration(node.Uptime),
                 node.FreeBytes is { } free ? $"{free / (1 << 30)} GiB" : "?",

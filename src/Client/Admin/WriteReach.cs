@@ -31,5 +31,26 @@ internal static class WriteReach
     /// <summary>The lag for people. That of a node which has everything is only the age of its last heartbeat.</summary>
     public static TimeSpan? ShownLag(TimeSpan? lag, long? revisions) => revisions == 0 && lag <= Diagnosis.MaxLag ? TimeSpan.Zero : lag;
 
+    /// <summary>
+    /// The revisions that a node lacks; null if that is not known. A replica counts only the revisions that it has heard of, so one
+    /// that has not been current for a while is compared with the hub.
+    /// </summary>
+    public static long? ShownBehind(NodeStatus node, IReadOnlyList<NodeStatus> nodes)
+    {
+        if (node is not { Role: NodeRole.Replica, Lag: { } lag } || lag <= Diagnosis.MaxLag)
+        {
+            return node.LagRevisions;
+        }
+
+        var hub = nodes.Where(other => other.Role == NodeRole.Hub && other.Position.History == node.Position.History)
+            .MaxBy(other => other.Position.Revision.Value);
+        if (hub is null)
+        {
+            return node.LagRevisions is > 0 ? node.LagRevisions : null;
+        }
+
+        return Math.Max(node.LagRevisions ?? 0, hub.Position.Revision.Value - node.Position.Revision.Value);
+    }
+
     private static bool IsPlanned(NodeStatus node) => node.IsLagPlanned || node.Steering?.Pause is not null;
 }
