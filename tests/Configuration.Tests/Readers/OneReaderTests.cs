@@ -223,7 +223,7 @@ public sealed class OneReaderTests(SharedCluster shared) : IClassFixture<SharedC
     public void Cursors_have_the_same_copy_only_if_their_revisions_can_be_compared()
     {
         static string CopyOf(WatchCursor cursor) => new ReaderState(cursor.ToString(), 0, []).Copy;
-        var position = shared.Cluster["eu"].Status.Position;
+        var position = new LogPosition(LogId.Main, new(1, 2), new(3));
         var cursor = new WatchCursor(ClusterUuid.Read("0123456789abcdef"u8), new(7), position);
         Assert.Equal(CopyOf(cursor), CopyOf(cursor with { Position = position with { Revision = new(long.MaxValue) } }));
         Assert.All(
