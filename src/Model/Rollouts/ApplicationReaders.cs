@@ -82,4 +82,8 @@ internal sealed record ApplicationReaders(
     /// <summary>Those of about the last hour.</summary>
     [Id(11)]
     public RequestCount RecentRequests { get; init; }
+
+    /// <summary>The changed keys that no running instance has read, and those that any instance knows to be scheduled. Null for none.</summary>
+    [Id(12)]
+    public UnusedKey[]? Unused { get; init; }
 }
