@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using System.Diagnostics.Metrics;
 
 namespace Quicksilver.Model;
@@ -18,7 +19,7 @@ internal sealed class ReportingHost
 
     public event Action? Stopping;
 
-    /// <summary>The counters that want the grain calls of the host.</summary>
+    /// <summary>The counters that want the calls of the grains and hubs of the host.</summary>
     public RequestCounter[] Counters => Volatile.Read(ref _counters);
 
     public IHostTable[] Tables => Volatile.Read(ref _tables);
@@ -31,6 +32,9 @@ internal sealed class ReportingHost
 
     /// <summary>Of the host's metrics; null until it starts.</summary>
     public IMeterFactory? Meters { get; set; }
+
+    /// <summary>The events of ASP.NET Core; null without it. To be set before <see cref="Meters"/>.</summary>
+    public DiagnosticListener? Diagnostics { get; set; }
 
     /// <summary>Meanwhile a report would be healthy without the health checks.</summary>
     public bool IsStarting => IsExpected && _findFailingChecks is null;

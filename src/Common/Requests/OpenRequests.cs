@@ -12,6 +12,15 @@ internal sealed class OpenRequest(long began)
 
     public bool IsGrainCall { get; set; }
 
+    /// <summary>A connection or an upload lasts as long as its caller likes, so its duration says nothing.</summary>
+    public bool IsLongLived { get; private set; }
+
+    /// <summary>Blazor publishes no end for an event whose component has just been removed.</summary>
+    public bool MayNeverEnd { get; set; }
+
+    /// <summary>Null until routing has found the endpoint, and again while an error page runs.</summary>
+    public EndpointName? Endpoint { get; set; }
+
     /// <summary>The method of an HTTP request.</summary>
     public string Method { get; set; } = "";
 
@@ -20,6 +29,16 @@ internal sealed class OpenRequest(long began)
 
     /// <summary>Where <see cref="OpenRequests"/> keeps the request.</summary>
     public (List<OpenRequest>? List, int Index) Place { get; set; }
+
+    /// <summary>A cancellation is how an endless stream ends, so it is a failure only if the operation is known to end by itself.</summary>
+    public RequestOutcome OutcomeIfCancelled =>
+        !IsLongLived && Operation?.Usual.IsKnown == true ? RequestOutcome.Failed : RequestOutcome.ClientError;
+
+    public void MarkLongLived()
+    {
+        IsLongLived = true;
+        OpenRequests.Remove(this);
+    }
 
     /// <summary>Returns true only once, so that a request which was counted while it hung is not counted again when it ends.</summary>
     public bool TryClaim() => Interlocked.Exchange(ref _isCounted, 1) == 0;

@@ -11,7 +11,7 @@ internal enum RequestOutcome
     Failed,
 }
 
-/// <summary>Requests of one route, gRPC method or grain method.</summary>
+/// <summary>Requests of one operation, such as a route, an action or a method of a hub or grain.</summary>
 internal readonly record struct OperationFigures(string Name, long Total, long Failed, long ClientErrors);
 
 /// <summary>Counts the requests of one operation in one instance. Any thread may count, and one thread at a time may read.</summary>

@@ -18,6 +18,9 @@ internal sealed class RequestCounter(TimeProvider time, Random random)
     /// <summary>By default, the caller of a grain gives up after this time. The grain is not told.</summary>
     private static readonly TimeSpan s_grainTimeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>An event that may never end is forgotten after this time, if it was not counted as hanging.</summary>
+    private static readonly TimeSpan s_longestEvent = TimeSpan.FromMinutes(10);
+
     private readonly ConcurrentDictionary<string, OperationCounter> _operations = new(StringComparer.Ordinal);
     private readonly OpenRequests _open = new();
     private readonly RequestWindow _window = new(time);
@@ -47,7 +50,7 @@ internal sealed class RequestCounter(TimeProvider time, Random random)
         OpenRequests.Remove(request);
         if (request.TryClaim())
         {
-            (request.Operation ?? Find(Others)).Count(outcome, time.GetElapsedTime(request.Began));
+            (request.Operation ?? Find(Others)).Count(outcome, request.IsLongLived ? TimeSpan.Zero : time.GetElapsedTime(request.Began));
         }
         else if (outcome == RequestOutcome.Answered)
         {
@@ -107,6 +110,10 @@ internal sealed class RequestCounter(TimeProvider time, Random random)
         else if (isTooSlow || (request.IsGrainCall && !operation.Usual.IsKnown && duration > s_grainTimeout))
         {
             End(request, RequestOutcome.Failed);
+        }
+        else if (request.MayNeverEnd && duration > s_longestEvent)
+        {
+            OpenRequests.Remove(request);
         }
     }
 }
