@@ -26,9 +26,11 @@ internal sealed class Edge(
     // The default transforms set the X-Forwarded headers, which tell the origin its tenant and the caller.
     private readonly HttpTransformer _headers = transforms.Create(_ => { });
 
+    public static string HostOf(HttpContext context) => new HostString(context.Request.Host.Host).ToUriComponent().ToLowerInvariant();
+
     public async Task HandleAsync(HttpContext context)
     {
-        var host = new HostString(context.Request.Host.Host).ToUriComponent().ToLowerInvariant();
+        var host = HostOf(context);
         var caller = context.Connection.RemoteIpAddress;
         if (caller is not null && blocked.Contains(caller))
         {

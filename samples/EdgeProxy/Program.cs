@@ -10,9 +10,9 @@ builder.AddQuicksilverClient()
         table.Validate = target => target.OriginalString.Length > 0;
     })
     .AddTable<string>("edge-blocked");
-builder.Services.AddHttpForwarder().AddSingleton<BlockList>().AddSingleton<Edge>();
+builder.Services.AddHttpForwarder().AddSingleton<BlockList>().AddSingleton<Edge>().AddSingleton<MatcherPolicy, TenantRouting>();
 
 var app = builder.Build();
 await using var demo = await Demo.StartAsync(app.Services.GetRequiredService<IQuicksilverClient>(), app.Configuration["DemoOrigin"]);
-app.Run(app.Services.GetRequiredService<Edge>().HandleAsync);
+app.Map("{**path}", app.Services.GetRequiredService<Edge>().HandleAsync);
 await app.RunAsync();
