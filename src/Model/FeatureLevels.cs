@@ -101,6 +101,9 @@ internal static class FeatureLevels
     /// </summary>
     public const int Machines = 8;
 
+    /// <summary>The plan of a rollout may be strict. An older leader would drop that option from the state.</summary>
+    public const int StrictRollouts = 9;
+
     /// <summary>The highest level that this build can apply.</summary>
-    public const int Supported = 8;
+    public const int Supported = 9;
 }

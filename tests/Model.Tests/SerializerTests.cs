@@ -138,8 +138,12 @@ public sealed class SerializerTests : IDisposable
             Application = "Shop", Prefixes = ["shop/"], Causes = ["key a"], IsStarting = true, IsCrashed = true, Requests = new(9, 2),
             RecentRequests = new(5, 1),
         },
-        new OperationCount("GET /", new(9, 2, 1)), new OperationTotals("GET /", new(9, 2), new(5, 1), new(3, 1)),
+        new OperationPace(60, 0.5, 60), new OperationCount("GET /", new(9, 2, 1, 3)), new OperationTotals("GET /", new(9, 2), new(5, 1), new(3, 1)),
         new ApplicationOperations("shop.ring1", "shop", "web", ["shop/"], [new("GET /", new(9, 2), new(5, 1), new(3, 1))], true),
+        new ApplicationOperations("shop.ring1", "shop", "web", [], [new("GET /", default, default, default) { Pace = new(3, 2, 1) }], true)
+        {
+            Pace = new(6, 5, 4),
+        },
         new AccessEnd("shop", DateTimeOffset.UnixEpoch, true), new RequestCount(9, 2, 1),
         new Problem(HealthLevel.Attention, "lags", null, null, null, null) { StopsWrites = true }, default(NodeSample) with { LagRevisions = 1 },
         new ReaderTableStatus(1, default, true) { HasOperations = true }, new ReaderSummary([], default, true) { Operations = [] },

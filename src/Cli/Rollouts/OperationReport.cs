@@ -21,16 +21,11 @@ internal static class OperationReport
                 table.Add(
                     $"{one.Ring}", one.Application, one.Operation.Length == 0 ? "all requests" : one.Operation, Failures(one.Before),
                     Failures(one.WithChange), Failures(one.Elsewhere), $"{ClientErrors(one.WithChange)} (before: {ClientErrors(one.Before)})",
-                    RolloutWords.Describe(one.Verdict));
+                    RolloutWords.Describe(one));
             }
 
             run.WriteLine(table.Render(width: null).TrimEnd('\n'));
             run.WriteLine("A request has failed if it got a server error, was aborted, or was far slower than usual.");
-        }
-
-        if (RolloutWords.DescribeUnused(state) is { } unused)
-        {
-            run.WriteLine(unused);
         }
     }
 
@@ -44,6 +39,7 @@ internal static class OperationReport
             json.WriteString("application", one.Application);
             json.WriteString("operation", one.Operation);
             json.WriteString("verdict", JsonNamingPolicy.CamelCase.ConvertName($"{one.Verdict}"));
+            json.WriteString("doubt", one.Doubt is { } doubt ? JsonNamingPolicy.CamelCase.ConvertName($"{doubt}") : null);
             Write(json, "before", one.Before);
             Write(json, "withChange", one.WithChange);
             Write(json, "otherRegions", one.Elsewhere);
@@ -66,6 +62,7 @@ internal static class OperationReport
         json.WriteNumber("requests", count.Total);
         json.WriteNumber("failed", count.Failed);
         json.WriteNumber("clientErrors", count.ClientErrors);
+        json.WriteNumber("redirects", count.Redirects);
         json.WriteEndObject();
     }
 

@@ -90,12 +90,15 @@ internal static class RolloutReports
                         return ExitCodes.ConditionFailed;
                     case var _ when state.Finished >= written:
                     case RolloutPhase.Idle when !await DiffersAsync(state.Finished > 0 ? state.Finished : long.MaxValue):
-                        Write(run, name, state, state.Finished >= written
+                        var result = RolloutResult.OfFinished(state);
+                        var done = state.Finished >= written
                             ? $"all rings of {name} have the change"
-                            : $"all rings of {name} are as {RolloutNames.Next(name)}");
-                        if (RolloutWords.DescribeUnused(state) is { } unused)
+                            : $"all rings of {name} are as {RolloutNames.Next(name)}";
+                        Write(run, name, state, done, result);
+                        if (result.Doubts.Count > 0)
                         {
-                            await run.Errors.WriteLineAsync($"qs: {unused}");
+                            await run.Errors.WriteLineAsync(
+                                $"qs: Warning: the latest change passed with doubts.{DoubtReport.List(result.Doubts)}");
                         }
 
                         return ExitCodes.Ok;
@@ -109,7 +112,13 @@ internal static class RolloutReports
 
                 var text = state is { Phase: RolloutPhase.Idle, Plan.IsFrozen: not true } ? "the rollout is about to start" : RolloutWords.Describe(state);
                 text += RolloutWords.DescribeUntested(state) is { } untested ? $". {untested}" : "";
-                await (text == said ? Task.CompletedTask : run.Errors.WriteLineAsync($"qs: {name}: {said = text}"));
+
+                // The counts of a doubt grow while a ring waits, which is no reason to repeat it.
+                var doubts = state.Doubts?.Where(one => !one.HasPassed) ?? [];
+                var decision = state.AwaitsDecision
+                    ? $"{DoubtReport.List(doubts)}{Environment.NewLine}qs: {RolloutWords.AdviceForDoubts(name)}"
+                    : "";
+                await (text == said ? Task.CompletedTask : run.Errors.WriteLineAsync($"qs: {name}: {said = text}{decision}"));
             }
         }
 
@@ -123,7 +132,8 @@ internal static class RolloutReports
     }
 
     /// <param name="text">What to say to people; by default the state.</param>
-    public static void Write(Invocation run, string name, RolloutState state, string? text = null)
+    /// <param name="result">By default that of the latest rollout.</param>
+    public static void Write(Invocation run, string name, RolloutState state, string? text = null, RolloutResult? result = null)
     {
         if (!run.Json)
         {
@@ -153,6 +163,8 @@ internal static class RolloutReports
 
             json.WriteEndArray();
             OperationReport.Write(json, state);
+            json.WriteBoolean("strict", state.Plan?.IsStrict == true);
+            DoubtReport.Write(json, result ?? RolloutResult.OfLatest(state));
         });
     }
 
@@ -169,12 +181,21 @@ internal static class RolloutReports
         run.WriteLine(table.Render(width: null).TrimEnd('\n'));
         run.WriteLine(SetCommand.Describe(plan));
         OperationReport.Write(run, state);
+        if (RolloutResult.OfLatest(state).Doubts is [_, ..] doubts)
+        {
+            run.WriteLine($"Doubts:{DoubtReport.List(doubts)}");
+        }
+
         if (RolloutWords.DescribeUntested(state) is { } untested)
         {
             run.WriteLine(untested);
         }
 
-        if (state is { Phase: RolloutPhase.Baking, Waiting: not null, Plan.IsFrozen: not true })
+        if (state.AwaitsDecision)
+        {
+            run.WriteLine(RolloutWords.AdviceForDoubts(name));
+        }
+        else if (state is { Phase: RolloutPhase.Baking, Waiting: not null, Plan.IsFrozen: not true })
         {
             var purpose = state.Waiting == RolloutPlan.Approval ? "approve the change" : "let the ring pass without that";
             run.WriteLine($"To {purpose}, run 'qs rollout next {name}'.");

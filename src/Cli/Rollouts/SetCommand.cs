@@ -35,11 +35,16 @@ internal static class SetCommand
         };
         var ringBakes = ListOption("--ring-bake", "RING=TIME", "The bake time of one ring, such as 1=30m");
         var freeze = new Option<bool>("--freeze") { Description = "Let no change but a push enter a further ring; --freeze false ends that" };
+        var strict = new Option<bool>("--strict")
+        {
+            Description = "Take a change back if successful answers collapse, and wait for a person at other signs of harm; "
+                + "--strict false ends that",
+        };
         var verb = new Verb(
             "set", Needs.Write, "Stages a keyspace, or changes the options that are given",
-            "qs rollout set routes --ring canary --ring '*' --bake 10m")
+            "qs rollout set routes --ring canary --ring '*' --bake 10m --strict")
         {
-            keyspace, rings, bake, quiet, tolerate, timed, require, ignore, reporters, approve, ringBakes, freeze,
+            keyspace, rings, bake, strict, quiet, tolerate, timed, require, ignore, reporters, approve, ringBakes, freeze,
         };
         return add(verb, async (parsed, run) =>
         {
@@ -63,6 +68,7 @@ internal static class SetCommand
                 ApprovedRing = IsGiven(approve) ? parsed.GetValue(approve) : before?.ApprovedRing,
                 RingBakes = NamesOf(ringBakes) is { } bakes ? ParseBakes(bakes) : before?.RingBakes,
                 IsFrozen = IsGiven(freeze) ? parsed.GetValue(freeze) : null,
+                IsStrict = IsGiven(strict) ? parsed.GetValue(strict) : null,
             };
             return await SetAsync(run, rollouts, name, plan);
         });
@@ -77,6 +83,7 @@ internal static class SetCommand
         var bake = Time(plan.Bake) + string.Concat(plan.RingBakes?.OrderBy(one => one.Key).Select(one => $", ring {one.Key} for {Time(one.Value)}") ?? []);
         return $"Each ring bakes for {bake}{(plan.IsTimed ? ", even without readers" : "")}; "
             + $"{plan.ToleratePercent} % of an application's instances in a region may fail."
+            + (plan.IsStrict == true ? " The plan is strict." : "")
             + Listed("Required", plan.Required) + Listed("Ignored", plan.Ignored)
             + Listed("Principals whose reports count", plan.Reporters)
             + (plan.ApprovedRing > 0 ? $" A change leaves ring {plan.ApprovedRing} only by 'qs rollout next'." : "")
@@ -124,6 +131,12 @@ internal static class SetCommand
         if (plan.IsSteered && !stored.IsSteered)
         {
             await run.Errors.WriteLineAsync("qs: The hub does not know --approve, --ring-bake and --freeze. Upgrade it, and set them again.");
+            return ExitCodes.ConditionFailed;
+        }
+
+        if (plan.IsStrict == true && stored.IsStrict != true)
+        {
+            await run.Errors.WriteLineAsync("qs: The hub does not know --strict. Upgrade it, and set that option again.");
             return ExitCodes.ConditionFailed;
         }
 

@@ -90,6 +90,9 @@ internal sealed class HttpRequestListener(RequestCounter counter, AsyncLocal<Ope
             // An exception has cut the response short, or has led to an error page.
             _ when Find(tags, "error.type") is string error =>
                 error.EndsWith("CanceledException", StringComparison.Ordinal) ? request.OutcomeIfCancelled : RequestOutcome.Failed,
+
+            // 304 says that the caller has the answer already.
+            >= 300 and not 304 => RequestOutcome.Redirected,
             _ => RequestOutcome.Answered,
         });
     }

@@ -9,16 +9,19 @@ internal enum RequestOutcome
 
     /// <summary>The caller got a server error, or no answer.</summary>
     Failed,
+
+    /// <summary>The caller was sent elsewhere, for example to sign in.</summary>
+    Redirected,
 }
 
 /// <summary>Requests of one operation, such as a route, an action or a method of a hub or grain.</summary>
-internal readonly record struct OperationFigures(string Name, long Total, long Failed, long ClientErrors);
+internal readonly record struct OperationFigures(string Name, long Total, long Failed, long ClientErrors, long Redirects = 0);
 
 /// <summary>Counts the requests of one operation in one instance. Any thread may count, and one thread at a time may read.</summary>
 /// <param name="began">The timestamp of the first request.</param>
 internal sealed class OperationCounter(string name, long began)
 {
-    private readonly long[] _byOutcome = new long[3];
+    private readonly long[] _byOutcome = new long[4];
 
     public long Began => began;
 
@@ -30,7 +33,7 @@ internal sealed class OperationCounter(string name, long began)
     public void Count(RequestOutcome outcome, TimeSpan duration, int requests = 1)
     {
         // An error can be quick on a route that streams, so only answers say what is usual.
-        if (outcome == RequestOutcome.Answered)
+        if (outcome is RequestOutcome.Answered or RequestOutcome.Redirected)
         {
             Usual.Add(duration, requests);
         }
@@ -43,6 +46,8 @@ internal sealed class OperationCounter(string name, long began)
     {
         var failed = Interlocked.Read(ref _byOutcome[(int)RequestOutcome.Failed]);
         var clientErrors = Interlocked.Read(ref _byOutcome[(int)RequestOutcome.ClientError]);
-        return new(name, Interlocked.Read(ref _byOutcome[(int)RequestOutcome.Answered]) + failed + clientErrors, failed, clientErrors);
+        var redirects = Interlocked.Read(ref _byOutcome[(int)RequestOutcome.Redirected]);
+        var answered = Interlocked.Read(ref _byOutcome[(int)RequestOutcome.Answered]);
+        return new(name, answered + failed + clientErrors + redirects, failed, clientErrors, redirects);
     }
 }

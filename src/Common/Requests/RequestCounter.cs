@@ -52,7 +52,7 @@ internal sealed class RequestCounter(TimeProvider time, Random random)
         {
             (request.Operation ?? Find(Others)).Count(outcome, request.IsLongLived ? TimeSpan.Zero : time.GetElapsedTime(request.Began));
         }
-        else if (outcome == RequestOutcome.Answered)
+        else if (outcome is RequestOutcome.Answered or RequestOutcome.Redirected)
         {
             request.Operation?.Usual.Add(time.GetElapsedTime(request.Began), 1);
         }
@@ -75,7 +75,9 @@ internal sealed class RequestCounter(TimeProvider time, Random random)
         foreach (var (counter, now) in chosen)
         {
             var before = counter.Reported;
-            added.Add(new(now.Name, now.Total - before.Total, now.Failed - before.Failed, now.ClientErrors - before.ClientErrors));
+            added.Add(new(
+                now.Name, now.Total - before.Total, now.Failed - before.Failed, now.ClientErrors - before.ClientErrors,
+                now.Redirects - before.Redirects));
             counter.Reported = now;
         }
 

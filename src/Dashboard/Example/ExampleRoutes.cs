@@ -48,7 +48,10 @@ internal sealed class ExampleRoutes(
             await client.EnsureKeyspaceAsync(RolloutNames.Keyspace.Value, stop).ConfigureAwait(false);
 
             // Timed, because no application reports on the example.
-            var plan = new RolloutPlan([.. options.DevelopmentNodes.Skip(1).Select(node => node.Region)], TimeSpan.FromSeconds(20), 5, true);
+            var plan = new RolloutPlan([.. options.DevelopmentNodes.Skip(1).Select(node => node.Region)], TimeSpan.FromSeconds(20), 5, true)
+            {
+                IsStrict = true,
+            };
             if (await rollouts.OrderAsync(Staged, new(OrderKind.Set) { Plan = plan }, stop).ConfigureAwait(false) is { Refusal: { } refusal })
             {
                 throw new Api.BadRequestException(refusal, StatusCodes.Status409Conflict);

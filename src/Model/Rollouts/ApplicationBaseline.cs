@@ -30,6 +30,12 @@ internal sealed record ApplicationBaseline(int Ring, string Name, string[] Prefi
     /// <summary>Null if its instances have named no operations.</summary>
     public IReadOnlyList<OperationBaseline>? Operations { get; init; }
 
+    /// <summary>By operation, and under the empty name for all of them together. Null if its nodes have reported none.</summary>
+    public Dictionary<string, OperationPace>? Paces { get; init; }
+
+    /// <summary>True if an operation that <see cref="Paces"/> lacks has had no request in the hour before the change.</summary>
+    public bool HasAllPaces { get; init; }
+
     /// <summary>True if it is from before a change that was taken back. What that change broke must not pass as an old problem.</summary>
     public bool IsKept { get; init; }
 

@@ -6,7 +6,7 @@ internal readonly record struct OperationCount([property: Id(0)] string Name, [p
 
 /// <summary>What nodes have been told of one operation.</summary>
 /// <param name="Counted">All its requests. Only the difference between two of these counts has a meaning.</param>
-/// <param name="Usual">Its requests of the last hour, without the worst outage.</param>
+/// <param name="Usual">Its requests of the last hour, without the worst outage and without changes that were taken back.</param>
 /// <param name="Latest">Its last three minutes without a burst, which tell whether the operation is failing already.</param>
 [GenerateSerializer, Immutable, Alias("qs.OperationTotals")]
 internal sealed record OperationTotals(
@@ -15,9 +15,16 @@ internal sealed record OperationTotals(
     [property: Id(2)] RequestCount Usual,
     [property: Id(3)] RequestCount Latest)
 {
+    /// <summary>Null from nodes of version 0.6.</summary>
+    [Id(4)]
+    public OperationPace? Pace { get; init; }
+
     /// <summary>Adds up the totals that have the same name.</summary>
     public static IEnumerable<OperationTotals> Merge(IEnumerable<OperationTotals> totals) => totals.GroupBy(one => one.Name).Select(
-        all => all.Aggregate((sum, one) => new(all.Key, sum.Counted + one.Counted, sum.Usual + one.Usual, sum.Latest + one.Latest)));
+        all => all.Aggregate((sum, one) => new(all.Key, sum.Counted + one.Counted, sum.Usual + one.Usual, sum.Latest + one.Latest)
+        {
+            Pace = OperationPace.Sum([sum.Pace, one.Pace]),
+        }));
 
     /// <summary>Where there is no room for all operations, those that fail most are kept, and then the busiest.</summary>
     public (double FailureRate, long Requests) Rank() => (Math.Max(Usual.FailureRate(), Latest.FailureRate()), Usual.Total);
@@ -35,4 +42,9 @@ internal sealed record ApplicationOperations(
     [property: Id(2)] string Principal,
     [property: Id(3)] string[] Prefixes,
     [property: Id(4)] OperationTotals[] Operations,
-    [property: Id(5)] bool IsComplete);
+    [property: Id(5)] bool IsComplete)
+{
+    /// <summary>Of all operations together. Null from nodes of version 0.6.</summary>
+    [Id(6)]
+    public OperationPace? Pace { get; init; }
+}

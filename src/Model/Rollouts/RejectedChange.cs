@@ -9,4 +9,8 @@ internal sealed record RejectedKey(byte[] Key, int Hash)
 /// <summary>The changed keys that the failed applications read.</summary>
 /// <param name="IsWhole">False if there are more.</param>
 /// <param name="HasOthers">True if the change also has keys that these applications do not read.</param>
-internal sealed record RejectedChange(IReadOnlyList<RejectedKey> Keys, bool IsWhole, bool HasOthers = false);
+internal sealed record RejectedChange(IReadOnlyList<RejectedKey> Keys, bool IsWhole, bool HasOthers = false)
+{
+    /// <summary>True if only the strictness of the plan has taken it back.</summary>
+    public bool HasCollapsed { get; init; }
+}

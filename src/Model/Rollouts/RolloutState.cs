@@ -58,6 +58,9 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
     /// <summary>What the <see cref="ApprovedRing"/> waits for after its bake.</summary>
     public const string Approval = "an approval";
 
+    /// <summary>What a ring of a strict plan waits for after a bake with evidence of harm.</summary>
+    public const string Decision = "a decision about its doubts";
+
     private const int MaxRingLength = 1_000, MaxListed = 20, MaxListedLength = 100;
 
     /// <summary>The applications that must report in each ring. In an order, null keeps the present list, as for the next two.</summary>
@@ -83,6 +86,12 @@ internal sealed record RolloutPlan(IReadOnlyList<string> Rings, TimeSpan Bake, i
 
     /// <summary>True if no change enters a further ring. A push does.</summary>
     public bool? IsFrozen { get; init; }
+
+    /// <summary>
+    /// True if a collapse takes a change back, and other evidence of harm makes it wait for an order. In an order, null keeps the present
+    /// value, so that an older <c>qs</c> does not remove it.
+    /// </summary>
+    public bool? IsStrict { get; init; }
 
     [JsonIgnore]
     public bool IsSteered => ApprovedRing > 0 || RingBakes?.Count > 0 || IsFrozen == true;
@@ -218,6 +227,12 @@ internal sealed record RolloutState
     /// <summary>The rings that the latest change has passed without a counted request. Null if there is none.</summary>
     public IReadOnlyList<int>? RingsWithoutRequests { get; init; }
 
+    /// <summary>Of the running rollout, the worst first. Null if it has none.</summary>
+    public IReadOnlyList<RolloutDoubt>? Doubts { get; init; }
+
+    /// <summary>Of the rollout that <see cref="Finished"/> names. Null if it had none.</summary>
+    public IReadOnlyList<RolloutDoubt>? FinishedDoubts { get; init; }
+
     /// <summary>What the gate has taken back. Null for any other hold.</summary>
     public RejectedChange? Rejected { get; init; }
 
@@ -273,6 +288,10 @@ internal sealed record RolloutState
     [JsonIgnore]
     public bool IsInDoubt => Phase == RolloutPhase.Baking && Operations is [{ Verdict: > OperationVerdict.Usual }, ..];
 
+    /// <summary>True while a ring keeps a change with evidence of harm, until a person lets it pass or takes it back.</summary>
+    [JsonIgnore]
+    public bool AwaitsDecision => Phase == RolloutPhase.Baking && Waiting == RolloutPlan.Decision;
+
     /// <summary>True while new copies are filled.</summary>
     [JsonIgnore]
     public bool IsGrowing => Phase == RolloutPhase.Preparing && Plan!.Rings.Count > FormerRings;
@@ -297,6 +316,8 @@ internal sealed record RolloutState
         Discarded = Discarded, Plan = Plan is null ? null : Plan with { Required = null, Ignored = null, Reporters = null },
         Reason = Reason is null ? null : "a change was stopped",
         Waiting = Waiting is null ? null : "its regions or their applications",
+        Doubts = Doubts?.Select(one => one.Outline()).Distinct().ToList(),
+        FinishedDoubts = FinishedDoubts?.Select(one => one.Outline()).Distinct().ToList(),
     };
 
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, RolloutJson.Default.RolloutState);

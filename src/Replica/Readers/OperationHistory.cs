@@ -12,33 +12,100 @@ internal sealed class OperationHistory
 
     private const int MinRequestsOfPeriod = 5;
 
+    /// <summary>The latest pace is that of at least this many requests.</summary>
+    private const int RequestsOfPace = 20;
+
+    /// <summary>The share of all minutes in which a steady operation has a success.</summary>
+    private const double SteadyShare = 0.9;
+
+    /// <summary>An operation has become idle if its last success is overdue by this many, apart from the time between two reports.</summary>
+    private const int MaxMissedSuccesses = 5, ReportSeconds = 15;
+
     /// <summary>Only the minutes that had requests, the oldest first.</summary>
     private readonly List<(long Minute, RequestCount Requests)> _minutes = [];
 
     private RequestCount _counted;
+    private long _countedAt;
+    private double _succeededAt;
 
-    public void Add(long minute, RequestCount requests)
+    /// <summary>The first minute of the running change, and the requests which that minute had before the change. Null without one.</summary>
+    private (long Minute, RequestCount Before)? _changed;
+
+    /// <param name="seconds">Since the node started, as all times of this class.</param>
+    public static long MinuteOf(double seconds) => (long)(seconds / 60);
+
+    public void Add(double now, RequestCount requests, CountedTime time)
     {
+        var minute = MinuteOf(now);
         _counted += requests;
-        if (_minutes.Count > 0 && _minutes[^1].Minute == minute)
+        _countedAt = minute;
+        _succeededAt = requests.Successes() > 0 ? now : _succeededAt;
+        if (!time.Counts(now))
         {
-            _minutes[^1] = (minute, _minutes[^1].Requests + requests);
+            return;
         }
-        else
+
+        if (_minutes.Count == 0 || _minutes[^1].Minute != minute)
         {
-            _minutes.Add((minute, requests));
+            _minutes.Add((minute, default));
         }
+
+        if (time.HasChange)
+        {
+            _changed ??= _minutes[^1];
+        }
+
+        _minutes[^1] = (minute, _minutes[^1].Requests + requests);
     }
 
-    /// <summary>Forgets what is older than an hour. Returns false if nothing is left.</summary>
+    /// <summary>Keeps or drops the requests that were served with the change whose rollout has ended.</summary>
+    public void EndChange(bool wasTakenBack)
+    {
+        if (wasTakenBack && _changed is { } changed)
+        {
+            _minutes.RemoveAll(one => one.Minute >= changed.Minute);
+            if (changed.Before.Total > 0)
+            {
+                _minutes.Add(changed);
+            }
+        }
+
+        _changed = null;
+    }
+
+    /// <summary>Forgets what is older than an hour. Returns false if there has been no request since.</summary>
     public bool Trim(long minute)
     {
         _minutes.RemoveAll(one => minute - one.Minute > KeptMinutes);
-        return _minutes.Count > 0;
+        return minute - _countedAt <= KeptMinutes;
+    }
+
+    public OperationPace FindPace(double now, CountedTime time)
+    {
+        // A shorter time would make a single report look like a high pace.
+        double MinutesSince(long start) => Math.Max(0.5, time.MinutesSince(60.0 * start, now));
+
+        // The latest period begins with the previous minute, or as early as it must to have enough requests.
+        var minute = MinuteOf(now);
+        var first = _minutes.Count;
+        var latest = default(RequestCount);
+        while (first > 0 && (latest.Total < RequestsOfPace || _minutes[first - 1].Minute >= minute - 1))
+        {
+            latest += _minutes[--first].Requests;
+        }
+
+        var hourMinutes = MinutesSince(minute - KeptMinutes);
+        var latestMinutes = latest.Total < RequestsOfPace ? hourMinutes : MinutesSince(_minutes[first].Minute);
+        var hour = Sum(0, _minutes.Count);
+        var successes = Math.Min(hour.Successes() / hourMinutes, latest.Successes() / latestMinutes);
+        var others = Math.Max(hour.Unsuccessful() / hourMinutes, latest.Unsuccessful() / latestMinutes);
+        var isSteady = _minutes.Count(one => one.Requests.Successes() > 0) >= (SteadyShare * hourMinutes) - 1
+            && (now - _succeededAt - ReportSeconds) * successes / 60 < MaxMissedSuccesses;
+        return new(successes, others, isSteady ? successes : 0);
     }
 
     /// <summary>
-    /// One outage, or an earlier bad change, must not make failures look usual. Outages that recur are usual. An outage that goes on says
+    /// One outage must not make failures look usual. Outages that recur are usual. An outage that goes on says
     /// more about the present than its last minutes do.
     /// </summary>
     public OperationTotals Describe(string name)

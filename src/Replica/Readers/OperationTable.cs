@@ -18,6 +18,9 @@ internal sealed class OperationTable(TimeProvider time)
 
     private const int MaxOperationsOfApplication = 1_000;
 
+    /// <summary>An application without requests is forgotten when it has not reported for this long.</summary>
+    private const double IdleSeconds = 300;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<Source, Application> _applications = [];
     private readonly long _began = time.GetTimestamp();
@@ -26,26 +29,40 @@ internal sealed class OperationTable(TimeProvider time)
 
     private readonly record struct Source(string Keyspace, string Name, string Principal, string Prefixes);
 
-    private sealed record Application(string[] Prefixes, Dictionary<string, OperationHistory> Operations);
+    private sealed record Application(string[] Prefixes, Dictionary<string, OperationHistory> Operations, CountedTime Time)
+    {
+        /// <summary>All operations together, which can be steady although no single one is.</summary>
+        public OperationHistory Whole { get; } = new();
+    }
 
     public bool IsEmpty => Volatile.Read(ref _operations) == 0;
 
-    public void Add(ReaderRecord reader, OperationCount[] added)
+    /// <summary>Takes each report, because one without requests shows that the application was idle.</summary>
+    /// <param name="state">Of the rollouts of the reader's keyspace.</param>
+    public void Add(ReaderRecord reader, OperationCount[] added, RolloutState? state)
     {
         lock (_gate)
         {
-            Advance();
-            if (FindOperations(reader) is not { } operations)
+            var now = Advance();
+            if (Find(reader, hasRequests: added.Length > 0, now) is not { } application)
             {
                 return;
             }
 
-            foreach (var (name, requests) in added.AsSpan(0, Math.Min(added.Length, RequestCounter.MaxReported)))
+            var outcome = application.Time.Follow(state, RolloutNames.AsRing(reader.Keyspace.Value)?.Number ?? 0, now);
+            if (outcome != CountedTime.Outcome.None)
             {
-                if (requests.Total > 0)
+                foreach (var history in application.Operations.Values.Append(application.Whole))
                 {
-                    FindHistory(operations, ReportCheck.Clean(name, ReaderReport.MaxNameLength)).Add(_minute, requests.Bounded());
+                    history.EndChange(outcome == CountedTime.Outcome.TakenBack);
                 }
+            }
+
+            foreach (var (name, requests) in added.Take(RequestCounter.MaxReported).Where(one => one.Requests.Total > 0))
+            {
+                var history = FindHistory(application.Operations, ReportCheck.Clean(name, ReaderReport.MaxNameLength));
+                history.Add(now, requests.Bounded(), application.Time);
+                application.Whole.Add(now, requests.Bounded(), application.Time);
             }
         }
     }
@@ -54,27 +71,48 @@ internal sealed class OperationTable(TimeProvider time)
     {
         lock (_gate)
         {
-            Advance();
-            return
-            [
-                .. _applications.Select(pair => new ApplicationOperations(
-                    pair.Key.Keyspace, pair.Key.Name, pair.Key.Principal, pair.Value.Prefixes,
-                    [.. pair.Value.Operations.Select(one => one.Value.Describe(one.Key))], IsComplete: true)),
-            ];
+            var now = Advance();
+            return [.. _applications.Where(pair => pair.Value.Operations.Count > 0).Select(pair => Describe(pair.Key, pair.Value, now))];
         }
     }
 
+    private static ApplicationOperations Describe(Source source, Application application, double now)
+    {
+        var operations = application.Operations
+            .Select(one => one.Value.Describe(one.Key) with { Pace = one.Value.FindPace(now, application.Time) });
+        return new(source.Keyspace, source.Name, source.Principal, application.Prefixes, [.. operations], IsComplete: true)
+        {
+            Pace = application.Whole.FindPace(now, application.Time),
+        };
+    }
+
     /// <summary>Returns null if there is no room. The gate then judges all requests of the application together.</summary>
-    private Dictionary<string, OperationHistory>? FindOperations(ReaderRecord reader)
+    private Application? Find(ReaderRecord reader, bool hasRequests, double now)
     {
         var prefixes = reader.Prefixes ?? [];
         var source = new Source(reader.Keyspace.Value, reader.Application ?? "", reader.Principal, string.Join('\n', prefixes));
-        if (!_applications.TryGetValue(source, out var application) && HasRoomFor(reader.Principal))
+        if (_applications.TryGetValue(source, out var application))
         {
-            _applications[source] = application = new(prefixes, []);
+            return application;
         }
 
-        return application?.Operations;
+        if (hasRequests && !HasRoomFor(reader.Principal))
+        {
+            RemoveIdle(reportedBefore: double.MaxValue);
+        }
+
+        return HasRoomFor(reader.Principal) ? _applications[source] = new(prefixes, [], new(now)) : null;
+    }
+
+    private void RemoveIdle(double reportedBefore)
+    {
+        foreach (var (source, application) in _applications)
+        {
+            if (application.Operations.Count == 0 && application.Time.ReportedAt < reportedBefore)
+            {
+                _applications.Remove(source);
+            }
+        }
     }
 
     private bool HasRoomFor(string principal) => _applications.Count < MaxApplications
@@ -97,17 +135,20 @@ internal sealed class OperationTable(TimeProvider time)
         return operations[name] = new();
     }
 
-    private void Advance()
+    /// <summary>Forgets what is too old, and returns the seconds since the node started.</summary>
+    private double Advance()
     {
-        var minute = (long)time.GetElapsedTime(_began).TotalMinutes;
+        var now = time.GetElapsedTime(_began).TotalSeconds;
+        var minute = OperationHistory.MinuteOf(now);
         if (minute == _minute)
         {
-            return;
+            return now;
         }
 
         _minute = minute;
-        foreach (var (source, application) in _applications)
+        foreach (var application in _applications.Values)
         {
+            application.Whole.Trim(minute);
             foreach (var (name, history) in application.Operations)
             {
                 if (!history.Trim(minute))
@@ -116,11 +157,9 @@ internal sealed class OperationTable(TimeProvider time)
                     _operations--;
                 }
             }
-
-            if (application.Operations.Count == 0)
-            {
-                _applications.Remove(source);
-            }
         }
+
+        RemoveIdle(reportedBefore: now - IdleSeconds);
+        return now;
     }
 }

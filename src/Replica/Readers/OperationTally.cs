@@ -15,17 +15,24 @@ internal static class OperationTally
     /// <summary>Adds up what the nodes of a region have counted.</summary>
     public static ApplicationOperations[] Sum(IEnumerable<ApplicationOperations> ofNodes) => Bound(
         ofNodes.GroupBy(one => (one.Keyspace, one.Name, one.Principal, string.Join('\n', one.Prefixes)))
-            .Select(all => all.First() with { Operations = [.. OperationTotals.Merge(all.SelectMany(one => one.Operations))] }));
+            .Select(all => all.First() with
+            {
+                Operations = [.. OperationTotals.Merge(all.SelectMany(one => one.Operations))],
+                Pace = OperationPace.Sum(all.Select(one => one.Pace)),
+            }));
 
     /// <summary>Bounds the list of another region.</summary>
     public static ApplicationOperations[] Clean(ApplicationOperations[] applications) => Bound(
         applications.Where(one => one is { Operations: not null }).Select(one => new ApplicationOperations(
             Clean(one.Keyspace), Clean(one.Name), ReportCheck.Clean(one.Principal, MaxPrincipalLength),
             ApplicationTally.Bound(one.Prefixes) ?? [],
-            [.. one.Operations.Where(totals => totals is { Name.Length: > 0 }).Take(MaxOperations).Select(Clean)], one.IsComplete)));
+            [.. one.Operations.Where(totals => totals is { Name.Length: > 0 }).Take(MaxOperations).Select(Clean)], one.IsComplete)
+        {
+            Pace = one.Pace?.Bounded(),
+        }));
 
     private static OperationTotals Clean(OperationTotals one) =>
-        new(Clean(one.Name), one.Counted.Bounded(), one.Usual.Bounded(), one.Latest.Bounded());
+        new(Clean(one.Name), one.Counted.Bounded(), one.Usual.Bounded(), one.Latest.Bounded()) { Pace = one.Pace?.Bounded() };
 
     private static string Clean(string name) => ReportCheck.Clean(name, ReaderReport.MaxNameLength);
 

@@ -69,8 +69,9 @@ internal sealed class ReaderIntake(NodeContext node, INodeCalls calls)
 
         var (prefixes, causes) = (StateReport.BoundPrefixes(report.Prefixes), StateReport.BoundCauses(report.Causes));
         principal = principal is not null && PrincipalSet.Is(principal) ? ReporterOf(view, principal, real, report) : principal;
-        var operations = isResolved && node.Store.Rollouts.Of(view).Find(real.Value) is not null ? report.Operations : null;
-        node.Readers.Add(principal ?? "", real, report with { Prefixes = prefixes, Causes = causes, Operations = operations });
+        var rollout = isResolved ? node.Store.Rollouts.Of(view).Find(real.Value)?.State : null;
+        var operations = rollout is null ? null : report.Operations;
+        node.Readers.Add(principal ?? "", real, report with { Prefixes = prefixes, Causes = causes, Operations = operations }, rollout);
 
         return !isResolved;
     }

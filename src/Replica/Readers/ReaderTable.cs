@@ -55,7 +55,8 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
 
     /// <param name="principal">Empty without credentials.</param>
     /// <param name="keyspace">The real name of the cursor's keyspace.</param>
-    public void Add(string principal, KeyspaceName keyspace, ReaderReport report)
+    /// <param name="rollout">Null if that keyspace is not staged.</param>
+    public void Add(string principal, KeyspaceName keyspace, ReaderReport report, RolloutState? rollout = null)
     {
         var (key, isRing) = ((principal, report.Id), RolloutNames.AsRing(keyspace.Value) is not null);
         ReaderRecord record;
@@ -76,9 +77,9 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
             (isRing ? _ofRings : _others)[key] = new(record, time.GetTimestamp());
         }
 
-        if (report.Operations is { Length: > 0 } added)
+        if (report.Operations is { Length: > 0 } || (isRing && rollout is not null))
         {
-            Operations.Add(record, added);
+            Operations.Add(record, report.Operations ?? [], rollout);
         }
     }
 

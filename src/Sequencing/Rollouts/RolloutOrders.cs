@@ -21,6 +21,7 @@ internal static class RolloutOrders
             Required = plan.Required ?? present?.Required, Ignored = plan.Ignored ?? present?.Ignored,
             Reporters = plan.Reporters ?? present?.Reporters, ApprovedRing = plan.ApprovedRing ?? present?.ApprovedRing,
             RingBakes = plan.RingBakes ?? present?.RingBakes, IsFrozen = plan.IsFrozen ?? present?.IsFrozen,
+            IsStrict = plan.IsStrict ?? present?.IsStrict,
         };
     }
 
@@ -93,6 +94,11 @@ internal static class RolloutOrders
         if (facts.FeatureLevel < FeatureLevels.RolloutSteering && plan.IsSteered)
         {
             return "Not all members of the hub may know --approve, --ring-bake and --freeze yet. Run qs hub upgrade.";
+        }
+
+        if (facts.FeatureLevel < FeatureLevels.StrictRollouts && plan.IsStrict == true)
+        {
+            return "Not all members of the hub may know --strict yet. Run qs hub upgrade.";
         }
 
         if (facts.State.Ring > 0 && !plan.Rings.SequenceEqual(facts.State.Plan!.Rings))

@@ -67,7 +67,7 @@ internal static class RolloutPhases
         var resting = state with
         {
             Phase = state.Reason is null ? RolloutPhase.Idle : RolloutPhase.Held, Steps = [], InParts = false, FormerRings = 0,
-            FormerPlan = null, Waiting = null, Untested = [], Baselines = [.. state.Baselines.Where(one => one.IsKept)],
+            FormerPlan = null, Waiting = null, Untested = [], Doubts = null, Baselines = [.. state.Baselines.Where(one => one.IsKept)],
         };
 
         var off = RolloutState.None with { Order = state.Order, Refusal = result.Problem ?? state.Refusal };
@@ -84,13 +84,14 @@ internal static class RolloutPhases
             (RolloutPhase.Copying, { } problem) =>
                 state with { Phase = RolloutPhase.Aborting, Reason = problem, Rejected = new([], false) },
             (RolloutPhase.Copying, _) when result.IsUnchanged =>
-                WithSource(resting, result) with { Finished = result.Source.Revision, FailedStarts = [] },
+                WithSource(resting, result) with { Finished = result.Source.Revision, FinishedDoubts = null, FailedStarts = [] },
             (RolloutPhase.Copying, _) => (state.Ring == 1 ? WithSource(state, result) : state) with
             {
                 Phase = RolloutPhase.Baking, Steps = [.. state.Steps.SkipLast(1), state.Steps[^1] with { Revision = facts.Revision }],
                 Waiting = null,
             },
-            (RolloutPhase.Finishing, _) => resting with { Finished = state.Source, Baselines = [], FailedStarts = [] },
+            (RolloutPhase.Finishing, _) =>
+                resting with { Finished = state.Source, FinishedDoubts = state.Doubts, Baselines = [], FailedStarts = [] },
             (RolloutPhase.Aborting, _) when state.Reason is null => resting with { InParts = state.InParts },
             (RolloutPhase.Closing, null) => state with { Phase = RolloutPhase.Removing },
             (RolloutPhase.Closing, var problem) => resting with { Refusal = problem },

@@ -65,7 +65,10 @@ internal sealed class RolloutStateMachine(string name)
             && ChangeOf(facts).IsEmpty(facts.Copies))
         {
             // Nothing is left to bake, and all rings have what was written.
-            return RolloutHold.Release(TakeBack(facts, null), facts.Now, isRepeated: false) with { Finished = state.Source };
+            return RolloutHold.Release(TakeBack(facts, null), facts.Now, isRepeated: false) with
+            {
+                Finished = state.Source, FinishedDoubts = null,
+            };
         }
 
         var isSkipped = (state.Phase, facts.Order?.Kind) is (RolloutPhase.Baking, OrderKind.Next);
@@ -100,7 +103,7 @@ internal sealed class RolloutStateMachine(string name)
     /// <summary>The operator may have restored the hub to undo exactly what was about to happen, so nothing goes on by itself.</summary>
     private RolloutState Restore(RolloutFacts facts)
     {
-        var state = facts.State with { Push = null, Baselines = [], Operations = null };
+        var state = facts.State with { Push = null, Baselines = [], Operations = null, Doubts = null };
         if (facts.OrderRevision != 0 && facts.Order?.History != facts.History)
         {
             state = state with { Order = facts.OrderRevision, Refusal = RolloutOrders.Outdated };
@@ -182,9 +185,10 @@ internal sealed class RolloutStateMachine(string name)
     {
         var (state, change) = (facts.State, ChangeOf(facts));
         var (outcome, reason) = GateOf(facts).Judge(facts.Evidence, facts.Now);
-        if (outcome == RolloutGate.Outcome.Abort)
+        if (outcome is RolloutGate.Outcome.Abort or RolloutGate.Outcome.Collapse)
         {
-            return TakeBack(facts, reason) with { Rejected = change.Reject(facts.Copies, _gate!.Keep(ofAll: false)) };
+            var rejected = change.Reject(facts.Copies, _gate!.Keep(ofAll: false));
+            return TakeBack(facts, reason) with { Rejected = rejected with { HasCollapsed = outcome == RolloutGate.Outcome.Collapse } };
         }
 
         if (change.IsCorrected(facts, isExact: outcome == RolloutGate.Outcome.Advance))
@@ -196,7 +200,9 @@ internal sealed class RolloutStateMachine(string name)
         }
 
         _correctedAt = null;
-        reason ??= outcome == RolloutGate.Outcome.Advance ? AwaitedDecision(state) : null;
+        var doubts = RolloutDoubts.Gather(state, _gate!.OpenDoubts);
+        reason ??= outcome == RolloutGate.Outcome.Advance ? AwaitedDecision(state, doubts) : null;
+        _gate.AwaitedDoubts = reason == RolloutPlan.Decision ? doubts! : _gate.AwaitedDoubts;
         if (outcome == RolloutGate.Outcome.Advance && reason is null && KnowsNextRing(facts))
         {
             return Advance(facts);
@@ -207,16 +213,16 @@ internal sealed class RolloutStateMachine(string name)
             return null;
         }
 
-        (_notedAt, var untested, var starts) = (facts.Now, _census.Untested(facts, change.HasKeyWith), _gate!.FailedStarts);
+        (_notedAt, var untested, var starts) = (facts.Now, _census.Untested(facts, change.HasKeyWith), _gate.FailedStarts);
         var operations = _gate.DescribeOperations();
         if (reason == state.Waiting && untested.SequenceEqual(state.Untested) && starts.SequenceEqual(state.FailedStarts)
-            && !AreCountsDue(facts, operations))
+            && RolloutDoubts.AreAlike(doubts, state.Doubts) && !AreCountsDue(facts, operations))
         {
             return null;
         }
 
         _countsNotedAt = facts.Now;
-        return state with { Waiting = reason, Untested = untested, FailedStarts = starts, Operations = operations };
+        return state with { Waiting = reason, Untested = untested, FailedStarts = starts, Operations = operations, Doubts = doubts };
     }
 
     /// <summary>A new verdict is written at once. Mere counts are written less often the longer the ring has baked.</summary>
@@ -228,8 +234,12 @@ internal sealed class RolloutStateMachine(string name)
     }
 
     /// <summary>What a ring that has passed its bake needs from an operator, or null.</summary>
-    private static string? AwaitedDecision(RolloutState state) =>
-        state.Plan!.IsFrozen == true ? "the end of the freeze" : state.Plan.ApprovedRing == state.Ring ? RolloutPlan.Approval : null;
+    private static string? AwaitedDecision(RolloutState state, List<RolloutDoubt>? doubts) => state.Plan! switch
+    {
+        { IsFrozen: true } => "the end of the freeze",
+        { IsStrict: true } when doubts?.Exists(one => one is { IsHarm: true, HasPassed: false }) == true => RolloutPlan.Decision,
+        var plan => plan.ApprovedRing == state.Ring ? RolloutPlan.Approval : null,
+    };
 
     private RolloutState Advance(RolloutFacts facts)
     {
@@ -241,7 +251,8 @@ internal sealed class RolloutStateMachine(string name)
             withoutRequests = [.. withoutRequests ?? [], state.Ring];
         }
 
-        state = state with { Operations = null, RingsWithoutRequests = withoutRequests };
+        var doubts = ring == 1 ? null : PassDoubts(facts, hasRequests: withoutRequests?.Contains(state.Ring) != true);
+        state = state with { Operations = null, RingsWithoutRequests = withoutRequests, Doubts = doubts };
         if (ring > state.Plan!.Rings.Count)
         {
             var restarts = Rewrites.Keep(state, ChangeOf(facts).Rewritten);
@@ -250,13 +261,26 @@ internal sealed class RolloutStateMachine(string name)
 
         // Before the first ring has it, the change is not known.
         var kept = ring == 1 && facts.Now > state.KeptUntil ? [] : state.Baselines;
-        var baselines = _census.BaselinesOf(facts, ring, ring == 1 ? static _ => true : ChangeOf(facts).HasKeyWith);
+        var baselines = _census.BaselinesOf(facts, ring, ring == 1 ? static _ => true : ChangeOf(facts).HasKeyWith).ToList();
         return state with
         {
             Phase = RolloutPhase.Copying, Steps = [.. state.Steps, new(facts.Now, 0)], Waiting = null, Untested = [],
-            Baselines = Merge(kept, baselines), FailedStarts = [.. state.FailedStarts.Where(one => one.Ring >= ring)],
+            Baselines = Merge(kept.Select(one => WithPresentPaces(one, baselines)), baselines),
+            FailedStarts = [.. state.FailedStarts.Where(one => one.Ring >= ring)],
         };
     }
+
+    /// <summary>The doubts of the rollout after the ring that bakes has passed, by itself or by an order.</summary>
+    private List<RolloutDoubt>? PassDoubts(RolloutFacts facts, bool hasRequests)
+    {
+        var gate = GateOf(facts);
+        var unused = UnusedChange.Find(name, facts, ChangeOf(facts), hasRequests, gate.HasOnlyClientErrors);
+        return RolloutDoubts.Gather(facts.State, gate.OpenDoubts.Concat(unused))?.ConvertAll(one => one with { HasPassed = true });
+    }
+
+    /// <summary>A kept baseline may be days old, and traffic changes within hours.</summary>
+    private static ApplicationBaseline WithPresentPaces(ApplicationBaseline kept, List<ApplicationBaseline> present) =>
+        present.Find(one => IdOf(one) == IdOf(kept)) is { } found ? kept with { Paces = found.Paces, HasAllPaces = found.HasAllPaces } : kept;
 
     /// <summary>Takes the change back without a hold. What writers want now then starts in the first ring.</summary>
     private RolloutState Restart(RolloutFacts facts)
@@ -276,18 +300,20 @@ internal sealed class RolloutStateMachine(string name)
         var (state, bytes) = (facts.State, 0);
         (_writes, _readyAt, _correctedAt) = (null, null, null);
         var gate = state.Ring > 0 && _gate?.Step == state.Steps[^1] ? _gate : null;
-        var kept = Merge(gate?.Keep(isRepeated) ?? [], state.Baselines.Where(one => one.IsKept));
+        var kept = Merge(gate?.Keep(isRepeated) ?? [], state.Baselines.Where(one => one.IsKept).Select(one => one with { Paces = null }));
         return state with
         {
             Phase = RolloutPhase.Aborting, Reason = reason, Rejected = null, Waiting = null,
             Baselines = [.. kept.TakeWhile(one => (bytes += one.SizeBytes()) <= MaxKeptBytes)],
             FailedStarts = gate?.FailedStarts ?? state.FailedStarts,
-            Operations = gate?.DescribeOperations() ?? state.Operations, RingsWithoutRequests = null,
+            Operations = gate?.DescribeOperations() ?? state.Operations, RingsWithoutRequests = null, Doubts = null,
         };
     }
 
     private static List<ApplicationBaseline> Merge(IEnumerable<ApplicationBaseline> preferred, IEnumerable<ApplicationBaseline> others) =>
-        [.. preferred.UnionBy(others, one => (one.Ring, one.Name, string.Join('\n', one.Prefixes)))];
+        [.. preferred.UnionBy(others, IdOf)];
+
+    private static (int, string, string) IdOf(ApplicationBaseline one) => (one.Ring, one.Name, string.Join('\n', one.Prefixes));
 
     private RunningChange ChangeOf(RolloutFacts facts) => _change?.First == facts.State.Steps[0] ? _change! : _change = new(name, facts);
 

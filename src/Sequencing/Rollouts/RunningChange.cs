@@ -35,6 +35,8 @@ internal sealed class RunningChange
     /// <param name="prefixes">None stands for all keys.</param>
     public bool HasKeyWith(string[] prefixes) => prefixes.Length == 0 || _keys.Count == MaxKeys || Array.Exists(prefixes, HasKeyWith);
 
+    public bool Has(Key key) => _keys.BinarySearch(key) >= 0;
+
     /// <summary>True if all its keys were pushed, or have expired.</summary>
     public bool IsEmpty(IStagedCopies copies) =>
         _keys.Count < MaxKeys && !_keys.Exists(key => copies.Differs(RolloutNames.Ring(_name, 1), _name, key));

@@ -14,6 +14,9 @@ internal sealed class RingCensus(string name)
     /// <summary>The room for the operations of one ring, which its applications share equally.</summary>
     private const int MaxOperationBytes = 24 * 1024;
 
+    /// <summary>The room for their paces, and about how many bytes a pace takes beside its name.</summary>
+    private const int MaxPaceBytes = 24 * 1024, BytesOfPace = 64;
+
     private const int MaxUntested = 10;
 
     /// <summary>The last report of each region that had all its readers.</summary>
@@ -67,22 +70,47 @@ internal sealed class RingCensus(string name)
             if (baseline.SizeBytes() is var size && bytes + size <= MaxBytes)
             {
                 bytes += size;
-                yield return baseline with { Operations = OperationsOf(facts, baseline, MaxOperationBytes / counting) };
+                var reported = OperationsOf(facts, baseline);
+                var totals = OperationTotals.Merge(reported.SelectMany(one => one.Operations)).ToList();
+                var paces = PacesOf(OperationPace.Sum(reported.Select(one => one.Pace)), totals, MaxPaceBytes / counting);
+                yield return baseline with
+                {
+                    Operations = BaselinesOf(totals, MaxOperationBytes / counting), Paces = paces,
+                    HasAllPaces = paces?.Count > totals.Count && reported.TrueForAll(one => one.IsComplete),
+                };
             }
         }
     }
 
-    private List<OperationBaseline>? OperationsOf(RolloutFacts facts, ApplicationBaseline application, int room)
+    private List<ApplicationOperations> OperationsOf(RolloutFacts facts, ApplicationBaseline application)
     {
         var keyspace = RolloutNames.Ring(name, application.Ring);
-        var totals =
-            from region in application.Running.Keys
-            from one in _known[region].Operations ?? []
-            where one.Keyspace == keyspace && one.Name == application.Name && one.Prefixes.SequenceEqual(application.Prefixes)
-            where facts.State.Plan!.Counts(one.Name, one.Principal)
-            from operation in one.Operations
-            select operation;
-        var kept = OperationTotals.Merge(totals).OrderByDescending(one => one.Rank())
+        return
+        [
+            .. from region in application.Running.Keys
+               from one in _known[region].Operations ?? []
+               where one.Keyspace == keyspace && one.Name == application.Name && one.Prefixes.SequenceEqual(application.Prefixes)
+               where facts.State.Plan!.Counts(one.Name, one.Principal)
+               select one,
+        ];
+    }
+
+    private static Dictionary<string, OperationPace>? PacesOf(OperationPace? all, List<OperationTotals> totals, int room)
+    {
+        if (all is null)
+        {
+            return null;
+        }
+
+        var paces = totals.Where(one => one.Pace is not null).OrderByDescending(one => one.Pace!.Successes + one.Pace.Others)
+            .TakeWhile(one => (room -= one.Name.Length + BytesOfPace) >= 0).ToDictionary(one => one.Name, one => one.Pace!.Bounded());
+        paces[""] = all.Bounded();
+        return paces;
+    }
+
+    private static List<OperationBaseline>? BaselinesOf(List<OperationTotals> totals, int room)
+    {
+        var kept = totals.OrderByDescending(one => one.Rank())
             .Select(one => new OperationBaseline(one.Name, one.Usual, FailureRise.IsLikely(one.Latest, one.Usual) ? one.Latest : null))
             .TakeWhile(one => (room -= one.SizeBytes()) >= 0).ToList();
         return kept.Count > 0 ? kept : null;

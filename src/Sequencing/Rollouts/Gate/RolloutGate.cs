@@ -22,6 +22,9 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
         Wait,
         Advance,
         Abort,
+
+        /// <summary>As <see cref="Abort"/>, because of a collapse.</summary>
+        Collapse,
     }
 
     /// <summary>The step that it judges.</summary>
@@ -37,15 +40,33 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
     /// <summary>True if a request was counted in the ring that bakes.</summary>
     public bool HasRequests => _rings[^1].Requests.HasRequests;
 
+    /// <summary>True if the ring that bakes has had requests, but all of them have got a client error.</summary>
+    public bool HasOnlyClientErrors => _rings[^1].Requests.HasOnlyClientErrors;
+
+    /// <summary>The evidence of harm that no ring has passed with.</summary>
+    public IEnumerable<RolloutDoubt> OpenDoubts => Findings.Select(one => one.Doubt)
+        .Concat(AwaitedDoubts.Where(one => one is { IsHarm: true, HasPassed: false } && !_rings[one.Ring - 1].Requests.Refutes(one)))
+        .DistinctBy(one => (one.Ring, one.Application, one.Operation));
+
+    /// <summary>
+    /// The doubts that a person is asked about. Each stays until successes refute it, so that a ring passes neither because its callers
+    /// have given up, nor because a new leader has other counts.
+    /// </summary>
+    public IReadOnlyList<RolloutDoubt> AwaitedDoubts { get; set; } = state.Doubts ?? [];
+
+    private IEnumerable<AnswerFinding> Findings => _rings.SelectMany(ring => ring.Requests.Findings)
+        .Where(one => state.Doubts?.Any(old => old.HasPassed && old.IsAbout(one.Doubt.Application, one.Doubt.Operation)) != true);
+
     /// <summary>The operations that do worst; null if no request was counted.</summary>
     public List<OperationEvidence>? DescribeOperations()
     {
         var worst = _rings.SelectMany(ring => ring.Requests.Describe().Take(MaxShownOperations))
-            .OrderByDescending(one => one.Verdict).ThenByDescending(one => one.Ring).Take(MaxShownOperations).ToList();
+            .OrderByDescending(one => one.Verdict).ThenByDescending(one => one.Doubt).ThenByDescending(one => one.Ring)
+            .Take(MaxShownOperations).ToList();
         return worst.Count > 0 ? worst : null;
     }
 
-    /// <returns>With the reason for <see cref="Outcome.Wait"/> and <see cref="Outcome.Abort"/>.</returns>
+    /// <returns>With the reason for an outcome that makes the change wait, or takes it back.</returns>
     public (Outcome Outcome, string? Reason) Judge(IReadOnlyList<RegionEvidence>? evidence, long now)
     {
         _startedAt ??= now;
@@ -59,6 +80,11 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
             return (Outcome.Abort, failed.Failure);
         }
 
+        if (state.Plan!.IsStrict == true && Findings.FirstOrDefault(one => one.HasLasted) is { } collapse)
+        {
+            return (Outcome.Collapse, collapse.Doubt.Text);
+        }
+
         var waiting = evidence is null ? "the status of the regions" : _rings.Find(ring => ring.Waiting is not null)?.Waiting;
         _waiting = waiting == _waiting.Reason ? _waiting : (waiting, now);
         if (waiting is null)
@@ -70,7 +96,7 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
         }
 
         // The second limit is for reasons that take turns.
-        var waited = Math.Max(now - _waiting.Since, now - _startedAt.Value - (3 * state.Plan!.BakeOf(state.Ring).TotalMilliseconds));
+        var waited = Math.Max(now - _waiting.Since, now - _startedAt.Value - (3 * state.Plan.BakeOf(state.Ring).TotalMilliseconds));
         return waited > Patience.TotalMilliseconds
             ? (Outcome.Abort, $"it has waited {Patience.TotalMinutes} minutes for {waiting}")
             : (Outcome.Wait, waiting);

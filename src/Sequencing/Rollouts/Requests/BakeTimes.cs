@@ -8,6 +8,19 @@ internal readonly record struct BakeTimes(long Changed, long Watched, long End, 
 {
     public const long Minute = 60_000;
 
+    /// <summary>For how long this leader has counted.</summary>
+    public double Minutes => (double)(Now - Watched) / Minute;
+
+    /// <summary>The three equal parts of that time.</summary>
+    public (long Start, long End)[] Thirds
+    {
+        get
+        {
+            var third = (Now - Watched) / 3;
+            return [(Watched, Watched + third), (Watched + third, Now - third), (Now - third, Now)];
+        }
+    }
+
     /// <summary>How long an operation must have done as usual before an outage counts as over.</summary>
     public long Calm => Math.Clamp(Bake / 2, Minute, 10 * Minute);
 

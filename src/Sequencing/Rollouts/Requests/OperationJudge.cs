@@ -18,6 +18,9 @@ internal sealed class OperationJudge(string name, RequestCount before, RequestCo
     /// <summary>An operation that has not failed yet is expected to succeed, as if it had answered this many requests.</summary>
     private const int AssumedRequests = 200;
 
+    /// <summary>A few requests count together with this many successes, so that they excuse no steady failures.</summary>
+    private const int UnearnedSuccesses = 10;
+
     /// <summary>Fewer failures can wait for the end of the bake.</summary>
     private const int UrgentFailures = 10;
 
@@ -49,7 +52,7 @@ internal sealed class OperationJudge(string name, RequestCount before, RequestCo
 
     public OperationVerdict Verdict { get; private set; }
 
-    /// <summary>How many more client errors there were than before. They are shown, and decide nothing.</summary>
+    /// <summary>How many more client errors there were than before. It decides which operations are shown.</summary>
     public double AddedClientErrors => WithChange.All.ClientErrors - ((double)WithChange.All.Total * before.ClientErrors / Math.Max(1, before.Total));
 
     /// <param name="operations">How many operations are judged.</param>
@@ -119,7 +122,8 @@ internal sealed class OperationJudge(string name, RequestCount before, RequestCo
     {
         var known = _failing ?? (before.Total < FewRequests ? before + Elsewhere.All : before);
         var total = known.Failed == 0 || known.Total < FewRequests ? Math.Max(known.Total, AssumedRequests) : known.Total;
-        return new(total, (long)Math.Round(total * Math.Max(known.FailureRate(), leastRate)));
+        var rate = known.Total < FewRequests ? (double)known.Failed / (known.Total + UnearnedSuccesses) : known.FailureRate();
+        return new(total, (long)Math.Round(total * Math.Max(rate, leastRate)));
     }
 
     /// <summary>The worse the failures are, and the closer to the change they began, the shorter they need to last.</summary>

@@ -19,6 +19,10 @@ internal sealed class RequestFeed(string copy, Func<string, string, string[], bo
     public bool HaveAll(RegionEvidence region, long revision) =>
         region.ReadersOf(copy).All(one => one.Revision >= revision || !counts(one.Name, one.Principal, one.Prefixes));
 
+    /// <summary>The applications that count, and have an instance which runs.</summary>
+    public IEnumerable<string> RunningIn(RegionEvidence region) =>
+        region.ReadersOf(copy).Where(one => one.Running > 0 && counts(one.Name, one.Principal, one.Prefixes)).Select(one => one.Name);
+
     public List<AddedRequests> Take(RegionEvidence region)
     {
         // After a restart of a node, the counts of its instances come back one by one.

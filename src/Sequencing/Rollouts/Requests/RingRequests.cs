@@ -15,13 +15,16 @@ internal sealed class RingRequests
 
     private readonly int _ring;
     private readonly RingStep _step;
+    private readonly bool _isCurrent;
     private readonly long _bake;
     private readonly ILookup<string, ApplicationBaseline> _baselines;
     private readonly RequestFeed _own;
     private readonly RequestFeed _stable;
     private readonly List<RequestFeed> _laterRings;
     private readonly Dictionary<(string Application, string Operation), OperationJudge> _judges = [];
+    private readonly Dictionary<string, ApplicationAnswers> _answers = [];
     private readonly HashSet<string> _changed = [];
+    private List<AnswerFinding> _findings = [];
     private BakeTimes? _times;
 
     /// <param name="isChanged">Says whether the change has a key with one of some prefixes.</param>
@@ -33,8 +36,14 @@ internal sealed class RingRequests
 
         _ring = ring;
         _step = state.Steps[ring - 1];
+        _isCurrent = ring == state.Ring;
         _bake = (long)plan.BakeOf(ring).TotalMilliseconds;
         _baselines = baselines;
+        foreach (var application in baselines)
+        {
+            AnswersOf(application.Key);
+        }
+
         _own = new(RolloutNames.Ring(name, ring), Counts);
         _stable = new(name, Counts);
         _laterRings =
@@ -52,8 +61,19 @@ internal sealed class RingRequests
 
     public bool HasRequests => _judges.Values.Any(judge => judge.WithChange.All.Total > 0);
 
-    public bool IsHurt(string application) =>
-        _judges.Any(pair => pair.Key.Application == application && pair.Value.Verdict > OperationVerdict.Usual);
+    /// <summary>True if all requests have got a client error, as those of bots do.</summary>
+    public bool HasOnlyClientErrors => _answers.Values.Any(one => one.All.Total > 0)
+        && _answers.Values.All(one => one.All.ClientErrors == one.All.Total);
+
+    /// <summary>The evidence of harm that the failure rates do not show.</summary>
+    public IReadOnlyList<AnswerFinding> Findings => _findings;
+
+    public bool IsHurt(string application) => _findings.Exists(one => one.Doubt.Application == application)
+        || _judges.Any(pair => pair.Key.Application == application && pair.Value.Verdict > OperationVerdict.Usual);
+
+    /// <summary>True if most of the latest requests of the operation that a doubt is about have succeeded.</summary>
+    public bool Refutes(RolloutDoubt doubt) =>
+        _times is { } times && _answers.GetValueOrDefault(doubt.Application ?? "")?.HasRecovered(doubt.Operation ?? "", times) == true;
 
     /// <param name="end">When the bake ends if nothing is in doubt.</param>
     public void Observe(IReadOnlyList<RegionEvidence> regions, long end, long now)
@@ -75,6 +95,9 @@ internal sealed class RingRequests
             Judge([.. application], times);
         }
 
+        var running = regions.SelectMany(_own.RunningIn).ToHashSet();
+        _findings = [.. _answers.SelectMany(pair => pair.Value.Judge(times, _isCurrent && running.Contains(pair.Key)))];
+
         var worst = _judges.Values.Any(judge => judge.Verdict > OperationVerdict.Usual) ? Describe().First() : null;
         var isExtended = now >= end && now < end + times.Extension;
         Failure = worst?.Verdict == OperationVerdict.Broken ? worst.Describe() : null;
@@ -93,12 +116,13 @@ internal sealed class RingRequests
             let judge = pair.Value
             let named = worstNamed.GetValueOrDefault(pair.Key.Application)
             where judge.WithChange.All.Total > 0
+            let doubt = _findings.Find(one => one.Doubt.IsAbout(pair.Key.Application, judge.Name))?.Doubt.Kind
             where judge.Name.Length > 0 || named is null || (judge.Verdict > named.Verdict && named.Verdict < OperationVerdict.Rising)
             let all = _judges.GetValueOrDefault((pair.Key.Application, ""))
             let isBlamed = judge == named && judge.Verdict == OperationVerdict.Rising && all?.Verdict == OperationVerdict.Broken
             let verdict = isBlamed ? OperationVerdict.Broken : judge.Verdict
-            orderby verdict descending, RankOf(judge) descending
-            select judge.Describe(_ring, pair.Key.Application, _times!.Value) with { Verdict = verdict };
+            orderby verdict descending, doubt descending, RankOf(judge) descending
+            select judge.Describe(_ring, pair.Key.Application, _times!.Value) with { Verdict = verdict, Doubt = doubt };
     }
 
     /// <summary>Of the operations that do as usual, those with many new client errors come first, and then the busiest.</summary>
@@ -121,6 +145,10 @@ internal sealed class RingRequests
         foreach (var (application, operation, requests) in hadChange ? own : [])
         {
             Find(application, operation)?.WithChange.Add(now, requests);
+            if (operation.Length > 0)
+            {
+                AnswersOf(application).Add(now, requests);
+            }
         }
 
         // Regions do not list the readers of the stable copy, so the sum of their operations stands for all their requests.
@@ -128,7 +156,21 @@ internal sealed class RingRequests
         foreach (var (application, operation, requests) in stable.Concat(_laterRings.SelectMany(feed => feed.Take(region))))
         {
             Find(application, operation)?.Elsewhere.Add(now, requests);
+            if (operation.Length > 0)
+            {
+                AnswersOf(application).AddElsewhere(now, requests);
+            }
         }
+    }
+
+    private ApplicationAnswers AnswersOf(string application)
+    {
+        if (!_answers.TryGetValue(application, out var answers))
+        {
+            _answers[application] = answers = new(_ring, application, [.. _baselines[application]]);
+        }
+
+        return answers;
     }
 
     private void Judge(List<OperationJudge> application, BakeTimes times)
@@ -158,6 +200,8 @@ internal sealed class RingRequests
             .SelectMany(one => operation.Length == 0 ? [new("", one.Requests ?? default)] : one.Operations ?? [])
             .Where(one => one.Name == operation).ToList();
         var failing = before.Find(one => one.Failing is not null)?.Failing;
-        return _judges[(application, operation)] = new(operation, RequestCount.Sum(before.Select(one => one.Usual)), failing);
+        _judges[(application, operation)] = judge = new(operation, RequestCount.Sum(before.Select(one => one.Usual)), failing);
+        AnswersOf(application).Add(judge);
+        return judge;
     }
 }

@@ -34,7 +34,7 @@ internal sealed class FleetHub : IStagedCopies
 
     public RolloutState State => Store.State;
 
-    public int FeatureLevel { get; set; } = FeatureLevels.RolloutSteering;
+    public int FeatureLevel { get; set; } = FeatureLevels.Supported;
 
     public bool IsDiskLow { get; set; }
 

@@ -14,6 +14,7 @@ internal sealed class FleetRegion(string name, int ring, int nodes, TimeProvider
     private readonly KeyspaceName _keyspace = KeyspaceName.Parse(RolloutNames.Ring(FleetHub.Name, ring));
     private readonly ReaderTable?[] _tables = [.. Enumerable.Range(0, nodes).Select(_ => new ReaderTable(time))];
     private readonly long[] _upAt = new long[nodes];
+    private RolloutState? _state;
 
     public string Name => name;
 
@@ -44,7 +45,7 @@ internal sealed class FleetRegion(string name, int ring, int nodes, TimeProvider
         {
             if (_tables[node % nodes] is { } table)
             {
-                table.Add("", _keyspace, report);
+                table.Add("", _keyspace, report, _state);
                 return true;
             }
         }
@@ -62,6 +63,7 @@ internal sealed class FleetRegion(string name, int ring, int nodes, TimeProvider
         if (now >= CutOffUntil && IsReachable)
         {
             (Rows, Revision) = (hub.RowsOf(_keyspace.Value), hub.Store.Revision);
+            _state = hub.State;
         }
     }
 

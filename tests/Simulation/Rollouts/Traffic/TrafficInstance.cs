@@ -36,7 +36,10 @@ internal sealed class TrafficInstance(int number, TimeProvider time, Random rand
         operation.Count(RequestOutcome.ClientError, TimeSpan.Zero, refused);
         operation.Count(RequestOutcome.Failed, TimeSpan.Zero, hanging - Open(operation, hanging, TimeSpan.FromDays(1)));
 
-        var left = requests - failing - hanging - refused;
+        var redirected = service.Redirects == 0 ? 0 : Draw(requests - failing - hanging - refused, service.Redirects);
+        operation.Count(RequestOutcome.Redirected, TimeSpan.Zero, redirected);
+
+        var left = requests - failing - hanging - refused - redirected;
         for (var groups = Math.Min(left, MaxDurations); groups > 0; groups--)
         {
             var some = left / groups;
@@ -65,7 +68,9 @@ internal sealed class TrafficInstance(int number, TimeProvider time, Random rand
         {
             Requests = new(all.Total, all.Failed),
             RecentRequests = new(all.Recent, all.RecentFailed),
-            Operations = isOldPackage ? null : [.. added.Select(one => new OperationCount(one.Name, new(one.Total, one.Failed, one.ClientErrors)))],
+            Operations = isOldPackage
+                ? null
+                : [.. added.Select(one => new OperationCount(one.Name, new(one.Total, one.Failed, one.ClientErrors, one.Redirects)))],
         };
     }
 

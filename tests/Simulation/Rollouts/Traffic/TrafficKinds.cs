@@ -77,7 +77,7 @@ internal static class TrafficKinds
         new(kind, false, random => Shop(random, 1 / 60.0, trouble(random)));
 
     /// <summary>The checkout has up to 1,000 requests a second, and the other routes together up to 20 times as many.</summary>
-    private static TrafficScenario Shop(Random random, double least, Func<string, Moment, Service, Service> serve)
+    public static TrafficScenario Shop(Random random, double least, Func<string, Moment, Service, Service> serve)
     {
         var perSecond = least * Math.Pow(1_000 / least, Math.Pow(random.NextDouble(), 2));
         var others = random.Next(10) == 0 ? 50 : random.Next(6);

@@ -26,6 +26,9 @@ internal readonly record struct Service(double PerSecond)
     /// <summary>The share that gets an answer such as 403 or 404.</summary>
     public double ClientErrors { get; init; }
 
+    /// <summary>The share that gets an answer such as 302.</summary>
+    public double Redirects { get; init; }
+
     /// <summary>The median duration of an answer. Single answers take from a third of it to three times as long.</summary>
     public double Seconds { get; init; } = 0.03;
 }
@@ -52,6 +55,8 @@ internal sealed record TrafficScenario(IReadOnlyList<Route> Routes)
 
     /// <summary>True for packages of version 0.5, which name no operations.</summary>
     public bool HasOldPackages { get; init; }
+
+    public bool IsStrict { get; init; }
 }
 
 /// <summary>A kind of change or trouble. Each seed gives another scenario of that kind.</summary>

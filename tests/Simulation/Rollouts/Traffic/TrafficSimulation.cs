@@ -9,6 +9,10 @@ internal sealed class TrafficSimulation : TimeProvider
     private const string Key = "checkout";
     private const int Old = 1;
     private const int Changed = 2;
+    private const int Corrected = 3;
+
+    /// <summary>A ring that has waited this many milliseconds for a decision needs a person.</summary>
+    private const long PatienceOfPerson = 600_000;
 
     private readonly TrafficScenario _scenario;
     private readonly Random _random;
@@ -18,6 +22,7 @@ internal sealed class TrafficSimulation : TimeProvider
     private readonly long _writtenAt;
     private long _now = 1_000_000;
     private long _failures;
+    private int _reachedRings;
     private long? _twentiethFailureAt;
 
     public TrafficSimulation(int seed, Func<Random, TrafficScenario> create)
@@ -38,7 +43,7 @@ internal sealed class TrafficSimulation : TimeProvider
 
     public bool HasArrived => _hub.RowsOf(FleetHub.Name)[Key] == Changed;
 
-    public bool HasStoppedInFirstRing => State.Reason is not null && _changedAt.Count == 1;
+    public bool HasStoppedInFirstRing => State.Reason is not null && _reachedRings == 1;
 
     /// <summary>The time from the twentieth failure of wholly broken routes to the end of the run; zero if there were fewer.</summary>
     public TimeSpan SinceTwentiethFailure => TimeSpan.FromMilliseconds(_now - (_twentiethFailureAt ?? _now));
@@ -48,18 +53,63 @@ internal sealed class TrafficSimulation : TimeProvider
 
     public override long GetTimestamp() => _now;
 
+    /// <summary>Stages the keyspace, lets the history pass, and rolls the change out.</summary>
     public TrafficSimulation Run()
     {
-        _hub.Send(new(OrderKind.Set) { Plan = new(_regions.ConvertAll(one => one.Region.Name), _scenario.Bake) });
-        Judge();
+        var plan = new RolloutPlan(_regions.ConvertAll(one => one.Region.Name), _scenario.Bake) { IsStrict = _scenario.IsStrict };
+        Order(new(OrderKind.Set) { Plan = plan });
         while (_now < _writtenAt)
         {
             Step(10_000);
         }
 
-        _hub.Write(Key, Changed);
-        var end = _now + (_scenario.Rings * (_scenario.Bake + TimeSpan.FromHours(2)).TotalMilliseconds);
-        while (_now < end && !HasArrived && State.Reason is null)
+        return Repeat();
+    }
+
+    /// <summary>Writes the change, and goes on until its rollout has ended or has long waited for a person.</summary>
+    public TrafficSimulation Repeat() => Write(Changed);
+
+    /// <summary>Rolls out a value with which the application works as before the change.</summary>
+    public TrafficSimulation Correct() => Write(Corrected);
+
+    /// <summary>Rolls out another key, which does nothing.</summary>
+    public TrafficSimulation ChangeOtherKey() => Write(Changed, "banner");
+
+    public TrafficSimulation Pass(TimeSpan time) => RunUntil(() => false, time);
+
+    public TrafficSimulation Order(RolloutOrder order)
+    {
+        _hub.Send(order);
+        Judge();
+        return this;
+    }
+
+    public TrafficSimulation ChangeLeader()
+    {
+        _hub.ChangeLeader();
+        return this;
+    }
+
+    private TrafficSimulation Write(int value, string key = Key)
+    {
+        _hub.Write(key, value);
+        _reachedRings = 0;
+        var decidedAt = long.MaxValue;
+        bool HasEnded()
+        {
+            decidedAt = State.AwaitsDecision ? Math.Min(decidedAt, _now + PatienceOfPerson) : long.MaxValue;
+            return _hub.RowsOf(FleetHub.Name).GetValueOrDefault(key) == value || State.Reason is not null || _now >= decidedAt;
+        }
+
+        // A hold ends a moment after the write.
+        Pass(TimeSpan.FromSeconds(State.Reason is null ? 0 : 2.5));
+        return RunUntil(HasEnded, _scenario.Rings * (_scenario.Bake + TimeSpan.FromHours(2)));
+    }
+
+    private TrafficSimulation RunUntil(Func<bool> hasEnded, TimeSpan limit)
+    {
+        var end = _now + limit.TotalMilliseconds;
+        while (_now < end && !hasEnded())
         {
             Step(2_500);
             Judge();
@@ -84,6 +134,11 @@ internal sealed class TrafficSimulation : TimeProvider
             if (region.Rows.GetValueOrDefault(Key) == Changed)
             {
                 _changedAt.TryAdd(region.Ring, _now);
+                _reachedRings = Math.Max(_reachedRings, region.Ring);
+            }
+            else
+            {
+                _changedAt.Remove(region.Ring);
             }
 
             for (var number = 0; number < instances.Length; number++)

@@ -22,6 +22,27 @@ public sealed class TrafficTests
     public void The_same_holds_for_kinds_that_were_written_without_the_gate(bool areBad, int percent) => Check(ReviewedKinds.All, areBad, percent);
 
     [Fact]
+    public void A_strict_plan_lets_good_changes_arrive_without_a_person() =>
+        Check(Strict([.. TrafficKinds.All, .. ReviewedKinds.All, .. RefusalKinds.All]), areBad: false, percent: 95, seeds: 10);
+
+    [Fact]
+    public void A_strict_plan_takes_back_changes_that_turn_callers_away() =>
+        Check(Strict(RefusalKinds.All), areBad: true, percent: 95, seeds: 10);
+
+    [Fact]
+    public void Without_a_strict_plan_those_changes_pass_with_a_doubt()
+    {
+        var runs =
+            from kind in RefusalKinds.All.Where(one => one.IsBad).AsParallel()
+            from seed in Enumerable.Range(0, 3)
+            let run = new TrafficSimulation(seed, kind.Create).Run()
+            where !run.HasArrived || run.State.FinishedDoubts is not [{ Kind: DoubtKind.Collapsed, Ring: 1 }, ..]
+            select $"{kind.Name}, seed {seed}: {run.State.Reason}";
+
+        Assert.Empty(runs.ToList());
+    }
+
+    [Fact]
     public void A_change_that_fails_all_requests_is_taken_back_within_a_minute_of_the_twentieth_failure() => Assert.All(
         Enumerable.Range(1, 100),
         seed => Assert.InRange(new TrafficSimulation(seed, TrafficKinds.AllFail.Create).Run().SinceTwentiethFailure.TotalSeconds, 0, 60));
@@ -67,15 +88,18 @@ public sealed class TrafficTests
     private static TrafficSimulation Run(Func<Moment, Service> checkout) =>
         new TrafficSimulation(1, _ => new([new(TrafficKinds.Checkout, checkout), new("GET /", _ => new(40))])).Run();
 
-    private static void Check(IReadOnlyList<TrafficKind> kinds, bool areBad, int percent)
+    private static List<TrafficKind> Strict(IEnumerable<TrafficKind> kinds) =>
+        [.. kinds.Select(kind => kind with { Create = random => kind.Create(random) with { IsStrict = true } })];
+
+    private static void Check(IReadOnlyList<TrafficKind> kinds, bool areBad, int percent, int seeds = SeedsOfKind)
     {
-        var runs = kinds.SelectMany((kind, i) => Enumerable.Range(i * 1_000, SeedsOfKind).Select(seed => (Kind: kind, Seed: seed)))
+        var runs = kinds.SelectMany((kind, i) => Enumerable.Range(i * 1_000, seeds).Select(seed => (Kind: kind, Seed: seed)))
             .Where(one => one.Kind.IsBad == areBad).ToList();
         var wrong = (
             from one in runs.AsParallel().AsOrdered()
             let run = new TrafficSimulation(one.Seed, one.Kind.Create).Run()
             where !(areBad ? run.HasStoppedInFirstRing : run.HasArrived)
-            select $"{one.Kind.Name}, seed {one.Seed}: {run.State.Reason ?? "it has arrived"}").ToList();
+            select $"{one.Kind.Name}, seed {one.Seed}: {run.State.Reason ?? run.State.Doubts?[0].Text ?? "it has arrived"}").ToList();
 
         var result = $"{runs.Count - wrong.Count} of {runs.Count} are right.\n{string.Join('\n', wrong)}";
         TestContext.Current.TestOutputHelper?.WriteLine(result);

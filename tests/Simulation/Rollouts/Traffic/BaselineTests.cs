@@ -1,0 +1,64 @@
+namespace Quicksilver.Simulation.Rollouts;
+
+/// <summary>
+/// Goal: neither a few requests nor the minutes of a rejected change excuse failures. Method: a page that only the change links to, and
+/// that always fails, in the simulation of traffic.
+/// </summary>
+public sealed class BaselineTests
+{
+    public static TheoryData<bool, int, int> SecondAttempts
+    {
+        get
+        {
+            var all = new TheoryData<bool, int, int>();
+            foreach (var isRefused in (bool[])[false, true])
+            {
+                foreach (var minutes in (int[])[0, 5, 40])
+                {
+                    all.Add(isRefused, minutes, 1);
+                    all.Add(isRefused, minutes, 10);
+                }
+            }
+
+            return all;
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(SecondAttempts))]
+    public void The_second_attempt_stops_where_the_first_did(bool isRefused, int minutesBetween, int bakeMinutes)
+    {
+        Service Serve(Moment at) => isRefused ? new(1) { ClientErrors = at.HasChange ? 1 : 0 } : new(at.HasChange ? 1 : 0) { Failing = 1 };
+        var scenario = Shop(Serve) with { IsStrict = isRefused, Bake = TimeSpan.FromMinutes(bakeMinutes), History = TimeSpan.FromMinutes(1) };
+        var run = new TrafficSimulation(1, _ => scenario).Run();
+        Assert.True(run.HasStoppedInFirstRing);
+        Assert.Null(run.Correct().State.Reason);
+
+        run.Pass(TimeSpan.FromMinutes(minutesBetween)).Repeat();
+
+        Assert.True(run.HasStoppedInFirstRing);
+        Assert.Equal(0, run.State.Operations![0].Before.Failed + run.State.Operations[0].Before.ClientErrors);
+    }
+
+    [Theory]
+    [InlineData(10)]
+    [InlineData(60)]
+    [InlineData(120)]
+    public void A_few_failed_requests_before_the_change_excuse_no_broken_page(int secondsOfTrying)
+    {
+        Service Serve(Moment at) => new(at.HasChange ? 1 : 0.1 * Convert.ToInt32(at.IsWithin(-300, secondsOfTrying))) { Failing = 1 };
+
+        Assert.All(Enumerable.Range(1, 5), seed => Assert.True(new TrafficSimulation(seed, _ => Shop(Serve)).Run().HasStoppedInFirstRing));
+    }
+
+    [Fact]
+    public void The_minutes_of_a_change_that_has_passed_are_part_of_the_baseline()
+    {
+        var run = new TrafficSimulation(1, _ => Shop(at => new(at.HasChange ? 1 : 0))).Run().ChangeOtherKey();
+
+        Assert.InRange(run.State.Operations!.Single(one => one is { Ring: 2, Operation: "GET /wishlist" }).Before.Total, 1_000, 1_500);
+    }
+
+    private static TrafficScenario Shop(Func<Moment, Service> wishlist) =>
+        new([new("GET /wishlist", wishlist), new("GET /", _ => new(5))]) { Instances = 1, History = TimeSpan.FromMinutes(10) };
+}

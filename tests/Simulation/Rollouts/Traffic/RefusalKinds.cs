@@ -1,0 +1,100 @@
+using Quicksilver.Model;
+
+namespace Quicksilver.Simulation.Rollouts;
+
+/// <summary>The kinds of changes that turn callers away without a server error, and the innocent traffic that resembles them.</summary>
+internal static class RefusalKinds
+{
+    private const string Checkout = TrafficKinds.Checkout;
+
+    public static IReadOnlyList<TrafficKind> All { get; } =
+    [
+        Bad("a rate limit refuses nearly everybody", (_, at, usual) => at.HasChange ? usual with { ClientErrors = 0.97 } : usual),
+        Bad("a block list refuses most callers", (_, at, usual) => at.HasChange ? usual with { ClientErrors = 0.75 } : usual),
+        Bad("one route is forbidden", (name, at, usual) => name == Checkout && at.HasChange ? usual with { ClientErrors = 1 } : usual),
+        Bad("one route sends everybody to sign in", (name, at, usual) =>
+            name == Checkout && at.HasChange ? usual with { Redirects = 1 } : usual),
+        Bad("refused callers retry", (name, at, usual) =>
+            name == Checkout && at.HasChange ? new(5 * usual.PerSecond) { ClientErrors = 0.98 } : usual),
+        Bad("a quota runs out after a while", (_, at, usual) => at.SinceChange > 200 ? usual with { ClientErrors = 1 } : usual),
+        new("one route is deleted", true, random => Unrouted(random, name => name == Checkout)),
+        new("all routes are deleted", true, random => Unrouted(random, _ => true)),
+
+        Good("the first ring is idle", _ => (_, at, usual) => at.Region == 1 ? new(0) : usual),
+        Good("the first ring becomes idle", random =>
+        {
+            var from = random.Next(-1_800, 1_200);
+            return (_, at, usual) => at.Region == 1 && at.Seconds > from ? new(0) : usual;
+        }),
+        new("bots ask for paths without a route", false, random => WithBots(random, Shop(random, (_, _, usual) => usual))),
+        new("only bots visit an idle ring", false, random => WithBots(random, Shop(random, (_, at, usual) => at.Region == 1 ? new(0) : usual))),
+        new("visitors come and go among bots", false, random =>
+        {
+            var (period, phase) = (random.Next(300, 1_800), random.Next(4_000, 9_000));
+            return WithBots(random, Shop(random, (name, at, usual) =>
+                (at.Seconds + (phase * name[^1])) % period < period / 3.0 ? usual : new(0)));
+        }),
+        new("a route has long been broken", false, random => WithRareRoute(random, new() { Failing = 1 })),
+        new("a route has long refused its callers", false, random => WithRareRoute(random, new() { ClientErrors = 1 })),
+        new("a route always redirects", false, random => WithRareRoute(random, new() { Redirects = 1 })),
+        new("a route is renamed among bots", false, random =>
+        {
+            var shop = WithBots(random, Shop(random, (_, _, usual) => usual));
+            var old = shop.Routes[0];
+            Route[] names = [old with { Serve = at => at.HasChange ? new(0) : old.Serve(at) }, new("POST /pay", at => at.HasChange ? old.Serve(at) : new(0))];
+            return shop with { Routes = [.. names, .. shop.Routes.Skip(1)] };
+        }),
+        Good("sign-ins fail everywhere for a while", random =>
+        {
+            var (from, seconds) = (random.Next(-100, 500), random.Next(30, 400));
+            return (_, at, usual) => at.IsWithin(from, seconds) ? usual with { ClientErrors = 1 } : usual;
+        }),
+        Good("sign-ins fail in the canary for half a minute", random =>
+        {
+            var from = random.Next(600);
+            return (_, at, usual) => at.Region == 1 && at.IsWithin(from, 30) ? usual with { ClientErrors = 1 } : usual;
+        }),
+        Good("a route began to refuse its callers before the change", random =>
+        {
+            var from = -random.Next(150, 1_800);
+            return (name, at, usual) => name == Checkout && at.Seconds > from ? usual with { ClientErrors = 1 } : usual;
+        }),
+    ];
+
+    private static TrafficKind Bad(string kind, Func<string, Moment, Service, Service> change) => new(kind, true, random => Shop(random, change));
+
+    private static TrafficKind Good(string kind, Func<Random, Func<string, Moment, Service, Service>> trouble) =>
+        new(kind, false, random => Shop(random, trouble(random)));
+
+    /// <summary>The checkout has at least 60 requests in a bake.</summary>
+    private static TrafficScenario Shop(Random random, Func<string, Moment, Service, Service> serve) => TrafficKinds.Shop(random, 0.1, serve);
+
+    /// <summary>With the change, the requests of some routes match none, and get a 404.</summary>
+    private static TrafficScenario Unrouted(Random random, Func<string, bool> isDeleted)
+    {
+        var shop = Shop(random, (_, _, usual) => usual);
+        var deleted = shop.Routes.Where(route => isDeleted(route.Name)).ToList();
+        var others = new Route(
+            RequestCounter.Others, at => new(at.HasChange ? deleted.Sum(route => route.Serve(at).PerSecond) : 0) { ClientErrors = 1 });
+        var gone = deleted.Select(route => route with { Serve = at => at.HasChange ? new(0) : route.Serve(at) });
+        return shop with { Routes = [.. gone, .. shop.Routes.Except(deleted), others] };
+    }
+
+    /// <summary>A few bots always call, and a scanner visits the first region at some time.</summary>
+    private static TrafficScenario WithBots(Random random, TrafficScenario scenario)
+    {
+        var (steady, scanning) = (random.NextDouble(), Math.Pow(100, random.NextDouble()));
+        var (from, seconds) = (random.Next(-600, 600), random.Next(60, 1_800));
+        var bots = new Route(
+            RequestCounter.Others, at => new(steady + (at.Region == 1 && at.IsWithin(from, seconds) ? scanning : 0)) { ClientErrors = 1 });
+        return scenario with { Routes = [.. scenario.Routes, bots] };
+    }
+
+    /// <summary>The route has from one request in an hour to one in a second.</summary>
+    private static TrafficScenario WithRareRoute(Random random, Service service)
+    {
+        var perSecond = Math.Pow(3_600, random.NextDouble()) / 3_600;
+        var shop = Shop(random, (_, _, usual) => usual);
+        return shop with { Routes = [.. shop.Routes, new("GET /export", _ => service with { PerSecond = perSecond })] };
+    }
+}
