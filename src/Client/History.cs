@@ -45,6 +45,10 @@ public interface IKeyspaceHistory
     /// Finds out what has to change so that all keys with a prefix, empty for all keys, are again what they were at a revision. Changes nothing. Fails with
     /// TooOld if the change log does not reach back to the revision, and with InvalidRequest if more than 100,000 keys were changed since.
     /// </summary>
+    /// <remarks>
+    /// For <c>NAME.next</c> of a staged keyspace, the keys go back to what the stable copy served at the revision, which needs the right
+    /// to read <c>NAME</c>. If the revision is a write to these keys, what was written by then and served later counts too.
+    /// </remarks>
     ValueTask<UndoPlan> PlanUndoAsync(ReadOnlyMemory<byte> prefix, Revision to, CancellationToken cancellation = default);
 
     /// <summary>Plans the undo of the keys that start with a text.</summary>
@@ -81,6 +85,31 @@ public sealed record KeyVersion([property: Id(0)] Revision Revision, [property: 
 
     /// <summary>If the key was deleted with all keys of a prefix: the prefix.</summary>
     [Id(4)] public Key? DeletedPrefix { get; init; }
+
+    /// <summary>In the history of a staged keyspace or of its <c>NAME.next</c>: how far the version got.</summary>
+    [Id(5)] public VersionOutcome Rollout { get; init; }
+}
+
+/// <summary>How far a version of a key got in a staged keyspace. On the wire: explicit numbers, append-only.</summary>
+public enum VersionOutcome
+{
+    /// <summary>The keyspace is not staged, or the history is that of one ring or of the stable copy.</summary>
+    Unspecified = 0,
+
+    /// <summary>The change log or the caller's rights do not reach back far enough, or the key has changed too often since.</summary>
+    Unknown = 1,
+
+    /// <summary>The stable copy has had it: it has passed all rings, was pushed, or was written before staging began.</summary>
+    Served = 2,
+
+    /// <summary>It waits for a rollout, or its rollout is running.</summary>
+    Pending = 3,
+
+    /// <summary>It reached at least the first ring, and was taken back before it had passed all rings.</summary>
+    TakenBack = 4,
+
+    /// <summary>It was replaced or discarded before any ring had it.</summary>
+    NeverServed = 5,
 }
 
 /// <summary>What <see cref="ICatalog.UndeleteAsync"/> has done.</summary>
