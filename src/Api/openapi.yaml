@@ -643,6 +643,10 @@ components:
               committedAt: { type: string, format: date-time }
               principal: { type: string, description: Who made the change. Missing for a certificate of the cluster }
               deleted: { type: boolean }
+              rollout:
+                type: string
+                enum: [served, pending, takenBack, neverServed, unknown]
+                description: How far the version got. Missing if the keyspace is not staged
         before: { type: integer, format: int64, description: "Pass it to get the next page, which can be empty and still not be the last. Missing on the last one" }
         retainedFrom: { type: integer, format: int64, description: "On the last page: changes before this revision are no longer retained" }
     AuditedRevision:

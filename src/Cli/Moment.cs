@@ -57,6 +57,9 @@ internal static class Moment
         !TryParse(text, TimeProvider.System.GetUtcNow(), out var revision, out var time) ? throw new FormatException($"'{text}' is not {Forms}.")
             : revision ?? await history.FindRevisionAsync(time, cancellation);
 
+    /// <summary>False for a time or an age.</summary>
+    public static bool IsRevision(string text) => TryParse(text, DateTimeOffset.UnixEpoch, out var revision, out _) && revision is not null;
+
     /// <summary>The plan for a revision that does not exist yet is empty, as if nothing had changed.</summary>
     public static void ThrowIfFuture(UndoPlan plan)
     {

@@ -54,7 +54,7 @@ internal sealed class PastScan(IKeyspace keyspace, ScanOptions options, Revision
         }
 
         // After the scan: so what was changed or deleted while it ran is in the plan.
-        var plan = await keyspace.History.PlanUndoAsync(options.Prefix, at, cancellation);
+        var plan = await KeyspaceHistory.PlanAsWrittenAsync(keyspace.History, options.Prefix, at, cancellation);
         Moment.ThrowIfFuture(plan);
         keys.UnionWith(plan.Steps.Where(step => step.Version is not null).Select(step => step.Key).Where(IsAsked));
         Lost = [.. plan.Lost.Where(IsAsked)];

@@ -38,6 +38,27 @@ public sealed class KeptRowTests
     }
 
     [Fact]
+    public async Task The_timeline_of_a_key_does_not_take_a_lost_value_for_an_absent_one()
+    {
+        await using var hub = new UndoHub(featureLevel: 3);
+        hub.Put("lost", "old");
+        hub.Put("same", "old");
+        var early = hub.Revision;
+        hub.Put("same-later", "old");
+        hub.Truncate();
+        var cut = hub.Revision;
+        hub.Put("lost", "new");
+        async Task<ulong?> HashAtAsync(string key, Revision at) => (await KeyTimeline.ReadAsync(hub.Flags, key, at, 10, Stop)).At(at)?.Hash;
+
+        var old = RolloutClient.HashOf(await hub.Flags.GetAsync("same", cancellation: Stop));
+        Assert.Equal((old, old), (await HashAtAsync("same", early), await HashAtAsync("same", cut)));
+        Assert.Equal(ContentHash.Absent, await HashAtAsync("never", cut));
+        Assert.All(
+            [await HashAtAsync("lost", cut), await HashAtAsync("never", early), await HashAtAsync("same-later", early)],
+            hash => Assert.Null(hash));
+    }
+
+    [Fact]
     public async Task A_truncation_keeps_nothing_for_a_change_that_is_beyond_the_retention_and_still_in_the_log()
     {
         await using var hub = new UndoHub();

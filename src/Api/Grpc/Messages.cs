@@ -59,6 +59,7 @@ internal static class Messages
     public static V1.Version ToVersion(Key key, KeyVersion version, bool withoutLargeValues) => new()
     {
         Revision = version.Revision.Value, Entry = version.Entry is { } entry ? ToEntry(key, entry, withoutLargeValues) : null, CommittedAt = ToTime(version.CommittedAt), Principal = version.Principal ?? "",
+        Rollout = (V1.Version.Types.Outcome)(int)version.Rollout,
     };
 
     public static V1.AuditedRevision ToRevision(AuditEntry entry) => new()

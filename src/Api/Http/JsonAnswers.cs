@@ -59,6 +59,11 @@ internal static class JsonAnswers
     {
         json.WriteStartObject();
         WriteAuthor(json, version.CommittedAt, version.Principal);
+        if (version.Rollout != VersionOutcome.Unspecified)
+        {
+            json.WriteString("rollout", JsonNamingPolicy.CamelCase.ConvertName(version.Rollout.ToString()));
+        }
+
         if (version.Entry is { } entry)
         {
             Write(json, entry);

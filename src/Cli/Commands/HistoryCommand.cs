@@ -68,8 +68,17 @@ internal static class HistoryCommand
             _ => "deleted",
         };
         var by = Author.Shown(version.Principal ?? "-");
-        run.WriteLine($"{(version.CommittedAt is { } at ? $"{at:u}" : "-")}\t{version.Revision}\t{by}\t{what}");
+        run.WriteLine($"{(version.CommittedAt is { } at ? $"{at:u}" : "-")}\t{version.Revision}\t{by}\t{what}{MarkOf(version)}");
     }
+
+    private static string MarkOf(KeyVersion version) => version.Rollout switch
+    {
+        VersionOutcome.Pending => "\t(not served yet)",
+        VersionOutcome.TakenBack => "\t(taken back)",
+        VersionOutcome.NeverServed => "\t(never served)",
+        VersionOutcome.Unknown => "\t(not known whether it was served)",
+        _ => "",
+    };
 
     /// <summary>As an event of <c>qs watch</c>, without the key: these are no changes to repeat.</summary>
     private static void WriteJson(Utf8JsonWriter json, KeyVersion version)
@@ -83,6 +92,11 @@ internal static class HistoryCommand
         if (version.Principal is { } principal)
         {
             json.WriteString("principal", principal);
+        }
+
+        if (version.Rollout != VersionOutcome.Unspecified)
+        {
+            json.WriteString("rollout", JsonNamingPolicy.CamelCase.ConvertName(version.Rollout.ToString()));
         }
 
         json.WriteString("event", version.Entry is not null ? "put" : version.DeletedPrefix is not null ? "prefixDeleted" : "deleted");

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text;
 using Quicksilver.Cli.CommandLine;
-using Quicksilver.Cli.Ndjson;
 using Quicksilver.Cli.Rollouts;
 using Quicksilver.Client;
 using Quicksilver.Model;
@@ -15,9 +14,9 @@ internal static class UndoCommand
     {
         var keyspace = ValueCommands.KeyspaceArgument();
         var prefix = new AnyText("prefix") { Description = "Prefix of the keys; '' for all keys" };
-        var to = Moment.Option("--to", "State to go back to");
+        var to = Moment.Option("--to", "State to go back to, as the stable copy served it if the keyspace is staged");
         to.Required = true;
-        var yes = new Option<bool>("--yes") { Description = "Confirm; without it the changes are only shown" };
+        var yes = new Option<bool>("--yes") { Description = "Confirm; without it the changes are only shown, with their values" };
         var unchangedSince = new Option<long?>("--if-unchanged-since")
         {
             Description = "Only if no key has changed after this revision, which is shown without --yes", Validators = { Checks.AtLeast(0) },
@@ -35,11 +34,19 @@ internal static class UndoCommand
             async (parsed, run) =>
             {
                 var target = await WriteTarget.OpenAsync(run, parsed.GetRequiredValue(keyspace), parsed.GetValue(now));
-                var (history, start) = (target.Keyspace.History, Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)));
-                var revision = await Moment.FindAsync(parsed.GetRequiredValue(to)!, history, run.Cancellation);
-                await ThrowIfStagedAsync(run, target.Keyspace.Name.Value, revision);
-                var plan = await history.PlanUndoAsync(start, revision, run.Cancellation);
+                var (history, start) = ((KeyspaceHistory)target.Keyspace.History, Encoding.UTF8.GetBytes(parsed.GetRequiredValue(prefix)));
+                var moment = parsed.GetRequiredValue(to)!;
+                var revision = await Moment.FindAsync(moment, history, run.Cancellation);
+                await ThrowIfStagedAsync(run, target.Keyspace.Name.Value, moment);
+                var plan = await history.PlanUndoAsync(start, revision, mayNameWrite: Moment.IsRevision(moment), run.Cancellation);
                 Moment.ThrowIfFuture(plan);
+                var staged = await history.FindStagedAsync(run.Cancellation);
+                if (staged is not null)
+                {
+                    await run.Errors.WriteLineAsync(
+                        $"qs: '{staged.Name}' is staged, so keys go back only to values that its stable copy has served.");
+                }
+
                 plan = target.PushedTo is null ? plan : await WithServedKeysAsync(run, target, start, plan);
                 if (!parsed.GetValue(yes))
                 {
@@ -50,7 +57,8 @@ internal static class UndoCommand
                     }
 
                     await check.WarnAsync(run, target.Served);
-                    return await ShowAsync(run, plan);
+                    await new UndoPreview(run, target, staged).WriteAsync(plan.Steps);
+                    return await SumUpAsync(run, plan);
                 }
 
                 if (parsed.GetValue(unchangedSince) is { } seen && plan.Steps.FirstOrDefault(step => step.ChangedAt.Value > seen) is { } changed)
@@ -72,7 +80,7 @@ internal static class UndoCommand
         {
             if (!steps.Exists(step => step.Key == key) && !plan.Lost.Contains(key)
                 && await target.Keyspace.History.ListAsync(key, run.Cancellation).FirstOrDefaultAsync(run.Cancellation) is { } deletion
-                && deletion.Revision > plan.To && deletion.Revision <= plan.Seen && plan.LostPrefixes.Count == 0)
+                && deletion.Revision <= plan.Seen && plan.LostPrefixes.Count == 0)
             {
                 steps.Add(new(key, deletion.Revision, IsThere: false, Version: null));
                 target.ThrowIfTooMany(steps.Count);
@@ -83,8 +91,9 @@ internal static class UndoCommand
     }
 
     /// <summary>The hub would refuse the write, but only after a plan that shows the changes of one ring.</summary>
-    private static async Task ThrowIfStagedAsync(Invocation run, string name, Revision to)
+    private static async Task ThrowIfStagedAsync(Invocation run, string name, string moment)
     {
+        var to = moment.Contains(' ', StringComparison.Ordinal) ? $"\"{moment}\"" : moment;
         if ((await StagedPast.FindAsync(run.Client, name, run.Cancellation))?.Name == name)
         {
             throw new QuicksilverException(
@@ -94,29 +103,8 @@ internal static class UndoCommand
         }
     }
 
-    private static async Task<int> ShowAsync(Invocation run, UndoPlan plan)
+    private static async Task<int> SumUpAsync(Invocation run, UndoPlan plan)
     {
-        foreach (var step in plan.Steps)
-        {
-            var what = step.Version is null ? "deleted" : "put";
-            if (run.Json)
-            {
-                run.WriteJson(json =>
-                {
-                    json.WriteString("event", what);
-                    RowJson.WriteBytes(json, "key", step.Key.Span);
-                    if (step.Version is { } version)
-                    {
-                        json.WriteNumber("fromRevision", version.Value);
-                    }
-                });
-            }
-            else
-            {
-                run.WriteLine($"{what}\t{step.Key}");
-            }
-        }
-
         await WarnAsync(run, plan);
         var put = plan.Steps.Count(step => step.Version is not null);
         await run.Errors.WriteLineAsync(plan.Steps.Count == 0

@@ -54,7 +54,7 @@ internal sealed class InputKeys(IKeyspace keyspace, StoredRows stored, ReadOnlyM
     public async IAsyncEnumerable<ImportRow> RepairAsync(
         Revision start, Revision before, Func<Key, bool> isWritten, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var plan = await keyspace.History.PlanUndoAsync(prefix, start, cancellation).ConfigureAwait(false);
+        var plan = await KeyspaceHistory.PlanAsWrittenAsync(keyspace.History, prefix, start, cancellation).ConfigureAwait(false);
         if (plan.LostPrefixes is [var lost, ..])
         {
             throw new QuicksilverException(QuicksilverErrorCode.TooOld, $"The earlier keys of the prefix '{lost}' cannot be read.");

@@ -18,7 +18,12 @@ internal sealed partial class KeyspaceHistory
     private readonly record struct Prepared(UndoStep Step, Mutation Mutation, Entry? Large = null);
 
     /// <inheritdoc/>
-    public async ValueTask<UndoPlan> PlanUndoAsync(ReadOnlyMemory<byte> prefix, Revision to, CancellationToken cancellation)
+    public ValueTask<UndoPlan> PlanUndoAsync(ReadOnlyMemory<byte> prefix, Revision to, CancellationToken cancellation) =>
+        PlanUndoAsync(prefix, to, mayNameWrite: true, cancellation);
+
+    /// <param name="mayNameWrite">False if the revision stands for a time, see <see cref="StagedUndo.PlanAsync"/>.</param>
+    internal async ValueTask<UndoPlan> PlanUndoAsync(
+        ReadOnlyMemory<byte> prefix, Revision to, bool mayNameWrite, CancellationToken cancellation)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(to.Value, nameof(to));
         if (prefix.Length > Limits.MaxKeyBytes)
@@ -26,15 +31,41 @@ internal sealed partial class KeyspaceHistory
             throw new ArgumentException($"The prefix has {prefix.Length} bytes; the limit is {Limits.MaxKeyBytes}.", nameof(prefix));
         }
 
-        if (RolloutNames.AsNext(Name.Value) is not null
-            && await StagedPast.FindBeforeCopyAsync(client, Name.Value, to, cancellation).ConfigureAwait(false) is { } staged)
+        if (await FindStagedAsync(cancellation).ConfigureAwait(false) is { } staged)
         {
-            return await staged.PlanUndoAsync(prefix, to, cancellation).ConfigureAwait(false);
+            return await new StagedUndo(client, staged, prefix, to, cancellation).PlanAsync(mayNameWrite).ConfigureAwait(false);
         }
 
-        await ThrowIfBeforeKeyspaceAsync(to, cancellation).ConfigureAwait(false);
-        return await new UndoPlanner(this, prefix, to).RunAsync(cancellation).ConfigureAwait(false);
+        if (await StagedPast.IsHiddenAsync(client, Name.Value, cancellation).ConfigureAwait(false))
+        {
+            var name = RolloutNames.AsNext(Name.Value);
+            throw new QuicksilverException(
+                QuicksilverErrorCode.AccessDenied,
+                $"An undo of '{Name}' goes back to what '{name}' served, so it needs the right --read {name}. "
+                + $"Without that right, read an earlier value of '{Name}' and write it again.",
+                WriteOutcome.NotCommitted);
+        }
+
+        return await PlanAsWrittenAsync(this, prefix, to, cancellation).ConfigureAwait(false);
     }
+
+    /// <summary>For callers that want to know what a keyspace itself had, even if it is the writers' keyspace of a staged one.</summary>
+    internal static async ValueTask<UndoPlan> PlanAsWrittenAsync(
+        IKeyspaceHistory history, ReadOnlyMemory<byte> prefix, Revision to, CancellationToken cancellation)
+    {
+        if (history is not KeyspaceHistory own)
+        {
+            return await history.PlanUndoAsync(prefix, to, cancellation).ConfigureAwait(false);
+        }
+
+        await own.ThrowIfBeforeKeyspaceAsync(to, cancellation).ConfigureAwait(false);
+        return await new UndoPlanner(own, prefix, to).RunAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Null unless this is the writers' keyspace of a staged one.</summary>
+    internal async ValueTask<StagedPast?> FindStagedAsync(CancellationToken cancellation) => RolloutNames.AsNext(Name.Value) is null
+        ? null
+        : await StagedPast.FindAsync(client, Name.Value, cancellation).ConfigureAwait(false);
 
     /// <inheritdoc/>
     public async ValueTask<UndoResult> UndoAsync(UndoPlan plan, bool inParts, CancellationToken cancellation)
@@ -86,9 +117,11 @@ internal sealed partial class KeyspaceHistory
         var bytes = StepBytes;
         long large = 0;
         var isFirstPart = true;
+        var staged = await FindStagedAsync(cancellation).ConfigureAwait(false);
         foreach (var steps in plan.Steps.Chunk(ReadsAtOnce))
         {
-            foreach (var next in await Task.WhenAll(steps.Select(step => PrepareAsync(step, cancellation).AsTask())).ConfigureAwait(false))
+            var reads = steps.Select(step => PrepareAsync(step, staged, cancellation).AsTask());
+            foreach (var next in await Task.WhenAll(reads).ConfigureAwait(false))
             {
                 if (next is not { Mutation: var mutation } prepared)
                 {
@@ -166,9 +199,9 @@ internal sealed partial class KeyspaceHistory
     }
 
     /// <summary>What brings a key back; null where there is nothing to do, because its time is over.</summary>
-    private async ValueTask<Prepared?> PrepareAsync(UndoStep step, CancellationToken cancellation)
+    private async ValueTask<Prepared?> PrepareAsync(UndoStep step, StagedPast? staged, CancellationToken cancellation)
     {
-        var entry = step.Version is { } version ? await ReadVersionAsync(step.Key, version, cancellation).ConfigureAwait(false) : null;
+        var entry = await ReadTargetAsync(step, staged, cancellation).ConfigureAwait(false);
         var left = entry?.ExpiresAt - client.Requests.Time.GetUtcNow();
         if (entry is null || left <= TimeSpan.Zero)
         {
@@ -199,17 +232,29 @@ internal sealed partial class KeyspaceHistory
         return KeyspaceClient.Refer(put, reference);
     }
 
-    private async ValueTask<Entry> ReadVersionAsync(Key key, Revision revision, CancellationToken cancellation)
+    /// <summary>The version that a step brings back, without a large value; null if the step deletes its key.</summary>
+    /// <param name="staged">From <see cref="FindStagedAsync"/>.</param>
+    internal async ValueTask<Entry?> ReadTargetAsync(UndoStep step, StagedPast? staged, CancellationToken cancellation)
     {
-        var own = await keyspace.Binding.ResolveAsync(ReadOptions.Session, client.Requests.Begin(), cancellation).ConfigureAwait(false);
-        if (revision < own.CreatedAt && await StagedPast.FindAsync(client, Name.Value, cancellation).ConfigureAwait(false) is { } staged)
+        if (step is not { Key: var key, Version: { } revision })
         {
-            return await ((KeyspaceHistory)staged.Stable.History).ReadVersionAsync(key, revision, cancellation).ConfigureAwait(false);
+            return null;
         }
 
-        var answer = await AskAsync(key.Memory, HistoryFlags.ValuesOnly, revision, Revision.None, 1, cancellation).ConfigureAwait(false);
-        return Unpack(answer) is [{ Entry: { } entry } found, ..] && found.Revision == revision
-            ? entry
-            : throw new QuicksilverException(QuicksilverErrorCode.TooOld, $"What '{key}' was at revision {revision} is no longer retained. Plan the undo again.", WriteOutcome.NotCommitted);
+        // A revision belongs to one keyspace. A plan that the caller has made itself may name versions of the writers' keyspace.
+        KeyspaceHistory[] sources = staged is null ? [this] : [(KeyspaceHistory)staged.Stable.History, this];
+        foreach (var source in sources)
+        {
+            var answer = await source.AskAsync(key.Memory, HistoryFlags.ValuesOnly, revision, Revision.None, 1, cancellation)
+                .ConfigureAwait(false);
+            if (source.Unpack(answer) is [{ Entry: { } entry } found, ..] && found.Revision == revision)
+            {
+                return entry;
+            }
+        }
+
+        throw new QuicksilverException(
+            QuicksilverErrorCode.TooOld, $"What '{key}' was at revision {revision} is no longer retained. Plan the undo again.",
+            WriteOutcome.NotCommitted);
     }
 }

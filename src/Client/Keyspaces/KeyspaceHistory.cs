@@ -42,7 +42,8 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
             throw new ArgumentOutOfRangeException(nameof(before), before, "The revision must be at least 1.");
         }
 
-        if (await StagedPast.FindAsync(client, Name.Value, cancellation).ConfigureAwait(false) is { } staged)
+        var staged = await StagedPast.FindAsync(client, Name.Value, cancellation).ConfigureAwait(false);
+        if (staged is not null)
         {
             try
             {
@@ -54,7 +55,10 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
             }
         }
 
-        return await ReadOwnPageAsync(key, before, limit, cancellation).ConfigureAwait(false);
+        var own = await ReadOwnPageAsync(key, before, limit, cancellation).ConfigureAwait(false);
+        return staged is not null || await StagedPast.IsHiddenAsync(client, Name.Value, cancellation).ConfigureAwait(false)
+            ? own with { Versions = [.. own.Versions.Select(version => version with { Rollout = VersionOutcome.Unknown })] }
+            : own;
     }
 
     /// <summary>As <see cref="ReadPageAsync"/>, but of one copy if the keyspace is staged.</summary>
@@ -120,7 +124,7 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
         }
     }
 
-    private async ValueTask ThrowIfBeforeKeyspaceAsync(Revision at, CancellationToken cancellation)
+    internal async ValueTask ThrowIfBeforeKeyspaceAsync(Revision at, CancellationToken cancellation)
     {
         var found = await keyspace.Binding.ResolveAsync(ReadOptions.Session, client.Requests.Begin(), cancellation).ConfigureAwait(false);
         if (at < found.CreatedAt)
@@ -192,7 +196,7 @@ internal sealed partial class KeyspaceHistory(KeyspaceClient keyspace, Quicksilv
         ReadOptions.Session, client.Requests.Begin(), cancellation);
 
     /// <summary>The versions of one key.</summary>
-    private List<KeyVersion> Unpack(HistoryAnswer answer)
+    internal List<KeyVersion> Unpack(HistoryAnswer answer)
     {
         var versions = new List<KeyVersion>();
         var reader = new ByteReader(answer.Changes.Span);

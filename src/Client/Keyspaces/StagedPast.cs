@@ -16,6 +16,9 @@ internal sealed class StagedPast(IQuicksilverClient client, string name, Revisio
 
     public IKeyspace Stable => client.Keyspace(RolloutNames.Stable(name));
 
+    /// <summary>It exists as long as the writers' keyspace, and gets every change first.</summary>
+    public IKeyspace FirstRing => client.Keyspace(RolloutNames.Ring(name, 1));
+
     /// <summary>
     /// For the name of a staged keyspace or of its writers' keyspace. Null for any other, and if the caller may not know of both.
     /// It needs neither the hub nor a right to the state.
@@ -43,6 +46,20 @@ internal sealed class StagedPast(IQuicksilverClient client, string name, Revisio
             || await past.WasFillingAsync(at, cancellation).ConfigureAwait(false))
             ? past
             : null;
+
+    /// <summary>If <see cref="FindAsync"/> has found nothing: true if the name still is the writers' keyspace of a rollout.</summary>
+    public static async ValueTask<bool> IsHiddenAsync(IQuicksilverClient client, string keyspace, CancellationToken cancellation)
+    {
+        try
+        {
+            return RolloutNames.AsNext(keyspace) is not null
+                && await new RolloutClient(client).FindAsync(keyspace, ReadOptions.Session, cancellation).ConfigureAwait(false) is not null;
+        }
+        catch (QuicksilverException e) when (IsOutOfReach(e))
+        {
+            return false;
+        }
+    }
 
     /// <summary>A list has no rings in place of their keyspace, and a region does not ask the hub for a name that it lacks.</summary>
     private static async ValueTask<KeyspaceInfo?> FindListedAsync(IQuicksilverClient client, string name, CancellationToken cancellation)
@@ -83,14 +100,14 @@ internal sealed class StagedPast(IQuicksilverClient client, string name, Revisio
         if (!(before <= since))
         {
             var page = await ((KeyspaceHistory)Next.History).ReadOwnPageAsync(key, before, limit, cancellation).ConfigureAwait(false);
-            versions.AddRange(page.Versions);
+            versions.AddRange(await VersionMarks.AddAsync(this, key, page.Versions, cancellation).ConfigureAwait(false));
             if (versions is [.., { Principal: null } oldest] && await WasFillingAsync(oldest.Revision, cancellation).ConfigureAwait(false))
             {
                 versions.RemoveAt(versions.Count - 1);
             }
             else if (page.Next is not null || page.RetainedFrom is not null)
             {
-                return page;
+                return page with { Versions = versions };
             }
 
             before = since;
@@ -102,39 +119,7 @@ internal sealed class StagedPast(IQuicksilverClient client, string name, Revisio
         }
 
         var earlier = await Stable.History.ReadPageAsync(key, before, limit - versions.Count, cancellation).ConfigureAwait(false);
-        return earlier with { Versions = [.. versions, .. earlier.Versions] };
-    }
-
-    /// <summary>
-    /// Plans to set the writers' keyspace back to a revision before it was filled. The versions are those of the stable copy.
-    /// </summary>
-    public async ValueTask<UndoPlan> PlanUndoAsync(ReadOnlyMemory<byte> prefix, Revision to, CancellationToken cancellation)
-    {
-        var passed = await Stable.History.PlanUndoAsync(prefix, to, cancellation).ConfigureAwait(false);
-        var written = await new UndoPlanner((KeyspaceHistory)Next.History, prefix, since)
-            .ListChangedAsync(cancellation).ConfigureAwait(false);
-
-        // The first copies are the oldest changes, and leave their keys as they were.
-        var filled = since;
-        foreach (var revision in written.Values.Select(step => step.ChangedAt).Distinct().Order())
-        {
-            if (!await WasFillingAsync(revision, cancellation).ConfigureAwait(false))
-            {
-                break;
-            }
-
-            filled = revision;
-        }
-
-        var steps = new List<UndoStep>();
-        var keys = written.Values.Where(step => step.ChangedAt > filled).Concat(passed.Steps).Select(step => step.Key);
-        foreach (var key in keys.Except(passed.Lost).Order())
-        {
-            var then = await Stable.History.GetAsync(key, to, withLargeValue: false, cancellation).ConfigureAwait(false);
-            var step = (written.GetValueOrDefault(key) ?? new(key, since, IsThere: false, null)) with { Version = then?.Revision };
-            steps.AddRange(step.IsThere || then is not null ? [step] : []);
-        }
-
-        return passed with { Steps = steps };
+        versions.AddRange(earlier.Versions.Select(version => version with { Rollout = VersionOutcome.Served }));
+        return earlier with { Versions = versions };
     }
 }

@@ -80,11 +80,12 @@ internal sealed class UndoPlanner(KeyspaceHistory history, ReadOnlyMemory<byte> 
             isWhole ? [] : [.. _open.Order()], oldest);
     }
 
-    /// <summary>In place of <see cref="RunAsync"/>: the last change of each key that was put or deleted after the revision.</summary>
-    public async ValueTask<Dictionary<Key, UndoStep>> ListChangedAsync(CancellationToken cancellation)
+    /// <summary>In place of <see cref="RunAsync"/>: its plan, and a step for each key that was put or deleted after the revision.</summary>
+    public async ValueTask<(UndoPlan Plan, Dictionary<Key, UndoStep> Changed)> ListChangedAsync(CancellationToken cancellation)
     {
-        await RunAsync(cancellation).ConfigureAwait(false);
-        return _touched.ToDictionary(key => key.Key, key => new UndoStep(key.Key, key.Value.At, key.Value.IsThere, null));
+        var plan = await RunAsync(cancellation).ConfigureAwait(false);
+        var steps = _touched.Select(key => new UndoStep(key.Key, key.Value.At, key.Value.IsThere, key.Value.Version));
+        return (plan, steps.ToDictionary(step => step.Key));
     }
 
     /// <summary>Ends with <see cref="HistoryEnd.Log"/> only if kept rows do not complete the log.</summary>

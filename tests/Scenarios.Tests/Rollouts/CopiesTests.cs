@@ -87,6 +87,34 @@ public sealed class CopiesTests(AuditedCluster secured)
     }
 
     [Fact]
+    public async Task A_principal_is_told_what_was_served_only_as_far_as_its_rights_reach()
+    {
+        await QsAsync("keyspace create fares", "put fares a/k hidden", "rollout set fares --ring eu --bake 1h --quiet 60");
+        using var part = await AddAsync("fares-part", "--read fares/a/ --write fares/a/");
+        using var pipeline = await AddAsync("fares-pipeline", "--read fares.next --write fares.next");
+        await QsAsync("put fares.next a/k dropped", "rollout discard fares");
+        var revision = secured.Cluster["hub"].Status.Position.Revision;
+        await QsAsync("put fares.next a/k waits");
+        Assert.Contains("waits\t(not served yet)", await AsAsync("fares-part", "history fares a/k"), StringComparison.Ordinal);
+        var preview = await RunAsAsync("fares-part", $"undo fares.next a/ --to {revision}");
+        Assert.Contains("- waits\n  + hidden", preview.Errors, StringComparison.Ordinal);
+
+        // The push replaces a value that is older than the principal, so that value may have been the same as the dropped one.
+        await QsAsync("rollout push fares a/k");
+        foreach (var principal in new[] { "fares-part", "fares-pipeline" })
+        {
+            var versions = await AsAsync(principal, "history fares.next a/k");
+            Assert.Contains("dropped\t(not known whether it was served)", versions, StringComparison.Ordinal);
+        }
+
+        var lost = await RunAsAsync("fares-part", $"undo fares.next a/ --to {revision} --yes");
+        Assert.True(lost.ExitCode == ExitCodes.Error && lost.Errors.Contains("stays as it is", StringComparison.Ordinal), lost.Errors);
+        var refused = await RunAsAsync("fares-pipeline", $"undo fares.next a/ --to {revision} --yes");
+        Assert.True(refused.ExitCode != 0 && refused.Errors.Contains("--read fares.", StringComparison.Ordinal), refused.Errors);
+        Assert.Equal("waits", (await QsAsync("get fares.next a/k")).Trim());
+    }
+
+    [Fact]
     public async Task A_keyspace_that_only_has_the_name_of_a_copy_keeps_its_own_rights_and_past()
     {
         await QsAsync("keyspace create site", "keyspace create site.next", "put site k own", "put site.next k other");
@@ -125,11 +153,13 @@ public sealed class CopiesTests(AuditedCluster secured)
 
     private async Task<string> AsAsync(string principal, string line)
     {
-        var run = await QsRun.StartAsync(
-            [.. line.Split(' '), "--credentials", secured.PathOf(principal), "--gateway", secured.HttpPort("eu"), "--timeout", "60"]);
+        var run = await RunAsAsync(principal, line);
         Assert.True(run.ExitCode == 0, $"{line}: {run.Errors}");
         return run.Output;
     }
+
+    private Task<QsRun> RunAsAsync(string principal, string line) => QsRun.StartAsync(
+        [.. line.Split(' '), "--credentials", secured.PathOf(principal), "--gateway", secured.HttpPort("eu"), "--timeout", "60"]);
 
     private async Task<HttpClient> AddAsync(string principal, string rights)
     {
