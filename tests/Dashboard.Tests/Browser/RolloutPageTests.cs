@@ -56,6 +56,31 @@ public sealed class RolloutPageTests(Browser browser, SharedCluster own) : IClas
     }
 
     [Fact]
+    public async Task A_version_that_was_taken_back_is_marked_in_the_history_and_no_undo_returns_to_it()
+    {
+        await StageAsync("marks");
+        await using var client = own.Cluster.Connect("hub");
+        await client.Keyspace("marks.next").PutAsync("sale", "on", cancellation: Stop);
+        await using var site = await EnterAsync(mayWrite: true);
+        await WaitForBakeAsync(site, "marks", ring: 1);
+        Assert.Equal(0, (await own.Cluster.QsAsync("hub", "rollout", "discard", "marks")).ExitCode);
+        await client.Keyspace("marks.next").PutAsync("sale", "on", cancellation: Stop);
+
+        var page = await browser.EnterAsync(site, "/keyspaces/marks/key/sale");
+        await Task.WhenAll(page.SeeAsync("Taken back"), page.SeeAsync("Not served yet"), page.SeeAsync("Put this back anyway"));
+        await page.EndAsync();
+
+        page = await browser.EnterAsync(site, "/keyspaces/marks/flag/sale");
+        await page.SeeAsync("Taken back");
+        await page.ClickAsync("sale is on");
+        await page.ClickAsync("Save");
+        await page.SeeAsync("The version before this one is not known to have been served");
+        Assert.True((await page.RunAsync("control('Undo') === undefined")).GetBoolean());
+        await page.EndAsync();
+        Assert.Equal(0, (await own.Cluster.QsAsync("hub", "rollout", "discard", "marks")).ExitCode);
+    }
+
+    [Fact]
     public async Task A_change_waits_for_the_button_that_approves_it_and_a_kill_switch_passes_a_freeze_with_a_receipt()
     {
         await StageAsync("steered");

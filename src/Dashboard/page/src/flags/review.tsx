@@ -6,6 +6,8 @@ import { Difference } from '../diff';
 import { count } from '../format';
 import type { OpenKeyspace } from '../keyspace';
 import { Outlook } from '../live';
+import { useLoaded } from '../load';
+import { wasServedBefore } from '../pages/history';
 import { Failure } from '../parts';
 import { Shown } from '../shown';
 import type { Draft } from './draft';
@@ -112,6 +114,13 @@ function Saved({ keyspace, id, draft }: ReviewProps) {
     const isUndo = change === null;
     const notice = useRef<HTMLDivElement>(null);
 
+    // The undo of a correction would bring back the version that a rollout has rejected.
+    const end = previous === null ? revision : previous.revision + 1;
+    const served = useLoaded(
+        async stop => !keyspace.isStaged || isUndo || await wasServedBefore(keyspace.source, id, end, stop),
+        [keyspace.source, id, revision]);
+    const mayUndo = !isUndo && previous?.large == null && (!keyspace.isStaged || served.value === true);
+
     // The button that had the focus is gone.
     useEffect(() => {
         if (document.activeElement === document.body) {
@@ -124,8 +133,9 @@ function Saved({ keyspace, id, draft }: ReviewProps) {
                 {isUndo ? entry === null ? 'Undone: the flag is deleted.' : `Undone in revision ${count(revision)}.`
                     : `${previous === null ? 'Created' : 'Saved'} as revision ${count(revision)}.`}
                 <Outlook keyspace={keyspace} id={id} revision={revision} />
+                {served.value === false && ' The version before this one is not known to have been served. To go back, use the history.'}
             </p>
-            {!isUndo && previous?.large == null && <button type="button" disabled={draft.busy} onClick={() => draft.undo()}>Undo</button>}
+            {mayUndo && <button type="button" disabled={draft.busy} onClick={() => draft.undo()}>Undo</button>}
         </div>
     );
 }

@@ -4,17 +4,22 @@ import { get, Problem } from '../api';
 import { field, fitsPath, type KeyId } from '../bytes';
 import { Difference } from '../diff';
 import { count, moment, size } from '../format';
+import { useLoaded } from '../load';
 import { asProblem, Failure } from '../parts';
 import { ShownWriter } from '../shown';
 
 const pageSize = 20;
 const maxQuestions = 10;
+const refreshSeconds = 5;
 
 interface Version {
     revision: number;
     committedAt?: string;
     principal?: string;
     deleted?: boolean;
+
+    /** How far it got. Only a staged keyspace has it. */
+    rollout?: string;
 
     /** Bytes of a large value, which is not part of answers. */
     length?: number;
@@ -27,6 +32,35 @@ interface Part {
 }
 
 const valueOf = (version: Version | undefined): Uint8Array | null => version === undefined ? null : field(version as unknown as Record<string, unknown>, 'value');
+
+/** The name and the meaning of each outcome that is not known to have reached all readers. */
+const marks: Record<string, [string, string] | undefined> = {
+    pending: ['Not served yet', 'It has not passed all rings.'],
+    takenBack: ['Taken back', 'It reached a ring, and was stopped before it had passed all rings.'],
+    neverServed: ['Never served', 'It was replaced or discarded before any ring had it.'],
+    unknown: ['Not known', 'The history does not show whether it was served.'],
+};
+
+function Mark({ of }: { of: Version }) {
+    const mark = marks[of.rollout ?? ''];
+    const isStopped = of.rollout === 'takenBack' || of.rollout === 'neverServed';
+    return mark === undefined ? null : <p><b class={isStopped ? 'badge' : 'late'}>{mark[0]}</b> {mark[1]}</p>;
+}
+
+/** Whether the version before a revision is known to have been served. A key that did not exist before counts as served. */
+export async function wasServedBefore(keyspace: string, id: KeyId, revision: number, stop: AbortSignal): Promise<boolean> {
+    let before: number | undefined = revision;
+    for (let question = 0; question < maxQuestions && before !== undefined; question++) {
+        const part: Part = await get<Part>(`v1/${keyspace}/${id}?history&limit=1&before=${before}`, stop);
+        if (part.versions.length > 0) {
+            return marks[part.versions[0]!.rollout ?? ''] === undefined;
+        }
+
+        before = part.before;
+    }
+
+    return before === undefined;
+}
 
 interface HistoryProps {
     keyspace: string;
@@ -71,6 +105,16 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
 
         return () => owner.abort();
     }, [keyspace, id, revision]);
+
+    // A rollout changes the marks without a new revision of the key. One page is read again, and older pages stay as they are.
+    const isMoving = versions.slice(0, pageSize).some(version => version.rollout === 'pending') || versions[0]?.rollout === 'takenBack';
+    const fresh = useLoaded(
+        async stop => isMoving ? await get<Part>(`v1/${keyspace}/${id}?history&limit=${pageSize}`, stop) : null,
+        [keyspace, id, revision, isMoving], isMoving ? refreshSeconds : 0).value;
+    useEffect(() => {
+        setVersions(old => old.map(version => fresh?.versions.find(one => one.revision === version.revision) ?? version));
+    }, [fresh]);
+
     // What the last one changed is known with the next part.
     return (
         <section class="history" aria-labelledby="history">
@@ -92,8 +136,13 @@ export function History({ keyspace, id, revision, restore, describe }: HistoryPr
                                 <b>Revision {count(version.revision)}</b>
                                 <span>{version.committedAt && <time dateTime={version.committedAt}>{moment(version.committedAt)}</time>}{version.principal && <> by <ShownWriter of={version.principal} /></>}</span>
                                 <span class="grow" />
-                                {restore !== null && value !== null && version.revision !== revision && <button type="button" class="quiet" onClick={() => restore(value)}>Put this back</button>}
+                                {restore !== null && value !== null && version.revision !== revision && (
+                                    <button type="button" class="quiet" onClick={() => restore(value)}>
+                                        {marks[version.rollout ?? ''] === undefined ? 'Put this back' : 'Put this back anyway'}
+                                    </button>
+                                )}
                             </div>
+                            <Mark of={version} />
                             {version.length === undefined ? body : <p class="none">{size(version.length)}, too much to show.</p>}
                         </li>
                     );
