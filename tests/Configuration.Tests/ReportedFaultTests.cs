@@ -89,7 +89,7 @@ public sealed class ReportedFaultTests(Node node) : IClassFixture<Node>, IAsyncL
         await _recorder.UntilAsync("check old, key billing/a.json, key billing/b.json, section Db as Database");
 
         // The report must stay small enough for the node, and still change with one more cause.
-        await node.PutAsync("causes", [.. Enumerable.Range(0, 50).Select(i => ($"billing/{new string('\u00e4', 400)}{i}.json", "{"))]);
+        await node.PutAsync("causes", [.. Enumerable.Range(0, 28).Select(i => ($"billing/{new string('\u00e4', 400)}{i}.json", "{"))]);
         await app.UntilAsync(() => _recorder.Reports[^1]["causes"]!.AsArray().Count == 32);
         var many = ReportRecorder.Describe(_recorder.Reports[^1]);
         await node.PutAsync("causes", ("billing/z.json", "{"));

@@ -152,6 +152,9 @@ internal sealed class KeyspaceReports(KeyspaceClient keyspace, QuicksilverClient
 
     public void EndRejectionsOf(TableReports table) => _rejections.EndAllOf(table);
 
+    /// <inheritdoc cref="Rejections.MayHaveDropped"/>
+    public bool MayHaveDropped(Key key) => _rejections.MayHaveDropped(key);
+
     /// <param name="table">Null if the application rejects the value.</param>
     public void Reject(Key key, ChainHash? hash, string reason, TableReports? table = null)
     {

@@ -6,14 +6,18 @@ namespace Quicksilver.Client;
 /// <summary>The values of one keyspace that the application cannot use. Safe for concurrent use.</summary>
 internal sealed class Rejections
 {
-    /// <summary>Beyond this number, a new rejection replaces another one.</summary>
-    private const int MaxKeys = 100;
+    /// <summary>Beyond this number, a new rejection replaces the one before it. Each costs a read for each report.</summary>
+    private const int MaxKeys = 1_000;
 
     private static readonly ReadOptions s_read = new() { WithLargeValues = false };
 
     // By hash and not by revision: the same value has another revision in each ring. A missing key has no hash.
     private readonly ConcurrentDictionary<Key, (ChainHash? Hash, string Reason, object? Owner)> _rejected =
         new(concurrencyLevel: 1, capacity: 1);
+
+    private readonly Lock _adding = new();
+    private Key _newest;
+    private volatile bool _hasDropped;
 
     /// <summary>Includes later rejections.</summary>
     public IEnumerable<ReaderFault> Faults =>
@@ -26,16 +30,24 @@ internal sealed class Rejections
     /// <param name="owner">If nobody else rejects the value, <see cref="EndAllOf"/> ends the rejection.</param>
     public bool Add(Key key, ChainHash? hash, string reason, object? owner = null)
     {
-        var isNew = !_rejected.ContainsKey(key);
-        if (isNew && _rejected.Count >= MaxKeys)
+        lock (_adding)
         {
-            _rejected.TryRemove(_rejected.Keys.FirstOrDefault(), out _);
-        }
+            var isNew = !_rejected.ContainsKey(key);
+            if (isNew && _rejected.Count >= MaxKeys)
+            {
+                _hasDropped = true;
+                _rejected.TryRemove(_newest, out _);
+            }
 
-        _rejected.AddOrUpdate(
-            key, (hash, reason, owner), (_, known) => (hash, reason, known.Hash == hash && known.Owner != owner ? null : owner));
-        return isNew;
+            _newest = isNew ? key : _newest;
+            _rejected.AddOrUpdate(
+                key, (hash, reason, owner), (_, known) => (hash, reason, known.Hash == hash && known.Owner != owner ? null : owner));
+            return isNew;
+        }
     }
+
+    /// <summary>True if an earlier rejection of the key may have been replaced for lack of room.</summary>
+    public bool MayHaveDropped(Key key) => _hasDropped && !_rejected.ContainsKey(key);
 
     public void EndAllOf(object owner)
     {

@@ -73,7 +73,15 @@ internal sealed class TableReports(KeyspaceReports keyspace, ClientReports repor
         }
     }
 
-    public void OnInvalid(Change.Put put, string reason) => keyspace.Reject(put.Key, Rejections.HashOf(put.Entry), reason, table: this);
+    /// <param name="wasInvalid">True if the key is invalid in the published state too.</param>
+    public void OnInvalid(Change.Put put, string reason, bool wasInvalid)
+    {
+        // An old problem that had no room in the list must not look like a new one when the table loads again.
+        if (!wasInvalid || !keyspace.MayHaveDropped(put.Key))
+        {
+            keyspace.Reject(put.Key, Rejections.HashOf(put.Entry), reason, table: this);
+        }
+    }
 
     /// <summary>The watch has ended. That alone is not a fault, because a rollout must not blame a change for an outage.</summary>
     public void OnInterrupted() => _isFollowing = false;

@@ -239,7 +239,7 @@ internal sealed class TableFollower<T>(
 
     private void OnInvalid(Change.Put put, string reason)
     {
-        _reports?.OnInvalid(put, reason);
+        _reports?.OnInvalid(put, reason, wasInvalid: _served?.Invalid.ContainsKey(put.Key) == true);
         if (_loggedKeys++ < MaxLoggedKeys)
         {
             logger.InvalidKey(Name, put.Key, put.Entry.Revision, reason);

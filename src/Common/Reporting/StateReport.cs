@@ -49,20 +49,24 @@ internal sealed record StateReport(string Id, string Name, string Application, s
 
     public static string NewId() => RandomNumberGenerator.GetHexString(32, lowercase: true);
 
-    public StateReport With(string cursor, ReaderFault[] faults) => this with
+    /// <param name="names">From <see cref="ProblemNames"/>; null for the causes themselves.</param>
+    public StateReport With(string cursor, ReaderFault[] faults, string[]? names = null) => this with
     {
         Cursor = cursor,
         Problem = faults.Length == 0 ? null : TextOf(faults),
-        Causes = faults.Any(fault => fault.Cause is null) ? [] : BoundCauses([.. faults.Select(fault => fault.Cause!)]),
+        Causes = faults.Any(fault => fault.Cause is null) ? [] : BoundCauses(names ?? [.. faults.Select(fault => fault.Cause!)]),
     };
 
-    /// <summary>Without named causes a node knows a new fault only by the text, so a fault that is cut off must still change it.</summary>
+    /// <summary>
+    /// Without named causes a node knows a new fault only by the words of the text that have no digit. So a hash in letters stands for
+    /// the faults that are cut off, and for the keys that have digits.
+    /// </summary>
     private static string TextOf(ReaderFault[] faults)
     {
         var text = string.Join(' ', faults.Select(fault => fault.Text).Distinct());
         var named = faults.Select(fault => fault.Cause).OfType<string>().Order(StringComparer.Ordinal).ToList();
-        var hidesSome = text.Length > MaxProblemLength && named.Count > 0 && named.Count < faults.Length;
-        var end = hidesSome ? $"... (more: {HashOf(string.Join('\n', named))})" : "";
+        var hash = named.Count > 0 && named.Count < faults.Length ? HashOf(string.Join('\n', named)) : null;
+        var end = hash is null ? "" : $" (id: {string.Concat(hash.Select(c => char.IsAsciiDigit(c) ? (char)(c - '0' + 'G') : c))})";
         return Cut(text, MaxProblemLength - end.Length) + end;
     }
 
@@ -94,7 +98,7 @@ internal sealed record StateReport(string Id, string Name, string Application, s
 
     private static bool IsPlain(char c) => char.IsAsciiLetterOrDigit(c) || c is ' ' or '/' or ':' or '.' or '-' or '_';
 
-    private static string HashOf(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..HashLength];
+    public static string HashOf(string text) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..HashLength];
 
     public static string Cut(string text, int length) =>
         text.Length <= length ? text : text[..(char.IsHighSurrogate(text[length - 1]) ? length - 1 : length)];

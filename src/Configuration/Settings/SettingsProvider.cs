@@ -9,7 +9,7 @@ namespace Quicksilver.Configuration;
 internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSettings, IDisposable
 {
     /// <summary>Beyond this number, a new rejection replaces another one.</summary>
-    private const int MaxRejections = 100;
+    private const int MaxRejections = 1_000;
 
     /// <summary>A larger change is not tried setting by setting to find the invalid one.</summary>
     private const int MaxTriedChanges = 50;

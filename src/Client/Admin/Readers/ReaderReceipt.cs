@@ -43,6 +43,7 @@ internal sealed record ReaderReceipt(
     private static bool MayReject(ReaderInstance one, string? key) =>
         one.Problem.Length > 0 && !one.Problem.StartsWith(ReaderFault.FailingChecks, StringComparison.Ordinal)
         && (key is null || one.Causes is null || one.Problem.StartsWith(ReaderFault.RejectedRevision, StringComparison.Ordinal)
+            || one.Problem.Contains($"key '{key}'", StringComparison.Ordinal)
             || one.Causes.Contains(ProblemCauses.Of(StateReport.BoundCauses([$"key {key}"]))[0]));
 
     public string Summary(KeyspaceName keyspace) =>
