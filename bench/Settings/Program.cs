@@ -12,9 +12,10 @@ using Quicksilver.Model;
 
 const int Port = 24_700;
 var ofRequests = args is ["--requests", ..];
-if (!int.TryParse(args.Skip(args is ["--requests" or "--segments", ..] ? 1 : 0).FirstOrDefault("120"), CultureInfo.InvariantCulture, out var seconds) || seconds < 1)
+var hasMode = args is ["--requests" or "--segments" or "--reads", ..];
+if (!int.TryParse(args.Skip(hasMode ? 1 : 0).FirstOrDefault("120"), CultureInfo.InvariantCulture, out var seconds) || seconds < 1)
 {
-    Console.WriteLine("usage: bench/settings.sh [--requests|--segments] [SECONDS]");
+    Console.WriteLine("usage: bench/settings.sh [--requests|--segments|--reads] [SECONDS]");
     return;
 }
 
@@ -32,6 +33,12 @@ try
     if (ofRequests)
     {
         await Quicksilver.Settings.Requests.MeasureAsync(http, $"127.0.0.1:{hub.Settings.Ports.Gateway}", pairs: Math.Max(1, seconds / 4));
+        return;
+    }
+
+    if (args is ["--reads", ..])
+    {
+        await Quicksilver.Settings.Reads.MeasureAsync(http, $"127.0.0.1:{hub.Settings.Ports.Gateway}", rounds: seconds);
         return;
     }
 
