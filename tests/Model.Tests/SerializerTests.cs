@@ -136,9 +136,10 @@ public sealed class SerializerTests : IDisposable
         new ReaderReport("id", "Shop@web-1", new(Cluster, new(3), Context.Position), true, "problem", true)
         {
             Application = "Shop", Prefixes = ["shop/"], Causes = ["key a"], IsStarting = true, IsCrashed = true, Requests = new(9, 2),
-            RecentRequests = new(5, 1),
+            RecentRequests = new(5, 1), Unused = [new("sale", 7)],
         },
-        new OperationPace(60, 0.5, 60), new OperationCount("GET /", new(9, 2, 1, 3)), new OperationTotals("GET /", new(9, 2), new(5, 1), new(3, 1)),
+        new UnusedKey("sale", 7), Reader with { Unused = [new("sale", 7)] }, Application with { Unused = [new("sale")] },
+        new OperationCount("GET /", new(9, 2, 1, 3)), new OperationTotals("GET /", new(9, 2), new(5, 1), new(3, 1)), new OperationPace(6, 5, 4),
         new ApplicationOperations("shop.ring1", "shop", "web", ["shop/"], [new("GET /", new(9, 2), new(5, 1), new(3, 1))], true),
         new ApplicationOperations("shop.ring1", "shop", "web", [], [new("GET /", default, default, default) { Pace = new(3, 2, 1) }], true)
         {

@@ -69,6 +69,10 @@ internal sealed record ReaderRecord(
     /// <inheritdoc cref="ReaderReport.RecentRequests"/>
     [Id(21)]
     public RequestCount RecentRequests { get; init; }
+
+    /// <inheritdoc cref="ReaderReport.Unused"/>
+    [Id(22)]
+    public UnusedKey[]? Unused { get; init; }
 }
 
 /// <summary>The state of a node's table of readers.</summary>

@@ -56,4 +56,7 @@ internal sealed record ReaderReport(
 
     /// <summary>The requests that no earlier report has carried, by operation. Null from a package of version 0.5.</summary>
     [Id(13)] public OperationCount[]? Operations { get; init; }
+
+    /// <summary>The keys whose latest change it has applied but has not put to use, the newest first. Null for none.</summary>
+    [Id(14)] public UnusedKey[]? Unused { get; init; }
 }
