@@ -360,6 +360,14 @@ paths:
                   maxProperties: 32
                   additionalProperties: { type: array, minItems: 3, maxItems: 3, items: { type: integer, format: int64 } }
                   description: "By the name of an operation: its requests, failed requests and client errors that no earlier report has carried"
+                unused:
+                  type: object
+                  maxProperties: 8
+                  additionalProperties: { type: integer, format: int64, minimum: 0 }
+                  description: >-
+                    The keys whose latest change the reader has applied while running but has not put to use, the newest first. Each has 0
+                    if it was not read, or the Unix milliseconds at which its new schedule next takes effect. Keys of more than 200
+                    characters are ignored
               additionalProperties: false
       responses:
         "200":
@@ -372,6 +380,7 @@ paths:
                   reload: { type: boolean, description: "True if the name now stands for another ring, so that the reader should load it again" }
                   countRequests: { type: boolean, description: "Present if the reader is in a ring, so that a rollout uses its counts of requests" }
                   countOperations: { type: boolean, description: "Present if the keyspace is staged, so that a rollout uses the field operations" }
+                  listUnused: { type: boolean, description: "Present if the reader is in a ring, so that a rollout uses the field unused" }
         default: { $ref: "#/components/responses/Problem" }
   /v1:
     get:

@@ -15,6 +15,7 @@ internal sealed class FlagSet(SourcePlan plan)
     private const int MaxAsked = 10_000;
 
     private readonly ConcurrentDictionary<string, bool> _asked = new(FlagNames.Comparer);
+    private readonly UnusedChanges _unused = new();
     private int _askedCount;
     private volatile Lookup _current = new([], []);
     private Dictionary<string, KeyFlag> _byKey = [];
@@ -54,7 +55,9 @@ internal sealed class FlagSet(SourcePlan plan)
             Interlocked.Increment(ref _askedCount);
         }
 
+        // The flags are taken first, so that an evaluation of a new version always finds its change.
         var (byName, bySpelling) = _current;
+        _unused.OnRead(name);
         var winner = byName.GetValueOrDefault(name);
         return bySpelling.GetValueOrDefault(name) is { } exact && exact.Layer == winner!.Layer ? exact : winner;
     }
@@ -104,11 +107,27 @@ internal sealed class FlagSet(SourcePlan plan)
         }
 
         next.FindDraws();
+        _unused.OnApplying(state, rows => rows.Select(row => Track(row, next)).OfType<TrackedChange>());
         (_current, _byKey, _reported) = (next, byKey, reported);
 
         // A filter that is not checked yet must not replace a valid version in the cache file.
         var isChecked = _filters is not null || !byKey.Values.Any(flag => flag.CustomFilters.Any());
-        return new([.. byKey.Values.Select(flag => flag.Row)], problem) { IsCached = isChecked, Faults = FaultsOf(invalid) };
+        return new([.. byKey.Values.Select(flag => flag.Row)], problem)
+        {
+            IsCached = isChecked, Faults = FaultsOf(invalid), Unused = _unused.List(),
+        };
+    }
+
+    /// <summary>Null unless the row is the flag that its name finds. A segment is used through other flags, so it counts as used.</summary>
+    private TrackedChange? Track(Row row, Lookup next)
+    {
+        if (Read(row) is not { Fault: null } flag || Segment.IsName(flag.Name) || next.ByName.GetValueOrDefault(flag.Name)?.Row != row)
+        {
+            return null;
+        }
+
+        var isScheduled = FlagSchedule.IsNew(flag.Flag, _byKey.GetValueOrDefault(row.Key)?.Flag);
+        return new(row, [flag.Name]) { FindDue = isScheduled ? () => FlagSchedule.NextChange(flag.Flag, plan.Time.GetUtcNow()) : null };
     }
 
     /// <summary>A flag with a foreign filter is a fault from the moment at which the application asks for it.</summary>

@@ -57,6 +57,7 @@ internal static class ReportApi
             if (isRing)
             {
                 json.WriteBoolean("countRequests", true);
+                json.WriteBoolean("listUnused", true);
             }
 
             if (isStaged)
@@ -92,6 +93,22 @@ internal static class ReportApi
         }
     }
 
+    private static UnusedKey[] ReadUnused(JsonElement unused)
+    {
+        static BadRequestException Wrong() => new(
+            $"unused of the body must be an object with at most {StateReport.MaxUnused} keys. Each has 0, or a time in Unix milliseconds.");
+        static UnusedKey KeyOf(JsonProperty key) => key.Value.TryGetInt64(out var due) && due >= 0 ? new(key.Name, due) : throw Wrong();
+
+        try
+        {
+            return unused.GetPropertyCount() <= StateReport.MaxUnused ? [.. unused.EnumerateObject().Select(KeyOf)] : throw Wrong();
+        }
+        catch (InvalidOperationException)
+        {
+            throw Wrong();
+        }
+    }
+
     private static ReaderReport Read(ReadOnlyMemory<byte> body)
     {
         try
@@ -110,6 +127,7 @@ internal static class ReportApi
                 Requests = new(fields.Count("requests"), fields.Count("failedRequests")),
                 RecentRequests = new(fields.Count("recentRequests"), fields.Count("recentFailedRequests")),
                 Operations = fields.Take("operations") is { } operations ? ReadOperations(operations) : null,
+                Unused = fields.Take("unused") is { } unused ? ReadUnused(unused) : null,
             };
             fields.ThrowIfUnknown();
             return report;

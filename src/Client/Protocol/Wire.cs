@@ -88,6 +88,7 @@ internal static class Wire
         Causes = { report.Causes }, Starting = report.IsStarting, Crashed = report.IsCrashed, Requests = report.Requests.Total,
         FailedRequests = report.Requests.Failed, RecentRequests = report.Requests.Recent, RecentFailedRequests = report.Requests.RecentFailed,
         Operations = { report.Operations.Select(ToWire) },
+        Unused = { report.Unused.Select(one => new ReportedUnusedKey { Key = one.Key, DueAt = one.DueAt }) },
     };
 
     private static ReportedOperation ToWire(OperationFigures one) =>
@@ -102,6 +103,7 @@ internal static class Wire
             IsCrashed = report.Crashed, Requests = new(report.Requests, report.FailedRequests),
             RecentRequests = new(report.RecentRequests, report.RecentFailedRequests),
             Operations = [.. report.Operations.Take(RequestCounter.MaxReported).Select(ToCount)],
+            Unused = report.Unused.Count == 0 ? null : [.. report.Unused.Select(one => new UnusedKey(one.Key, one.DueAt))],
         }
         : throw new MalformedDataException("The report has no valid cursor.");
 

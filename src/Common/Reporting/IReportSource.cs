@@ -64,7 +64,14 @@ internal sealed record ReaderState(string Cursor, long Revision, IEnumerable<Rea
 
     /// <summary>False if the reader has no more reason to report, so that its node should stop expecting reports.</summary>
     public bool IsReported { get; init; } = true;
+
+    /// <summary>Is enumerated for each report, on any thread. Empty if the part cannot know what the application uses.</summary>
+    public IEnumerable<UnusedChange> Unused { get; init; } = [];
 }
+
+/// <summary>The latest change of a key, which a reader has applied but has not put to use.</summary>
+/// <param name="DueAt">When a scheduled flag next changes by itself, in Unix milliseconds. 0 if the key has not been read.</param>
+internal readonly record struct UnusedChange(string Key, long Revision, long DueAt);
 
 /// <summary>One thing that is wrong with a reader. It never contains a value.</summary>
 /// <param name="Cause">The same in all instances and at all revisions; null for a fault that can hide others.</param>

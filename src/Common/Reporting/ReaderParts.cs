@@ -41,6 +41,21 @@ internal sealed class ReaderParts(string copy, (StateReporter Part, ReaderState 
            select new ReaderParts(same.Key, [.. same]),
     ];
 
+    /// <summary>A key counts as used if any part that reads it does not list it. A schedule counts in any case.</summary>
+    public UnusedChange[] FindUnused()
+    {
+        var lists = Array.ConvertAll(parts, one => (one.Part.Reader.Prefixes, Unused: one.Served.Unused.ToLookup(change => change.Key)));
+        bool IsUnread(string key) => Array.TrueForAll(lists, list => list.Unused.Contains(key)
+            || (list.Prefixes.Length > 0 && !list.Prefixes.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal))));
+        return
+        [
+            .. lists.SelectMany(list => list.Unused).SelectMany(changes => changes)
+                .Where(change => StateReport.CanList(change.Key) && (change.DueAt > 0 || IsUnread(change.Key)))
+                .OrderByDescending(change => change.Revision).ThenBy(change => change.Key, StringComparer.Ordinal)
+                .ThenByDescending(change => change.DueAt).DistinctBy(change => change.Key).Take(StateReport.MaxUnused),
+        ];
+    }
+
     /// <summary>The state that a fault which appears now is blamed on. Only a rollout needs it to be ahead of the slowest part.</summary>
     public ReaderState FindNewest()
     {

@@ -130,7 +130,7 @@ internal sealed class ReportSeries(ReaderParts first, TimeSpan period, TimeProvi
 
         // A node notes from the first report with which revision the application starts.
         var reported = _isStarting && !_hasArrived ? newest : _blamed ?? state;
-        var report = _names.Describe(_reader with { IsStarting = _isStarting }, reported.Cursor, faults);
+        var report = _names.Describe(_reader with { IsStarting = _isStarting, Unused = parts.FindUnused() }, reported.Cursor, faults);
 
         // Without named causes, a node takes another text for another fault. No receipt counts such a reader anyway.
         return (isBlamed && report.Causes.Length > 0 ? report.AsCatchingUp() : report, hasNewCause);

@@ -4,7 +4,8 @@ using System.Text;
 
 namespace Quicksilver.Model;
 
-/// <summary>A report, whichever transport carries it. Invariant: as JSON without its operations, it fits the 8 KiB that any node accepts.</summary>
+/// <summary>A report, whichever transport carries it. Invariant: as JSON, it fits the 8 KiB that any node accepts.</summary>
+/// <remarks>That leaves out its operations and its unused keys, which are sent only to a node that asks for them.</remarks>
 internal sealed record StateReport(string Id, string Name, string Application, string[] Prefixes)
 {
     public const int MaxNameLength = 100;
@@ -12,6 +13,8 @@ internal sealed record StateReport(string Id, string Name, string Application, s
     public const int MaxPrefixes = 16;
     public const int MaxCauses = 32;
     public const int MaxCauseLength = 64;
+    public const int MaxUnused = 8;
+    public const int MaxUnusedKeyLength = 200;
 
     /// <summary>Of all prefixes together.</summary>
     public const int MaxPrefixesLength = 400;
@@ -35,6 +38,9 @@ internal sealed record StateReport(string Id, string Name, string Application, s
 
     /// <summary>The requests that no earlier report has carried.</summary>
     public OperationFigures[] Operations { get; init; } = [];
+
+    /// <summary>The newest change first, and then by key, so that all instances list the same keys.</summary>
+    public UnusedChange[] Unused { get; init; } = [];
 
     /// <summary>What all reports of a new reader have in common.</summary>
     /// <param name="instance">Null for the default.</param>
@@ -73,6 +79,9 @@ internal sealed record StateReport(string Id, string Name, string Application, s
     /// <summary>Keeps a receipt from trusting the cursor of a problem. The causes stay the same, so a rollout sees no new fault.</summary>
     public StateReport AsCatchingUp() =>
         this with { Problem = Cut(Problem!, MaxProblemLength - ReaderFault.CatchingUp.Length) + ReaderFault.CatchingUp };
+
+    /// <summary>A key that had to be cut or cleaned would name another key, so it is not listed as unused.</summary>
+    public static bool CanList(string? key) => key is { Length: > 0 and <= MaxUnusedKeyLength } && !key.Any(char.IsControl);
 
     /// <summary>A reader with too many prefixes counts as one that reads all keys.</summary>
     public static string[] BoundPrefixes(string[] prefixes) =>

@@ -77,14 +77,16 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
         return await response.Content.ReadAsByteArrayAsync(stop).ConfigureAwait(false);
     }
 
-    /// <summary>Returns whether the keyspace is to be loaded again, and which counts of requests the node wants.</summary>
-    public async Task<(bool MustReload, bool WantsRequests, bool WantsOperations)> ReportAsync(string json, CancellationToken stop)
+    /// <summary>Returns whether the keyspace is to be loaded again, and which optional fields the node wants.</summary>
+    public async Task<(bool MustReload, bool WantsRequests, bool WantsOperations, bool WantsUnused)> ReportAsync(
+        string json, CancellationToken stop)
     {
         using var report = new StringContent(json, null, "application/json");
         using var response = await SendAsync(":report", "application/json", stop, report).ConfigureAwait(false);
         using var answer = await ReadJsonAsync(response, stop).ConfigureAwait(false);
         var root = answer.RootElement;
-        return (root.GetProperty("reload").GetBoolean(), root.TryGetProperty("countRequests", out _), root.TryGetProperty("countOperations", out _));
+        bool Has(string field) => root.TryGetProperty(field, out _);
+        return (root.GetProperty("reload").GetBoolean(), Has("countRequests"), Has("countOperations"), Has("listUnused"));
     }
 
     private async Task<HttpResponseMessage> SendAsync(

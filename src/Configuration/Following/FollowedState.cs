@@ -195,14 +195,14 @@ internal sealed class FollowedState(SourcePlan plan, Func<KeyspaceState, Applied
         Volatile.Write(ref _consumerThread, Environment.CurrentManagedThreadId);
         try
         {
-            var applied = consumer(state);
+            var applied = consumer(state with { IsTested = reports.IsTested });
             (_problem, _isRejected) = (applied.Problem, applied.InUse is null);
             if (!_isRejected)
             {
                 Volatile.Write(ref _served, state.Revision);
             }
 
-            reports.OnHanded(applied.Faults);
+            reports.OnHanded(applied);
             return applied;
         }
         finally

@@ -19,7 +19,11 @@ internal sealed class Row(string key, string? text, long revision)
 }
 
 /// <summary>The selected keys at exactly one revision, in byte order.</summary>
-internal sealed record KeyspaceState(string Cursor, long Revision, Row[] Rows);
+internal sealed record KeyspaceState(string Cursor, long Revision, Row[] Rows)
+{
+    /// <summary>True if a running application gets it from a staged keyspace, whose rollout wants to know what is used.</summary>
+    public bool IsTested { get; init; }
+}
 
 /// <summary>What a consumer did with a state.</summary>
 /// <param name="InUse">The rows that it now serves; null if it kept its earlier state.</param>
@@ -31,6 +35,9 @@ internal readonly record struct Applied(Row[]? InUse, string? Problem)
 
     /// <summary>All that is wrong, as <see cref="ReaderState.Faults"/>.</summary>
     public IEnumerable<ReaderFault> Faults { get; init; } = [];
+
+    /// <inheritdoc cref="ReaderState.Unused"/>
+    public IEnumerable<UnusedChange> Unused { get; init; } = [];
 }
 
 /// <summary>The order of UTF-8 bytes, in which surrogate pairs come after all other characters.</summary>

@@ -25,6 +25,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
     private bool _isOldNode;
     private bool _takesRequests = true;
     private bool _takesOperations;
+    private bool _takesUnused;
     private bool _isLogged;
 
     /// <param name="reload">Makes the follower load the keyspace again.</param>
@@ -47,6 +48,9 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
     public bool IsStaged { get; private set; }
 
+    /// <summary>For <see cref="KeyspaceState.IsTested"/>. Of the parts of a host, only the one that reports learns of staging.</summary>
+    public bool IsTested => !Reporter.IsLoading && (Reporter.Loop?.Parts ?? []).Any(part => part.Source.IsStaged);
+
     public bool ReportsRequests => _plan.ReportsRequests;
 
     public Task<bool> RefreshAsync(CancellationToken cancellation) => Task.FromResult(_handed is not null);
@@ -55,9 +59,9 @@ internal sealed class FollowerReports : IReportSource, IDisposable
     public void OnHanding(KeyspaceState state) => _newest = new(state.Cursor, state.Revision, _handed?.Faults ?? []);
 
     /// <summary>The consumer has taken or rejected that state.</summary>
-    public void OnHanded(IEnumerable<ReaderFault> faults)
+    public void OnHanded(Applied applied)
     {
-        _handed = _newest = _newest! with { Faults = faults };
+        _handed = _newest = _newest! with { Faults = applied.Faults, Unused = applied.Unused };
         Reporter.Wake();
     }
 
@@ -102,7 +106,8 @@ internal sealed class FollowerReports : IReportSource, IDisposable
                 return ReportDelivery.Skipped;
             }
 
-            (var mustReload, var wantsRequests, _takesOperations) = await _client.ReportAsync(ToJson(report), limit).ConfigureAwait(false);
+            (var mustReload, var wantsRequests, _takesOperations, _takesUnused) =
+                await _client.ReportAsync(ToJson(report), limit).ConfigureAwait(false);
             IsStaged = wantsRequests || _takesOperations;
 
             // Once in a period at most: a load balancer may have nodes that resolve the name differently.
@@ -114,6 +119,12 @@ internal sealed class FollowerReports : IReportSource, IDisposable
             }
 
             return ReportDelivery.Accepted;
+        }
+        catch (RefusedException e) when (_takesUnused && e.Status is HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge)
+        {
+            // The report may have reached a node of version 0.6, which knows no unused keys.
+            _takesUnused = false;
+            return await SendAsync(target, report, limit).ConfigureAwait(false);
         }
         catch (RefusedException e) when (_takesOperations && e.Status is HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge)
         {
@@ -170,6 +181,11 @@ internal sealed class FollowerReports : IReportSource, IDisposable
         {
             fields["operations"] = new JsonObject(report.Operations.Select(
                 one => KeyValuePair.Create(one.Name, (JsonNode?)new JsonArray(one.Total, one.Failed, one.ClientErrors))));
+        }
+
+        if (_takesUnused && report.Unused.Length > 0)
+        {
+            fields["unused"] = new JsonObject(report.Unused.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.DueAt)));
         }
 
         return new JsonObject(fields.Where(field => field.Value is not null)).ToJsonString();

@@ -147,5 +147,29 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
         .. before._settings.Where(pair => !_settings.ContainsKey(pair.Key)).Select(pair => new SettingChange(pair.Key, null, pair.Value.Row)),
     ];
 
+    /// <summary>The rows that have changed a setting, if only by no longer hiding the value of an earlier layer.</summary>
+    public IEnumerable<TrackedChange> Track(Row[] changed, SettingsMap before)
+    {
+        var changes = ChangesSince(before);
+        var paths = changes
+            .SelectMany(change => new[] { change.Row, before._settings.GetValueOrDefault(change.Path).Row }, (change, row) => (change, row))
+            .ToLookup(one => one.row?.Key, one => one.change.Path);
+        return changed.Where(row => paths.Contains(row.Key)).Select(row =>
+        {
+            // An array also removes the elements of an earlier layer, which belong to another key.
+            var arrays = (row.Parsed as Parsed)?.Json?.Arrays ?? Enumerable.Empty<string>();
+            var removed = changes.Where(change => change.Value is null && arrays.Any(array => IsWithin(change.Path, array)));
+            string[] all = [.. paths[row.Key].Union(arrays.Any() ? removed.Select(change => change.Path) : [])];
+            return new TrackedChange(row, all)
+            {
+                AddedOrRemoved = Array.FindAll(all, path => _settings.ContainsKey(path) != before._settings.ContainsKey(path)),
+            };
+        });
+    }
+
+    /// <summary>True for the section itself, and for the settings below it.</summary>
+    public static bool IsWithin(string path, string section) =>
+        path.StartsWith(section, StringComparison.OrdinalIgnoreCase) && path.AsSpan(section.Length) is [] or [':', ..];
+
     public SettingsMap With(string path, string? value) => new(new(_settings, StringComparer.OrdinalIgnoreCase) { [path] = (value, null) });
 }

@@ -20,6 +20,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
     private readonly SourcePlan _plan;
     private readonly ITimer _recheck;
     private readonly SectionCheck[] _checks;
+    private readonly UnusedChanges _unused = new();
     private readonly object _setting = new();
     private readonly ConcurrentDictionary<string, (SettingsMap Values, ReaderFault Fault)> _rejected =
         new(StringComparer.OrdinalIgnoreCase);
@@ -92,6 +93,7 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
         }
 
         (_ignored, _rejection) = (ignored, null);
+        _unused.OnApplying(state, rows => next.Track(rows, before));
         lock (_setting)
         {
             _map = next;
@@ -115,7 +117,10 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
 
         // A state that the application failed on must not be the one that it starts with later.
         var problem = _reloadFailure ?? _invalid?.FirstOrDefault()?.Text;
-        return new(state.Rows, problem) { IsCached = problem is null && _rejected.IsEmpty, Faults = FaultsInUse() };
+        return new(state.Rows, problem)
+        {
+            IsCached = problem is null && _rejected.IsEmpty, Faults = FaultsInUse(), Unused = _unused.List(),
+        };
     }
 
     private void RecheckLater(Func<bool> isAccepted)
@@ -250,11 +255,28 @@ internal sealed class SettingsProvider : ConfigurationProvider, IKeyspaceSetting
 
     public override bool TryGet(string key, out string? value)
     {
-        OwnTrial?.Read.Add(key);
-        return Visible.TryGet(key, out value, out _);
+        if (OwnTrial is { } trial)
+        {
+            trial.Read.Add(key);
+            return trial.Map.TryGet(key, out value, out _);
+        }
+
+        // The map is taken first, so that a read of a new value always finds its change.
+        var map = _map;
+        _unused.OnRead(key);
+        return map.TryGet(key, out value, out _);
     }
 
-    public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) => Visible.GetChildKeys(earlierKeys, parentPath);
+    public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
+    {
+        var map = Visible;
+        if (OwnTrial is null)
+        {
+            _unused.OnListed(parentPath);
+        }
+
+        return map.GetChildKeys(earlierKeys, parentPath);
+    }
 
     /// <summary>In this process only, and until the next change.</summary>
     public override void Set(string key, string? value)

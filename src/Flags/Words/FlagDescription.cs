@@ -40,7 +40,7 @@ internal sealed record FlagDescription(string State, string Now, IReadOnlyList<s
         }
 
         var who = Who(rules, now);
-        var changes = Changes(rules, now, who);
+        var changes = Changes(rules, now);
         string[] later = [.. changes.Select(change => $"From {FlagWords.Time(change.At, zone)}: {Clause(change.Who)}.")];
         var variants = FlagWords.Variants(rules, isForAll: flag.IsEnabled && who == FlagWords.Everybody);
         if (flag.IsEnabled)
@@ -93,8 +93,9 @@ internal sealed record FlagDescription(string State, string Now, IReadOnlyList<s
     private static bool IsOpen(TimeWindowFilterSettings window, DateTimeOffset at) =>
         new TimeWindowFilter { SystemClock = new FixedTime(at) }.EvaluateAsync(new() { Settings = window }).GetAwaiter().GetResult();
 
-    private static List<(DateTimeOffset At, string Who)> Changes(FlagRules rules, DateTimeOffset now, string who)
+    public static List<(DateTimeOffset At, string Who)> Changes(FlagRules rules, DateTimeOffset now)
     {
+        var who = Who(rules, now);
         var windows = rules.Filters.Select(filter => filter.Settings).OfType<TimeWindowFilterSettings>();
         var bounds = windows.SelectMany(window => new[] { window.Start, window.End }
             .OfType<DateTimeOffset>()

@@ -67,6 +67,7 @@ internal static class ReportCheck
             .Select(Clean)])
     {
         StartRevision = readers.StartRevision, Requests = readers.Requests.Bounded(), RecentRequests = readers.RecentRequests.Bounded(),
+        Unused = UnusedTally.Bound(readers.Unused),
     };
 
     private static ReaderTrouble Clean(ReaderTrouble trouble) => new(

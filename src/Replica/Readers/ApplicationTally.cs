@@ -1,6 +1,7 @@
 using Quicksilver.Client;
 using Quicksilver.Contracts;
 using Quicksilver.Model;
+using Quicksilver.Replica;
 
 namespace Quicksilver.Grains;
 
@@ -60,6 +61,7 @@ internal static class ApplicationTally
     {
         var (running, witnesses, revision, quiet, start) = (0, 0, long.MaxValue, TimeSpan.Zero, (ReaderRecord?)null);
         List<Trouble> troubles = [];
+        List<UnusedKey[]?> unused = [];
         RequestCount requests = default, recent = default;
         foreach (var reader in readers)
         {
@@ -81,6 +83,11 @@ internal static class ApplicationTally
             {
                 var unknownFor = isUnconfirmed ? trouble!.Value.Age + ReportPeriod : last.Age;
                 (quiet, running) = (unknownFor > quiet ? unknownFor : quiet, running + (last.IsStarting ? 0 : 1));
+                if (!last.IsStarting)
+                {
+                    unused.Add(last.Unused);
+                }
+
                 if (!last.IsStarting && (trouble is null || isUnconfirmed || last.NamesCauses))
                 {
                     (witnesses, revision) = (witnesses + 1, Math.Min(revision, last.Revision.Value));
@@ -90,7 +97,7 @@ internal static class ApplicationTally
 
         return new(name, principal, prefixes, running, witnesses, revision, quiet, start?.StartAge, troubles is [] ? [] : Group(troubles))
         {
-            StartRevision = start?.StartRevision.Value ?? 0, Requests = requests, RecentRequests = recent,
+            StartRevision = start?.StartRevision.Value ?? 0, Requests = requests, RecentRequests = recent, Unused = UnusedTally.Of(unused),
         };
     }
 

@@ -103,7 +103,7 @@ internal sealed class ReaderTable(TimeProvider time, int capacity = ReaderTable.
                 ReaderReport.MaxNameLength),
             Prefixes = ApplicationTally.Bound(report.Prefixes), StartAge = before.StartAge ?? (report.IsStarting ? TimeSpan.Zero : null),
             StartRevision = before.StartAge is null ? report.Cursor.Position.Revision : before.StartRevision,
-            IsStarting = report.IsStarting, IsCrashed = report.IsCrashed,
+            IsStarting = report.IsStarting, IsCrashed = report.IsCrashed, Unused = UnusedTally.Bound(report.Unused),
             Requests = report.Requests.Total > 0 ? report.Requests.Bounded() : before.Requests,
             RecentRequests = report.Requests.Total > 0 ? report.RecentRequests.Bounded() : before.RecentRequests,
         };
