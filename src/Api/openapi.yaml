@@ -358,8 +358,10 @@ paths:
                 operations:
                   type: object
                   maxProperties: 32
-                  additionalProperties: { type: array, minItems: 3, maxItems: 3, items: { type: integer, format: int64 } }
-                  description: "By the name of an operation: its requests, failed requests and client errors that no earlier report has carried"
+                  additionalProperties: { type: array, minItems: 3, maxItems: 4, items: { type: integer, format: int64 } }
+                  description: >-
+                    By the name of an operation: its requests, failed requests and client errors that no earlier report has carried.
+                    Its redirects may follow after a response with countRedirects
                 unused:
                   type: object
                   maxProperties: 8
@@ -381,6 +383,7 @@ paths:
                   countRequests: { type: boolean, description: "Present if the reader is in a ring, so that a rollout uses its counts of requests" }
                   countOperations: { type: boolean, description: "Present if the keyspace is staged, so that a rollout uses the field operations" }
                   listUnused: { type: boolean, description: "Present if the reader is in a ring, so that a rollout uses the field unused" }
+                  countRedirects: { type: boolean, description: "Present if the reader is in a ring, so that a rollout uses counts of redirects" }
         default: { $ref: "#/components/responses/Problem" }
   /v1:
     get:

@@ -59,14 +59,14 @@ public sealed class RuleLayoutTests
         new("all else",
             "BackupOld ReplicationStopped Disconnected LagHigh DiskLow WritesStalled Corruption MembershipStoreDown CertificateExpires "
             + "RequestsRejected SnapshotsRepeated PagesRejected ShardCopiesMissing ShardMoveStuck ValuesUnavailable ValuesMismatched "
-            + "RolloutHeld AuditLagHigh TaskFailing ClockSkew Degraded AccessExpires",
+            + "RolloutHeld RolloutUndecided AuditLagHigh TaskFailing ClockSkew Degraded AccessExpires",
             [
                 "hub-eu:backup_age_seconds=9000", "us:replication_state=4", "us:upstream_connected=0", "us:lag_seconds=90",
                 "us:disk_free_bytes=1", "us:storage_stalls_seconds_total=0+60", "us:scrub_damaged=1", "us:membership_reachable=0",
                 "us:certificate_expires_seconds=1", "us:reads_refused_total=0+1", "us:replication_bootstraps_total=0+1",
                 "us:replication_refused_total=0+1", "us:shards_complete=31", "us:shards_settled=0", "us:shards_moved_bytes_total=0",
                 "us:values_unavailable_total=0+1", "us:values_mismatched_total=0+1", "hub:rollouts_held=1", "hub:audit_lag_seconds=900",
-                "us:task_failing=1", "us:clock_skew_seconds=60", "us:degraded=1", "us:access_expires_seconds=1",
+                "us:task_failing=1", "us:clock_skew_seconds=60", "us:degraded=1", "us:access_expires_seconds=1", "hub:rollouts_undecided=1",
             ]),
     ];
 

@@ -64,6 +64,7 @@ tests:
       - { alertname: QuicksilverValuesMismatched, eval_time: 1h }
       - { alertname: QuicksilverShardMoveUnfinished, eval_time: 1h }
       - { alertname: QuicksilverRolloutHeld, eval_time: 1h }
+      - { alertname: QuicksilverRolloutUndecided, eval_time: 1h }
       - { alertname: QuicksilverAuditLagHigh, eval_time: 1h }
       - { alertname: QuicksilverTaskFailing, eval_time: 1h }
       - { alertname: QuicksilverClockSkew, eval_time: 1h }
@@ -255,6 +256,7 @@ tests:
       - { series: 'quicksilver_audit_lag_seconds{otel_scope_node="hub-0"}', values: "0+60x61" }
       - { series: 'quicksilver_audit_lag_seconds{otel_scope_node="hub-1"}', values: "50x61" }
       - { series: 'quicksilver_rollouts_held{otel_scope_node="hub-0"}', values: "1x61" }
+      - { series: 'quicksilver_rollouts_undecided{otel_scope_node="hub-0"}', values: "1x61" }
     alert_rule_test:
       - alertname: QuicksilverShardMoveUnfinished
         eval_time: 1h
@@ -264,6 +266,11 @@ tests:
         eval_time: 1h
         exp_alerts:
           - { exp_labels: { severity: warning }, exp_annotations: { summary: "A change of a staged keyspace was taken back." } }
+      - alertname: QuicksilverRolloutUndecided
+        eval_time: 1h
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: "A change of a staged keyspace shows signs of harm, and waits for a person." }
       - alertname: QuicksilverAuditLagHigh
         eval_time: 1h
         exp_alerts:

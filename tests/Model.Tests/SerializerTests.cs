@@ -109,7 +109,7 @@ public sealed class SerializerTests : IDisposable
         Status with { FailingLoops = [Failing], CertificateEnd = DateTimeOffset.UnixEpoch, RenewalAdvice = "Run", CertificateKey = "key" },
         Status with { FeatureLevel = 8 },
         Restore, Status with { Restore = Restore, DismissedRestores = [Position.History], AccessPosition = Position },
-        Status with { Holds = ["routes why"] },
+        Status with { Holds = ["routes why"], Undecided = ["shop why"] },
         Context with { Dismissed = Position.History },
         new SourceDescription(Node, Cluster, Position, new(4), null, []) { Dismissed = [Position.History], Corrections = "5 6", LogTime = new(99), FeatureLevel = 7, IsFarAhead = true },
         new OpenPullAnswer(OpenPullStatus.Unavailable, 5, Cluster, Position, new(4), new(99), [], Chain)

@@ -191,6 +191,10 @@ groups:
         expr: max by (cluster, namespace, job, helm_release) (quicksilver_rollouts_held) > 0
         labels: { severity: warning }
         annotations: { summary: "A change of a staged keyspace was taken back." }
+      - alert: QuicksilverRolloutUndecided
+        expr: max by (cluster, namespace, job, helm_release) (quicksilver_rollouts_undecided) > 0
+        labels: { severity: warning }
+        annotations: { summary: "A change of a staged keyspace shows signs of harm, and waits for a person." }
       - alert: QuicksilverAuditLagHigh
         expr: quicksilver_audit_lag_seconds > 300
         for: 10m

@@ -58,6 +58,7 @@ internal static class ReportApi
             {
                 json.WriteBoolean("countRequests", true);
                 json.WriteBoolean("listUnused", true);
+                json.WriteBoolean("countRedirects", true);
             }
 
             if (isStaged)
@@ -71,7 +72,7 @@ internal static class ReportApi
     {
         static BadRequestException Wrong() => new(
             $"operations of the body must be an object with at most {RequestCounter.MaxReported} names. "
-            + "Each has a list of three counts: requests, failed requests and client errors.");
+            + "Each has a list of three counts: requests, failed requests and client errors. Redirects may follow as a fourth.");
         static long CountOf(JsonElement number) => number.TryGetInt64(out var count) && count >= 0 ? count : throw Wrong();
 
         try
@@ -81,8 +82,9 @@ internal static class ReportApi
             var next = 0;
             foreach (var operation in operations.EnumerateObject())
             {
-                var counts = operation.Value.GetArrayLength() == 3 ? operation.Value : throw Wrong();
-                all[next++] = new(operation.Name, new(CountOf(counts[0]), CountOf(counts[1]), CountOf(counts[2])));
+                var counts = operation.Value.GetArrayLength() is 3 or 4 ? operation.Value : throw Wrong();
+                var redirects = counts.GetArrayLength() == 4 ? CountOf(counts[3]) : 0;
+                all[next++] = new(operation.Name, new(CountOf(counts[0]), CountOf(counts[1]), CountOf(counts[2]), redirects));
             }
 
             return all;

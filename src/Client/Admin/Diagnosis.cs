@@ -186,6 +186,14 @@ internal static class Diagnosis
                 "quicksilverrolloutheld", null, $"qs rollout status {hold[0]}");
         }
 
+        foreach (var doubt in (leaders.FirstOrDefault()?.Undecided ?? []).Select(doubt => doubt.Split(' ', 2)))
+        {
+            yield return Say(
+                HealthLevel.Attention,
+                $"A change of keyspace '{doubt[0]}' waits for a decision, because {doubt[^1]}. {RolloutWords.AdviceForDoubts(doubt[0])}",
+                "quicksilverrolloutundecided", null, $"qs rollout status {doubt[0]}");
+        }
+
         if (members.Length == 2)
         {
             yield return Say(

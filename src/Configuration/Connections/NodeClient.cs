@@ -78,7 +78,7 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
     }
 
     /// <summary>Returns whether the keyspace is to be loaded again, and which optional fields the node wants.</summary>
-    public async Task<(bool MustReload, bool WantsRequests, bool WantsOperations, bool WantsUnused)> ReportAsync(
+    public async Task<(bool MustReload, bool WantsRequests, bool WantsOperations, bool WantsDetails)> ReportAsync(
         string json, CancellationToken stop)
     {
         using var report = new StringContent(json, null, "application/json");
@@ -86,7 +86,8 @@ internal sealed class NodeClient(HttpClient http, Uri endpoint, SourcePlan plan)
         using var answer = await ReadJsonAsync(response, stop).ConfigureAwait(false);
         var root = answer.RootElement;
         bool Has(string field) => root.TryGetProperty(field, out _);
-        return (root.GetProperty("reload").GetBoolean(), Has("countRequests"), Has("countOperations"), Has("listUnused"));
+        var wantsDetails = Has("listUnused") && Has("countRedirects");
+        return (root.GetProperty("reload").GetBoolean(), Has("countRequests"), Has("countOperations"), wantsDetails);
     }
 
     private async Task<HttpResponseMessage> SendAsync(

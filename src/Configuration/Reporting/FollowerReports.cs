@@ -25,7 +25,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
     private bool _isOldNode;
     private bool _takesRequests = true;
     private bool _takesOperations;
-    private bool _takesUnused;
+    private bool _takesDetails;
     private bool _isLogged;
 
     /// <param name="reload">Makes the follower load the keyspace again.</param>
@@ -106,7 +106,7 @@ internal sealed class FollowerReports : IReportSource, IDisposable
                 return ReportDelivery.Skipped;
             }
 
-            (var mustReload, var wantsRequests, _takesOperations, _takesUnused) =
+            (var mustReload, var wantsRequests, _takesOperations, _takesDetails) =
                 await _client.ReportAsync(ToJson(report), limit).ConfigureAwait(false);
             IsStaged = wantsRequests || _takesOperations;
 
@@ -120,10 +120,10 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
             return ReportDelivery.Accepted;
         }
-        catch (RefusedException e) when (_takesUnused && e.Status is HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge)
+        catch (RefusedException e) when (_takesDetails && e.Status is HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge)
         {
-            // The report may have reached a node of version 0.6, which knows no unused keys.
-            _takesUnused = false;
+            // The report may have reached a node of version 0.6, which knows neither unused keys nor redirects.
+            _takesDetails = false;
             return await SendAsync(target, report, limit).ConfigureAwait(false);
         }
         catch (RefusedException e) when (_takesOperations && e.Status is HttpStatusCode.BadRequest or HttpStatusCode.RequestEntityTooLarge)
@@ -179,17 +179,20 @@ internal sealed class FollowerReports : IReportSource, IDisposable
 
         if (_takesOperations && report.Operations.Length > 0)
         {
-            fields["operations"] = new JsonObject(report.Operations.Select(
-                one => KeyValuePair.Create(one.Name, (JsonNode?)new JsonArray(one.Total, one.Failed, one.ClientErrors))));
+            fields["operations"] = new JsonObject(report.Operations.Select(one => KeyValuePair.Create(one.Name, (JsonNode?)CountsOf(one))));
         }
 
-        if (_takesUnused && report.Unused.Length > 0)
+        if (_takesDetails && report.Unused.Length > 0)
         {
             fields["unused"] = new JsonObject(report.Unused.Select(one => KeyValuePair.Create(one.Key, (JsonNode?)one.DueAt)));
         }
 
         return new JsonObject(fields.Where(field => field.Value is not null)).ToJsonString();
     }
+
+    private JsonArray CountsOf(OperationFigures operation) => _takesDetails && operation.Redirects > 0
+        ? new(operation.Total, operation.Failed, operation.ClientErrors, operation.Redirects)
+        : new(operation.Total, operation.Failed, operation.ClientErrors);
 
     public void Dispose() => _client?.Dispose();
 

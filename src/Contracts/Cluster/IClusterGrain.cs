@@ -215,6 +215,10 @@ public sealed record NodeStatus(
     [Id(90)]
     internal string[]? Holds { get; init; }
 
+    /// <summary>Of a hub node: the first staged keyspaces whose change waits for a decision, each as its name, a space and a doubt.</summary>
+    [Id(154)]
+    internal string[]? Undecided { get; init; }
+
     /// <summary>Null from older nodes, and outside of a survey.</summary>
     [Id(95)]
     internal ReaderTableStatus? Readers { get; init; }

@@ -70,7 +70,6 @@ internal sealed class RolloutRoutes(ClusterClients clients, KeyspaceSummaries su
         Text = RolloutWords.Describe(state),
         IsWaiting = state.Waiting is not null,
         state.IsInDoubt,
-        Result = RolloutResult.OfLatest(state).Name,
         Doubts = RolloutResult.OfLatest(state).Doubts.Select(one => new { Text = RolloutWords.Describe(one), one.IsHarm }),
         NeedsDecision = state.AwaitsDecision,
         IsStrict = state.Plan!.IsStrict == true,

@@ -158,6 +158,7 @@ internal sealed class HubRole : INodeRole
             SupportedFeatureLevel = EntryApplier.SupportedFeatureLevel,
             FeatureLevel = Node.Store.Progress.FeatureLevel,
             Holds = [.. Held().Take(MaxHolds).Select(staged => $"{staged.Name} {staged.State.Reason}")],
+            Undecided = [.. Undecided().Take(MaxHolds).Select(staged => $"{staged.Name} {staged.State.OpenDoubt?.Text}")],
         };
     }
 
@@ -165,12 +166,16 @@ internal sealed class HubRole : INodeRole
     public void Observe(Func<IGrainFactory> grains) =>
         _hub.Rollouts.Observe = cancellation => RolloutEvidence.LookAsync(grains(), _hub.Clock, cancellation);
 
-    private List<StagedKeyspace> Held()
+    private List<StagedKeyspace> Held() => FindStaged(state => state.Phase == RolloutPhase.Held);
+
+    private List<StagedKeyspace> Undecided() => FindStaged(state => state.AwaitsDecision);
+
+    private List<StagedKeyspace> FindStaged(Func<RolloutState, bool> isWanted)
     {
         try
         {
             using var view = Node.Store.AcquireView();
-            return [.. Node.Store.Rollouts.Of(view).Staged.Where(staged => staged.State.Phase == RolloutPhase.Held).OrderBy(staged => staged.Name)];
+            return [.. Node.Store.Rollouts.Of(view).Staged.Where(staged => isWanted(staged.State)).OrderBy(staged => staged.Name)];
         }
         catch (Exception e) when (e is StorageException or ObjectDisposedException)
         {
@@ -215,6 +220,9 @@ internal sealed class HubRole : INodeRole
         meter.CreateObservableGauge("quicksilver.raft.term", () => _hub.Sequencer.Leadership.Term.Value,
             description: "Raft term; it grows with each election.");
         meter.CreateObservableGauge("quicksilver.rollouts.held", () => Held().Count, description: "Staged keyspaces that are held.");
+        meter.CreateObservableGauge(
+            "quicksilver.rollouts.undecided", () => Undecided().Count,
+            description: "Staged keyspaces whose change shows signs of harm, and waits for a person.");
     }
 
     public void AddTo(IServiceCollection services)

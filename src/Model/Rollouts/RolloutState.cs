@@ -292,6 +292,10 @@ internal sealed record RolloutState
     [JsonIgnore]
     public bool AwaitsDecision => Phase == RolloutPhase.Baking && Waiting == RolloutPlan.Decision;
 
+    /// <summary>The worst doubt that no ring has passed with, or null.</summary>
+    [JsonIgnore]
+    public RolloutDoubt? OpenDoubt => Doubts?.FirstOrDefault(one => !one.HasPassed);
+
     /// <summary>True while new copies are filled.</summary>
     [JsonIgnore]
     public bool IsGrowing => Phase == RolloutPhase.Preparing && Plan!.Rings.Count > FormerRings;

@@ -69,7 +69,7 @@ internal sealed class CountedApp : IAsyncDisposable
     }
 
     /// <summary>Waits for exactly these operations, because a request is counted after its caller has the answer.</summary>
-    /// <param name="expected">Each is a name with the numbers of requests, failures and client errors.</param>
+    /// <param name="expected">Each is a name with the numbers of requests, failures, client errors and any redirects.</param>
     public Task CountedAsync(params string[] expected) => Eventually.TrueAsync(
         () => Read().SetEquals(expected), string.Join(", ", expected), Stop, found: () => string.Join(", ", Read()));
 
@@ -85,7 +85,8 @@ internal sealed class CountedApp : IAsyncDisposable
     {
         _reported.AddRange(_meter.Counter.Read().Added);
         var lines = _reported.GroupBy(one => one.Name)
-            .Select(all => $"{all.Key} {all.Sum(one => one.Total)} {all.Sum(one => one.Failed)} {all.Sum(one => one.ClientErrors)}");
+            .Select(all => $"{all.Key} {all.Sum(one => one.Total)} {all.Sum(one => one.Failed)} {all.Sum(one => one.ClientErrors)}"
+                + (all.Sum(one => one.Redirects) is > 0 and var redirects ? $" {redirects}" : ""));
         return new(lines, StringComparer.Ordinal);
     }
 }

@@ -40,6 +40,9 @@ public sealed class EndpointOperationTests
         ["methods"] = new(
             _ => { }, MapMethods,
             ["BREW /any", "STEEP /any", "BREW /get", "POST /get"], ["_OTHER /any 2 0 0", "other requests 2 0 2"]),
+        ["redirects"] = new(
+            _ => { }, app => app.MapGet("/{status}", (int status) => Results.StatusCode(status)),
+            ["GET /302", "GET /308", "GET /304", "GET /204"], ["GET /{status} 4 0 0 2"]),
         ["fallback"] = new(_ => { }, app => app.MapFallback(() => ""), ["GET /a", "GET /b/c"], ["GET /{*path:nonfile} 2 0 0"]),
         ["fallback to an action"] = new(
             AddMvc, app => app.MapFallbackToController("Show", "Checkout"), ["GET /a", "GET /b/c"], ["GET Checkout.Show 2 0 0"]),

@@ -3,7 +3,7 @@ const name = 'flags';
 
 const rollout = {
     name, phase: 'baking', text: 'ring 1 of 2 has the change, and bakes', isWaiting: false, bakeSeconds: 600, toleratePercent: 5,
-    isFrozen: false, needsApproval: false, approvedRing: 0,
+    isFrozen: false, needsApproval: false, approvedRing: 0, doubts: [], needsDecision: false, isStrict: true, hasCollapsed: false,
     isTimed: false, ring: 1, step: '1/1', orders: ['abort', 'next'], version: '1',
     rings: [
         { regions: 'canary', keyspace: `${name}.ring1`, state: 'baking', since: Date.now(), bakeSeconds: 600 },

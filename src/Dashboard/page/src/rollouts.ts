@@ -55,8 +55,13 @@ export interface Rollout {
     /** The operations that do worst, the worst first. */
     operations: Operation[];
 
-    /** A sentence about the rings that have passed without a request. */
-    unused: string | null;
+    /** Of the rollout that runs, or else of the latest one; the worst first. One that is no harm says what was not tested. */
+    doubts: { text: string; isHarm: boolean }[];
+    needsDecision: boolean;
+    isStrict: boolean;
+
+    /** True if only the strictness of the plan has taken the change back. */
+    hasCollapsed: boolean;
 
     /** The ring that a change leaves only by an approval; 0 for none. */
     approvedRing: number;

@@ -16,14 +16,13 @@ const clientErrorsOf = ({ clientErrors, total }: RequestCount) => total === 0 ? 
 export function Requests({ of }: { of: Rollout }) {
     const [chosen, setChosen] = useState('');
     const drawn = of.operations.find(one => idOf(one) === chosen) ?? of.operations[0];
-    if (drawn === undefined && of.unused === null && of.phase !== 'baking') {
+    if (drawn === undefined && of.phase !== 'baking') {
         return null;
     }
 
     return (
         <section aria-label="Requests">
             <h2>Failed requests</h2>
-            {of.unused !== null && <p>{of.unused}</p>}
             {drawn === undefined && of.phase === 'baking' && <p class="none">No request has tested the change in ring {of.ring} yet.</p>}
             {drawn !== undefined && (
                 <>

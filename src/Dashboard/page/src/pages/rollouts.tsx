@@ -22,8 +22,14 @@ const refreshSeconds = 2;
 const maxFailing = 20;
 
 const isStopped = (rollout: Rollout) => rollout.phase === 'held' || rollout.phase === 'aborting';
-const levelOf = (rollout: Rollout): Level => isStopped(rollout) || rollout.needsApproval || rollout.isInDoubt ? 'attention'
-    : rollout.phase !== 'idle' ? 'unspecified' : 'ok';
+
+function levelOf(rollout: Rollout): Level {
+    if (isStopped(rollout) || rollout.needsApproval || rollout.isInDoubt || rollout.doubts.some(one => one.isHarm)) {
+        return 'attention';
+    }
+
+    return rollout.phase === 'idle' && rollout.doubts.length === 0 ? 'ok' : 'unspecified';
+}
 
 const orders: Record<Order, { button: string; action: string; title: (of: Rollout) => string; text: (of: Rollout) => string }> = {
     abort: {
@@ -47,7 +53,19 @@ const approval: typeof orders.next = {
         + `The change ${of.ring < of.rings.length ? `goes to ring ${of.ring + 1}` : 'becomes the stable copy'} now.`,
 };
 
-const wordsOf = (order: Order, of: Rollout) => order === 'next' && of.needsApproval ? approval : orders[order];
+const decision: typeof orders.next = {
+    button: 'Let it pass', action: 'Accept the doubts', title: of => `Let the change of ${of.name} pass with its doubts`,
+    text: of => `The change ${of.ring < of.rings.length ? `goes to ring ${of.ring + 1}` : 'becomes the stable copy'} now. `
+        + 'The operations that the doubts name will not stop it again, unless their failures rise.',
+};
+
+function wordsOf(order: Order, of: Rollout) {
+    if (order === 'next' && of.needsDecision) {
+        return decision;
+    }
+
+    return order === 'next' && of.needsApproval ? approval : orders[order];
+}
 
 export function RolloutsPage() {
     const { value, problem } = useLoaded(stop => get<{ rollouts: Rollout[] }>('api/rollouts', stop), [], refreshSeconds);
@@ -62,7 +80,7 @@ export function RolloutsPage() {
                 <p class="none">
                     None of your keyspaces is staged.
                     {may('SeeCluster')
-                        && <> To stage one: <Command line="qs rollout set KEYSPACE --ring REGION --ring '*' --bake 10m" /></>}
+                        && <> To stage one: <Command line="qs rollout set KEYSPACE --ring REGION --ring '*' --bake 10m --strict" /></>}
                 </p>
             )}
             {all !== undefined && all.length > 0 && (
@@ -108,6 +126,12 @@ export function RolloutPage({ keyspace }: { keyspace: OpenKeyspace }) {
                                 All rings have the stable copy.{' '}
                                 {rollout.orders.length === 0 ? 'Correct the change, or ask an operator to resume.'
                                     : <>Correct the change and resume, or drop it: <Command line={`qs rollout discard ${name}`} /></>}
+                                {rollout.hasCollapsed && rollout.orders.length > 0 && (
+                                    <>
+                                        <br />If it is meant to turn those callers away, run this before you resume:{' '}
+                                        <Command line={`qs rollout set ${name} --strict false`} />
+                                    </>
+                                )}
                             </p>
                         </div>
                     )}
@@ -119,6 +143,7 @@ export function RolloutPage({ keyspace }: { keyspace: OpenKeyspace }) {
                             </p>
                         </div>
                     )}
+                    <Doubts of={rollout} />
                     <Rings of={rollout} reach={keyspace.reach} readers={readers.value} />
                     <Requests of={rollout} />
                     {keyspace.seesRings && keyspace.source.endsWith('.next') && <Change name={name} version={rollout.version} />}
@@ -134,6 +159,14 @@ export function RolloutPage({ keyspace }: { keyspace: OpenKeyspace }) {
                 </Confirm>
             )}
         </>
+    );
+}
+
+function Doubts({ of }: { of: Rollout }) {
+    return of.doubts.length === 0 ? null : (
+        <section aria-label="Doubts" class={of.doubts.some(one => one.isHarm) ? 'notice attention' : 'notice staged'}>
+            <ul>{of.doubts.map(one => <li key={one.text}><Shown of={one.text} /></li>)}</ul>
+        </section>
     );
 }
 
@@ -175,6 +208,7 @@ function Rings({ of, reach, readers }: { of: Rollout; reach: OpenKeyspace['reach
                 {of.rings.map((ring, i) => ring.bakeSeconds !== of.bakeSeconds && `, ring ${i + 1} for ${duration(ring.bakeSeconds)}`)}
                 {of.isTimed && ', also without readers'}. The change is taken back if more than {of.toleratePercent} % of an
                 application's instances fail in a region, or if one of its operations fails clearly more often than before.
+                {of.isStrict && ' The plan is strict: a collapse of successful answers takes it back too.'}
                 {of.approvedRing > 0 && ` It leaves ring ${of.approvedRing} only with an approval.`}
             </p>
         </section>

@@ -1,0 +1,95 @@
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using Quicksilver.Client;
+using Quicksilver.Model;
+using Quicksilver.Testing;
+
+namespace Quicksilver.Dashboard.Tests;
+
+/// <summary>
+/// Goal: <c>qs</c>, its JSON, the status and the page all show the doubts of a rollout, and a person decides on them. Method: a real
+/// browser, and a program that reports by the manual's protocol, with a cluster of this class alone.
+/// </summary>
+public sealed class DoubtPageTests(Browser browser, SharedCluster own) : IClassFixture<SharedCluster>
+{
+    private const string Export = "GET /<b>export</b>";
+
+    private volatile bool _isRefusing;
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_strict_plan_waits_for_a_person_and_the_result_keeps_the_doubt()
+    {
+        await QsAsync("keyspace create shop");
+        await QsAsync("rollout set shop --ring eu --bake 0 --quiet 0 --strict --approve 1");
+        using var pace = new PeriodicTimer(TimeSpan.FromSeconds(0.5));
+        var reporting = ReportAsync(pace);
+
+        // The counts of a node are used only when it has run for half a minute, so each change waits for an approval meanwhile.
+        await QsAsync("put shop.next banner hello");
+        await ReachAsync(state => state.Operations is not null);
+        await QsAsync("rollout next shop");
+        var clean = await QsAsync("rollout wait shop --json");
+        Assert.Equal("passed", (string?)JsonNode.Parse(clean.Output)!["result"]);
+        Assert.DoesNotContain("doubt", clean.Errors, StringComparison.Ordinal);
+
+        await QsAsync("put shop.next export on");
+        await ReachAsync(state => state.Phase == RolloutPhase.Baking);
+        _isRefusing = true;
+        await ReachAsync(state => state.AwaitsDecision);
+        Assert.Matches("fails nearly always(?s:.*)run 'qs rollout next shop'", (await QsAsync("rollout status shop")).Output);
+        Assert.Contains("A change of keyspace 'shop' waits for a decision", (await QsAsync("status")).Errors, StringComparison.Ordinal);
+
+        await using var site = await Site.EnterAsync([own.Cluster.Gateway("hub")], mayWrite: true, new StagedView(["eu", "us"]));
+        var page = await browser.EnterAsync(site, "/rollouts");
+        await page.ClickAsync("shop");
+        await page.SeeAsync($"no request to {Export} succeeded in ring 1");
+        await page.CheckLayoutsAsync("rollout-decision");
+        await page.ClickAsync("Let it pass");
+        await page.TypeAsync("Type shop to confirm", "shop");
+        await page.ClickAsync("Accept the doubts");
+        await page.SeeAsync("the latest change passed with doubts");
+        Assert.True((await page.RunAsync("document.querySelector('.result .ok') === null")).GetBoolean());
+        await page.EndAsync();
+
+        var (text, json) = (await QsAsync("rollout wait shop"), JsonNode.Parse((await QsAsync("rollout wait shop --json")).Output)!);
+        Assert.Equal("all rings of shop have the change\n", text.Output);
+        Assert.Contains($"passed with doubts.\n  In application shop, no request to {Export}", text.Errors, StringComparison.Ordinal);
+        var doubt = json["doubts"]![0]!;
+        Assert.Equal(("passedWithDoubts", "failing", Export), ((string?)json["result"], (string?)doubt["kind"], (string?)doubt["operation"]));
+        Assert.Equal(2, (double)json["operations"]![1]!["withChange"]!["requests"]! / (double)json["operations"]![1]!["withChange"]!["redirects"]!);
+        pace.Dispose();
+        await reporting;
+    }
+
+    private async Task<(string Output, string Errors)> QsAsync(string line)
+    {
+        var run = await own.Cluster.QsAsync("hub", line.Split(' '));
+        Assert.True(run.ExitCode == 0, $"qs {line}: {run.Errors}");
+        return (run.Output, run.Errors);
+    }
+
+    private async Task ReachAsync(Func<RolloutState, bool> isReached)
+    {
+        await using var client = own.Cluster.Connect("hub");
+        await new RolloutClient(client).FollowAsync("shop", Stop).FirstAsync(isReached, Stop).AsTask().WaitAsync(3 * Eventually.Deadline, Stop);
+    }
+
+    private async Task ReportAsync(PeriodicTimer pace)
+    {
+        await own.Cluster.LevelAsync("eu", Stop);
+        var address = $"http://127.0.0.1:{own.Cluster.HttpPort("eu")}/v1/shop";
+        using var http = new HttpClient();
+        while (await pace.WaitForNextTickAsync(Stop))
+        {
+            using var events = new StreamReader(await http.GetStreamAsync(new Uri($"{address}?watch"), Stop));
+            var line = await events.ReadLineAsync(Stop);
+            line = line is "" ? await events.ReadLineAsync(Stop) : line;
+            var refused = _isRefusing ? 2 : 0;
+            var operations = new Dictionary<string, int[]> { [Export] = [refused, 0, refused], ["GET /"] = [20, 0, 0, 10] };
+            var report = new { id = "eu", name = "shop@eu", cursor = (string?)JsonNode.Parse(line!)!["cursor"], healthy = true, operations };
+            (await http.PostAsJsonAsync(new Uri($"{address}:report"), report, Stop)).EnsureSuccessStatusCode().Dispose();
+        }
+    }
+}
