@@ -139,7 +139,8 @@ public sealed class SerializerTests : IDisposable
             RecentRequests = new(5, 1), Unused = [new("sale", 7)],
         },
         new UnusedKey("sale", 7), Reader with { Unused = [new("sale", 7)] }, Application with { Unused = [new("sale")] },
-        new OperationCount("GET /", new(9, 2, 1, 3)), new OperationTotals("GET /", new(9, 2), new(5, 1), new(3, 1)), new OperationPace(6, 5, 4),
+        new OperationCount("GET /", new(9, 2, 1, 3)), new OperationTotals("GET /", new(9, 2), new(5, 1), new(3, 1)),
+        new OperationPace(6, 5, 4),
         new ApplicationOperations("shop.ring1", "shop", "web", ["shop/"], [new("GET /", new(9, 2), new(5, 1), new(3, 1))], true),
         new ApplicationOperations("shop.ring1", "shop", "web", [], [new("GET /", default, default, default) { Pace = new(3, 2, 1) }], true)
         {

@@ -94,7 +94,8 @@ internal static class Wire
     private static ReportedOperation ToWire(OperationFigures one) =>
         new() { Name = one.Name, Requests = one.Total, Failed = one.Failed, ClientErrors = one.ClientErrors, Redirects = one.Redirects };
 
-    private static OperationCount ToCount(ReportedOperation one) => new(one.Name, new(one.Requests, one.Failed, one.ClientErrors, one.Redirects));
+    private static OperationCount ToCount(ReportedOperation one) =>
+        new(one.Name, new(one.Requests, one.Failed, one.ClientErrors, one.Redirects));
 
     public static ReaderReport ToReport(this ReportRequest report) => WatchCursor.TryParse(report.Cursor, out var cursor)
         ? new(report.Id, report.Name, cursor, report.Healthy, report.Problem, report.Shutdown)

@@ -215,7 +215,7 @@ public sealed record NodeStatus(
     [Id(90)]
     internal string[]? Holds { get; init; }
 
-    /// <summary>Of a hub node: the first staged keyspaces whose change waits for a decision, each as its name, a space and a doubt.</summary>
+    /// <summary>Of a hub node: the first keyspaces that wait for a decision, each as its name, a space and a doubt.</summary>
     [Id(154)]
     internal string[]? Undecided { get; init; }
 

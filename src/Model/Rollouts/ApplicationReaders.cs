@@ -83,7 +83,7 @@ internal sealed record ApplicationReaders(
     [Id(11)]
     public RequestCount RecentRequests { get; init; }
 
-    /// <summary>The changed keys that no running instance has read, and those that any instance knows to be scheduled. Null for none.</summary>
+    /// <summary>The changed keys that no running instance has read, and those that any knows to be scheduled; or null.</summary>
     [Id(12)]
     public UnusedKey[]? Unused { get; init; }
 }

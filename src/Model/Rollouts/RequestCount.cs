@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Quicksilver.Model;
 
-/// <summary>Requests that instances of an application have had, and how many of them have failed, got a client error or a redirect.</summary>
+/// <summary>Requests that instances have had, and how many of them have failed, got a client error, or were redirected.</summary>
 [GenerateSerializer, Immutable, Alias("qs.RequestCount")]
 internal readonly record struct RequestCount(
     [property: Id(0)] long Total,

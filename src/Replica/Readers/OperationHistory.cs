@@ -18,8 +18,11 @@ internal sealed class OperationHistory
     /// <summary>The share of all minutes in which a steady operation has a success.</summary>
     private const double SteadyShare = 0.9;
 
-    /// <summary>An operation has become idle if its last success is overdue by this many, apart from the time between two reports.</summary>
-    private const int MaxMissedSuccesses = 5, ReportSeconds = 15;
+    /// <summary>An operation has become idle if this many successes are overdue.</summary>
+    private const int MaxMissedSuccesses = 5;
+
+    /// <summary>A success is overdue only if a report should have carried it by now.</summary>
+    private const int ReportSeconds = 15;
 
     /// <summary>Only the minutes that had requests, the oldest first.</summary>
     private readonly List<(long Minute, RequestCount Requests)> _minutes = [];
@@ -28,7 +31,7 @@ internal sealed class OperationHistory
     private long _countedAt;
     private double _succeededAt;
 
-    /// <summary>The first minute of the running change, and the requests which that minute had before the change. Null without one.</summary>
+    /// <summary>The first minute of the running change, with its requests from before the change. Null without a change.</summary>
     private (long Minute, RequestCount Before)? _changed;
 
     /// <param name="seconds">Since the node started, as all times of this class.</param>

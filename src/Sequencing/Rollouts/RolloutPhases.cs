@@ -83,8 +83,12 @@ internal static class RolloutPhases
             },
             (RolloutPhase.Copying, { } problem) =>
                 state with { Phase = RolloutPhase.Aborting, Reason = problem, Rejected = new([], false) },
-            (RolloutPhase.Copying, _) when result.IsUnchanged =>
-                WithSource(resting, result) with { Finished = result.Source.Revision, FinishedDoubts = null, FailedStarts = [] },
+            (RolloutPhase.Copying, _) when result.IsUnchanged => WithSource(resting, result) with
+            {
+                // A write that changes nothing must not hide the doubts of the last change. A revert is a result of its own.
+                Finished = result.Source.Revision, FailedStarts = [],
+                FinishedDoubts = state.Source > state.Finished ? null : state.FinishedDoubts,
+            },
             (RolloutPhase.Copying, _) => (state.Ring == 1 ? WithSource(state, result) : state) with
             {
                 Phase = RolloutPhase.Baking, Steps = [.. state.Steps.SkipLast(1), state.Steps[^1] with { Revision = facts.Revision }],

@@ -280,7 +280,9 @@ internal sealed class RolloutStateMachine(string name)
 
     /// <summary>A kept baseline may be days old, and traffic changes within hours.</summary>
     private static ApplicationBaseline WithPresentPaces(ApplicationBaseline kept, List<ApplicationBaseline> present) =>
-        present.Find(one => IdOf(one) == IdOf(kept)) is { } found ? kept with { Paces = found.Paces, HasAllPaces = found.HasAllPaces } : kept;
+        present.Find(one => IdOf(one) == IdOf(kept)) is { } found
+            ? kept with { Paces = found.Paces, HasAllPaces = found.HasAllPaces }
+            : kept;
 
     /// <summary>Takes the change back without a hold. What writers want now then starts in the first ring.</summary>
     private RolloutState Restart(RolloutFacts facts)

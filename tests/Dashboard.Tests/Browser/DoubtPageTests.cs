@@ -54,11 +54,13 @@ public sealed class DoubtPageTests(Browser browser, SharedCluster own) : IClassF
         await page.EndAsync();
 
         var (text, json) = (await QsAsync("rollout wait shop"), JsonNode.Parse((await QsAsync("rollout wait shop --json")).Output)!);
-        Assert.Equal("all rings of shop have the change\n", text.Output);
+        Assert.Equal("all rings of shop are as shop.next\n", text.Output);
         Assert.Contains($"passed with doubts.\n  In application shop, no request to {Export}", text.Errors, StringComparison.Ordinal);
         var doubt = json["doubts"]![0]!;
-        Assert.Equal(("passedWithDoubts", "failing", Export), ((string?)json["result"], (string?)doubt["kind"], (string?)doubt["operation"]));
-        Assert.Equal(2, (double)json["operations"]![1]!["withChange"]!["requests"]! / (double)json["operations"]![1]!["withChange"]!["redirects"]!);
+        Assert.Equal("passedWithDoubts", (string?)json["result"]);
+        Assert.Equal(("failing", Export), ((string?)doubt["kind"], (string?)doubt["operation"]));
+        var home = json["operations"]![1]!["withChange"]!;
+        Assert.Equal((long)home["requests"]!, 2 * (long)home["redirects"]!);
         pace.Dispose();
         await reporting;
     }
@@ -73,7 +75,8 @@ public sealed class DoubtPageTests(Browser browser, SharedCluster own) : IClassF
     private async Task ReachAsync(Func<RolloutState, bool> isReached)
     {
         await using var client = own.Cluster.Connect("hub");
-        await new RolloutClient(client).FollowAsync("shop", Stop).FirstAsync(isReached, Stop).AsTask().WaitAsync(3 * Eventually.Deadline, Stop);
+        await new RolloutClient(client).FollowAsync("shop", Stop).FirstAsync(isReached, Stop).AsTask()
+            .WaitAsync(3 * Eventually.Deadline, Stop);
     }
 
     private async Task ReportAsync(PeriodicTimer pace)
@@ -88,7 +91,8 @@ public sealed class DoubtPageTests(Browser browser, SharedCluster own) : IClassF
             line = line is "" ? await events.ReadLineAsync(Stop) : line;
             var refused = _isRefusing ? 2 : 0;
             var operations = new Dictionary<string, int[]> { [Export] = [refused, 0, refused], ["GET /"] = [20, 0, 0, 10] };
-            var report = new { id = "eu", name = "shop@eu", cursor = (string?)JsonNode.Parse(line!)!["cursor"], healthy = true, operations };
+            var cursor = (string?)JsonNode.Parse(line!)!["cursor"];
+            var report = new { id = "eu", name = "shop@eu", cursor, healthy = true, operations };
             (await http.PostAsJsonAsync(new Uri($"{address}:report"), report, Stop)).EnsureSuccessStatusCode().Dispose();
         }
     }

@@ -29,7 +29,10 @@ public sealed class BaselineTests
     public void The_second_attempt_stops_where_the_first_did(bool isRefused, int minutesBetween, int bakeMinutes)
     {
         Service Serve(Moment at) => isRefused ? new(1) { ClientErrors = at.HasChange ? 1 : 0 } : new(at.HasChange ? 1 : 0) { Failing = 1 };
-        var scenario = Shop(Serve) with { IsStrict = isRefused, Bake = TimeSpan.FromMinutes(bakeMinutes), History = TimeSpan.FromMinutes(1) };
+        var scenario = Shop(Serve) with
+        {
+            IsStrict = isRefused, Bake = TimeSpan.FromMinutes(bakeMinutes), History = TimeSpan.FromMinutes(1),
+        };
         var run = new TrafficSimulation(1, _ => scenario).Run();
         Assert.True(run.HasStoppedInFirstRing);
         Assert.Null(run.Correct().State.Reason);

@@ -8,20 +8,30 @@ namespace Quicksilver.Simulation.Rollouts;
 /// </summary>
 public sealed class DoubtTests
 {
-    private static readonly Dictionary<string, (DoubtKind Kind, bool IsTakenBack, string Text, Func<Moment, Service> Page, double Home)> s_cases = new()
+    private static readonly Dictionary<string, Case> s_cases = new()
     {
-        ["refused"] = (
-            DoubtKind.Collapsed, true, @"successful answers of GET /page have collapsed in ring 1: 0 of \d+ requests succeeded, and 100 % before "
-            + @"the change; \d+ got a client error$", at => new(1) { ClientErrors = at.HasChange ? 1 : 0 }, 5),
-        ["redirected"] = (DoubtKind.Collapsed, true, @"\d+ were redirected$", at => new(1) { Redirects = at.HasChange ? 1 : 0 }, 5),
-        ["silent"] = (DoubtKind.Collapsed, false, @"it had \d+ requests in place of about", at => new(at.HasChange ? 0 : 1), 0),
-        ["new and refused"] = (
-            DoubtKind.Failing, false, "no request to GET /page succeeded in ring 1", at => new(at.HasChange ? 1 : 0) { ClientErrors = 1 }, 5),
-        ["broken and much busier"] = (
-            DoubtKind.Failing, false, @"(\d+) of \1 requests to GET /page failed in ring 1$", at => new(at.HasChange ? 2 : 0.05) { Failing = 1 }, 5),
-        ["idle"] = (DoubtKind.Unused, false, "^no request has tested the change in ring 1$", _ => new(0), 0),
-        ["only bots"] = (DoubtKind.Unused, false, "^all requests in ring 1 got a client error", _ => new(1) { ClientErrors = 1 }, 0),
+        ["refused"] = new(
+            DoubtKind.Collapsed, IsTakenBack: true,
+            @"of GET /page have collapsed in ring 1: 0 of \d+ requests succeeded, and 100 % before the change; \d+ got a client error$",
+            at => new(1) { ClientErrors = at.HasChange ? 1 : 0 }),
+        ["redirected"] = new(
+            DoubtKind.Collapsed, IsTakenBack: true, @"\d+ were redirected$", at => new(1) { Redirects = at.HasChange ? 1 : 0 }),
+        ["silent"] = new(
+            DoubtKind.Collapsed, IsTakenBack: false, @"it had \d+ requests in place of about", at => new(at.HasChange ? 0 : 1), Home: 0),
+        ["new and refused"] = new(
+            DoubtKind.Failing, IsTakenBack: false, "no request to GET /page succeeded in ring 1",
+            at => new(at.HasChange ? 1 : 0) { ClientErrors = 1 }),
+        ["broken and much busier"] = new(
+            DoubtKind.Failing, IsTakenBack: false, @"(\d+) of \1 requests to GET /page failed in ring 1$",
+            at => new(at.HasChange ? 2 : 0.05) { Failing = 1 }),
+        ["idle"] = new(DoubtKind.Unused, IsTakenBack: false, "^no request has tested the change in ring 1$", _ => new(0), Home: 0),
+        ["only bots"] = new(
+            DoubtKind.Unused, IsTakenBack: false, "^all requests in ring 1 got a client error", _ => new(1) { ClientErrors = 1 }, Home: 0),
     };
+
+    /// <param name="IsTakenBack">With a strict plan.</param>
+    /// <param name="Home">The requests per second of another route, which stays healthy.</param>
+    private sealed record Case(DoubtKind Kind, bool IsTakenBack, string Text, Func<Moment, Service> Page, double Home = 5);
 
     public static TheoryData<string> Cases => [.. s_cases.Keys];
 
@@ -54,8 +64,8 @@ public sealed class DoubtTests
     [Fact]
     public void A_few_failures_of_a_rare_operation_are_a_doubt()
     {
-        var runs = Enumerable.Range(1, 20)
-            .Select(seed => new TrafficSimulation(seed, _ => Shop(at => new(at.SinceChange < 20 ? 0.15 : 0) { Failing = 1 }, 5, true)).Run())
+        var scenario = Shop(at => new(at.SinceChange < 20 ? 0.15 : 0) { Failing = 1 }, 5, isStrict: true);
+        var runs = Enumerable.Range(1, 20).Select(seed => new TrafficSimulation(seed, _ => scenario).Run())
             .Where(run => run.State is { Ring: 1, Operations: [{ Operation: "GET /page", WithChange.Failed: >= 2 and < 5 }, ..] }).ToList();
 
         Assert.NotEmpty(runs);

@@ -27,7 +27,8 @@ internal static class RefusalKinds
             return (_, at, usual) => at.Region == 1 && at.Seconds > from ? new(0) : usual;
         }),
         new("bots ask for paths without a route", false, random => WithBots(random, Shop(random, (_, _, usual) => usual))),
-        new("only bots visit an idle ring", false, random => WithBots(random, Shop(random, (_, at, usual) => at.Region == 1 ? new(0) : usual))),
+        new("only bots visit an idle ring", false, random =>
+            WithBots(random, Shop(random, (_, at, usual) => at.Region == 1 ? new(0) : usual))),
         new("visitors come and go among bots", false, random =>
         {
             var (period, phase) = (random.Next(300, 1_800), random.Next(4_000, 9_000));
@@ -41,8 +42,9 @@ internal static class RefusalKinds
         {
             var shop = WithBots(random, Shop(random, (_, _, usual) => usual));
             var old = shop.Routes[0];
-            Route[] names = [old with { Serve = at => at.HasChange ? new(0) : old.Serve(at) }, new("POST /pay", at => at.HasChange ? old.Serve(at) : new(0))];
-            return shop with { Routes = [.. names, .. shop.Routes.Skip(1)] };
+            var before = old with { Serve = at => at.HasChange ? new(0) : old.Serve(at) };
+            var after = new Route("POST /pay", at => at.HasChange ? old.Serve(at) : new(0));
+            return shop with { Routes = [before, after, .. shop.Routes.Skip(1)] };
         }),
         Good("sign-ins fail everywhere for a while", random =>
         {
@@ -61,13 +63,15 @@ internal static class RefusalKinds
         }),
     ];
 
-    private static TrafficKind Bad(string kind, Func<string, Moment, Service, Service> change) => new(kind, true, random => Shop(random, change));
+    private static TrafficKind Bad(string kind, Func<string, Moment, Service, Service> change) =>
+        new(kind, true, random => Shop(random, change));
 
     private static TrafficKind Good(string kind, Func<Random, Func<string, Moment, Service, Service>> trouble) =>
         new(kind, false, random => Shop(random, trouble(random)));
 
     /// <summary>The checkout has at least 60 requests in a bake.</summary>
-    private static TrafficScenario Shop(Random random, Func<string, Moment, Service, Service> serve) => TrafficKinds.Shop(random, 0.1, serve);
+    private static TrafficScenario Shop(Random random, Func<string, Moment, Service, Service> serve) =>
+        TrafficKinds.Shop(random, 0.1, serve);
 
     /// <summary>With the change, the requests of some routes match none, and get a 404.</summary>
     private static TrafficScenario Unrouted(Random random, Func<string, bool> isDeleted)
