@@ -25,6 +25,8 @@ public sealed class Installation : IAsyncLifetime
 
     public Uri Http => new($"http://127.0.0.1:{_http + 1}");
 
+    public Uri HttpOfUs => new($"http://127.0.0.1:{_http + 2}");
+
     public string Node => Sub("node");
 
     public string Packages => Sub("packages");

@@ -22,6 +22,15 @@ internal sealed class OutsideProject : IDisposable
         return project;
     }
 
+    /// <param name="template">The arguments of <c>dotnet new</c>.</param>
+    public static async Task<OutsideProject> CreateAsync(Installation installation, string[] template)
+    {
+        var project = new OutsideProject(installation);
+        string[] command = ["new", .. template, "--output", ".", "--no-restore", "--no-update-check"];
+        await installation.DotnetAsync(project._folder.Path, TestContext.Current.CancellationToken, command);
+        return project;
+    }
+
     public string Sub(string path) => _folder.Sub(path);
 
     /// <summary>Publishes into the folder "out", and returns what the build printed.</summary>
