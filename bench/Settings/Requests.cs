@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -13,6 +14,8 @@ namespace Quicksilver.Settings;
 /// <summary>What the count of failing requests costs: two web applications with the README's line, of which one has a staged keyspace.</summary>
 internal static class Requests
 {
+    private const string Action = "/Banner/Show";
+
     public static async Task MeasureAsync(HttpClient node, string gateway, int pairs)
     {
         foreach (var keyspace in (string[])["plain", "staged"])
@@ -26,6 +29,9 @@ internal static class Requests
         await RateAsync(plain, seconds: 10);
         await RateAsync(staged, seconds: 10);
         await CompareAsync(plain, staged, pairs, "staged to plain");
+        await RateAsync(plain, seconds: 5, Action);
+        await RateAsync(staged, seconds: 5, Action);
+        await CompareAsync(plain, staged, pairs, "the same for an action of MVC", Action);
 
         // As an application that exports its metrics.
         using var listener = new MeterListener();
@@ -40,13 +46,13 @@ internal static class Requests
         await CompareAsync(plain, staged, pairs, "the same if both have ASP.NET Core's metric turned on");
     }
 
-    private static async Task CompareAsync(WebApplication plain, WebApplication staged, int pairs, string what)
+    private static async Task CompareAsync(WebApplication plain, WebApplication staged, int pairs, string what, string path = "/")
     {
         List<(double Plain, double Staged)> rates = [];
         for (var pair = 0; pair < pairs; pair++)
         {
             var (one, other) = pair % 2 == 0 ? (plain, staged) : (staged, plain);
-            var (first, second) = (await RateAsync(one, seconds: 1), await RateAsync(other, seconds: 1));
+            var (first, second) = (await RateAsync(one, seconds: 1, path), await RateAsync(other, seconds: 1, path));
             rates.Add(pair % 2 == 0 ? (first, second) : (second, first));
         }
 
@@ -62,15 +68,17 @@ internal static class Requests
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.AddQuicksilverConfiguration(keyspace, options => options.ConnectionString = node.BaseAddress!.GetLeftPart(UriPartial.Authority));
+        builder.Services.AddControllers();
         var app = builder.Build();
+        app.MapControllerRoute("actions", "{controller}/{action}");
         app.MapGet("/", (IConfiguration settings) => settings["Banner"]);
         await app.StartAsync();
         return app;
     }
 
-    private static async Task<double> RateAsync(WebApplication app, int seconds)
+    private static async Task<double> RateAsync(WebApplication app, int seconds, string path = "/")
     {
-        var output = await RunAsync("wrk", $"--threads 1 --connections 64 --duration {seconds}s {app.Urls.Single()}");
+        var output = await RunAsync("wrk", $"--threads 1 --connections 64 --duration {seconds}s {app.Urls.Single()}{path}");
         return double.Parse(Regex.Match(output, @"Requests/sec:\s*(\S+)").Groups[1].Value, CultureInfo.InvariantCulture);
     }
 
