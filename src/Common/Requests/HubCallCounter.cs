@@ -108,10 +108,12 @@ internal class HubCallCounter : DispatchProxy
         }
         catch (Exception e)
         {
-            outcome = e switch
+            // In a trimmed application, SignalR calls a method by reflection, which wraps its exception.
+            var thrown = (e as TargetInvocationException)?.InnerException ?? e;
+            outcome = thrown switch
             {
                 OperationCanceledException => request.OutcomeIfCancelled,
-                _ when _refusal.IsInstanceOfType(e) => RequestOutcome.ClientError,
+                _ when _refusal.IsInstanceOfType(thrown) => RequestOutcome.ClientError,
                 _ => RequestOutcome.Failed,
             };
             throw;
