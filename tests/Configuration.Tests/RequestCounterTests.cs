@@ -29,6 +29,21 @@ public sealed class RequestCounterTests
     }
 
     [Fact]
+    public void A_grain_call_that_never_ends_stops_failing_when_its_method_answers_again()
+    {
+        var counter = new RequestCounter(_time, new(1));
+        var operation = counter.Find("ship");
+        operation.Count(RequestOutcome.Answered, TimeSpan.FromMilliseconds(20), 100);
+        ReportForAMinute(counter);
+        counter.Begin(operation).IsGrainCall = true;
+        ReportForAMinute(counter);
+
+        operation.Count(RequestOutcome.Answered, TimeSpan.FromMilliseconds(20));
+
+        Assert.Equal(0, ReportForAMinute(counter).Sum(report => report.Sum(one => one.Failed)));
+    }
+
+    [Fact]
     public void The_slow_answers_of_a_cold_start_excuse_no_later_slowdown()
     {
         var counter = new RequestCounter(_time, new(1));

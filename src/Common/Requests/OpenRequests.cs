@@ -12,6 +12,9 @@ internal sealed class OpenRequest(long began)
 
     public bool IsGrainCall { get; set; }
 
+    /// <summary>For a grain call that hangs: how many answers its operation had given when that was noticed.</summary>
+    public long AnswersWhenStuck { get; set; }
+
     /// <summary>A connection or an upload lasts as long as its caller likes, so its duration says nothing.</summary>
     public bool IsLongLived { get; private set; }
 

@@ -27,6 +27,9 @@ internal sealed class OperationCounter(string name, long began)
 
     public UsualDuration Usual { get; } = new();
 
+    /// <summary>How many requests have succeeded in time.</summary>
+    public long Answers => Interlocked.Read(ref _byOutcome[(int)RequestOutcome.Answered]);
+
     /// <summary>What earlier reports have carried.</summary>
     public OperationFigures Reported { get; set; }
 

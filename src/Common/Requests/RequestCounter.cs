@@ -103,11 +103,7 @@ internal sealed class RequestCounter(TimeProvider time, Random random)
         var isTooSlow = duration > operation.Usual.Limit;
         if (request.IsGrainCall && isTooSlow)
         {
-            // The calls that time out in the queue of this grain are never seen, so each report counts one of them.
-            if (request.TryClaim() || duration > s_grainTimeout)
-            {
-                operation.Count(RequestOutcome.Failed, duration);
-            }
+            CountStuckGrain(operation, request, duration);
         }
         else if (isTooSlow || (request.IsGrainCall && !operation.Usual.IsKnown && duration > s_grainTimeout))
         {
@@ -116,6 +112,25 @@ internal sealed class RequestCounter(TimeProvider time, Random random)
         else if (request.MayNeverEnd && duration > s_longestEvent)
         {
             OpenRequests.Remove(request);
+        }
+    }
+
+    private static void CountStuckGrain(OperationCounter operation, OpenRequest request, TimeSpan duration)
+    {
+        if (request.TryClaim())
+        {
+            request.AnswersWhenStuck = operation.Answers;
+            operation.Count(RequestOutcome.Failed, duration);
+        }
+        else if (operation.Answers > request.AnswersWhenStuck)
+        {
+            // The method works again. A call that never ends would otherwise count against every later change.
+            OpenRequests.Remove(request);
+        }
+        else if (duration > s_grainTimeout)
+        {
+            // The calls that time out in the queue of this grain are never seen, so each report counts one of them.
+            operation.Count(RequestOutcome.Failed, duration);
         }
     }
 }
