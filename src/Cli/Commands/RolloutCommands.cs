@@ -58,7 +58,7 @@ internal static class RolloutCommands
     {
         const int MaxNamed = 10;
         var next = RolloutNames.Next(name);
-        var audit = $"'qs audit {next}' has the revisions for 'qs undo'";
+        var audit = $"'qs history {next} KEY' still lists the discarded values";
         try
         {
             var keys = await new RolloutClient(run.Client).CompareAsync(RolloutNames.Stable(name), next, run.Cancellation)

@@ -87,7 +87,7 @@ internal static class RolloutReports
                     case var _ when state.Discarded is var (start, end) && start <= awaited && written < end:
                         await run.Errors.WriteLineAsync(
                             $"qs: The change of '{name}' was discarded, or reverted or replaced by its writers.");
-                        return ExitCodes.ConditionFailed;
+                        return Fail(state);
                     case var _ when state.Finished >= written:
                     case RolloutPhase.Idle when !await DiffersAsync(state.Finished > 0 ? state.Finished : long.MaxValue):
                         var result = RolloutResult.OfFinished(state);
@@ -107,7 +107,7 @@ internal static class RolloutReports
                     case RolloutPhase.Held:
                         await run.Errors.WriteLineAsync(
                             $"qs: Keyspace '{name}' is {RolloutWords.Describe(state)}. {RolloutWords.AdviceFor(name, state)}");
-                        return ExitCodes.ConditionFailed;
+                        return Fail(state);
                 }
 
                 var text = state is { Phase: RolloutPhase.Idle, Plan.IsFrozen: not true } ? "the rollout is about to start" : RolloutWords.Describe(state);
@@ -120,6 +120,16 @@ internal static class RolloutReports
                     : "";
                 await (text == said ? Task.CompletedTask : run.Errors.WriteLineAsync($"qs: {name}: {said = text}{decision}"));
             }
+        }
+
+        int Fail(RolloutState state)
+        {
+            if (run.Json)
+            {
+                Write(run, name, state, result: RolloutResult.TakenBack);
+            }
+
+            return ExitCodes.ConditionFailed;
         }
 
         // True if a rollout that began before this command has all that is written. Then later writes are not waited for.

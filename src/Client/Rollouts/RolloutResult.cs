@@ -6,12 +6,14 @@ namespace Quicksilver.Client;
 /// <param name="Name">The name in JSON; null while there is no result.</param>
 internal sealed record RolloutResult(string? Name, IReadOnlyList<RolloutDoubt> Doubts)
 {
+    public static RolloutResult TakenBack { get; } = new("takenBack", []);
+
     /// <summary>Of the rollout that runs, or else of the latest one.</summary>
     public static RolloutResult OfLatest(RolloutState state)
     {
-        if (state.Reason is not null)
+        if (state.Reason is not null || (state.Ring == 0 && state.Source > state.Finished))
         {
-            return new("takenBack", []);
+            return TakenBack;
         }
 
         if (state.Ring > 0)

@@ -116,12 +116,15 @@ public sealed class RolloutTests(RolloutTests.Rings rings) : IClassFixture<Rollo
         Assert.Contains("held, because it was aborted", await QsAsync("rollout", "status", "shop"), StringComparison.Ordinal);
         Assert.Contains("Keyspace 'shop' is held", (await Cluster.QsAsync("hub", "status")).Errors, StringComparison.Ordinal);
         await RefusedAsync(ExitCodes.ConditionFailed, "qs rollout resume shop", "rollout", "wait", "shop");
+        const string TakenBack = "\"result\":\"takenBack\"";
+        Assert.Contains(TakenBack, (await Cluster.QsAsync("hub", "rollout", "wait", "shop", "--json")).Output, StringComparison.Ordinal);
 
         await QsAsync("rollout", "resume", "shop");
         await BakingAsync("shop", 1);
         Assert.StartsWith("discarded the changes of price;", await QsAsync("rollout", "discard", "shop"), StringComparison.Ordinal);
         Assert.Equal("10 10 10 10", await CopiesAsync("shop", "price"));
         Assert.Equal("10\n", await QsAsync("get", "shop.next", "price"));
+        Assert.Contains(TakenBack, await QsAsync("rollout", "status", "shop", "--json"), StringComparison.Ordinal);
         await RefusedAsync(ExitCodes.ConditionFailed, "was discarded", "rollout", "wait", "shop", "--revision", $"{bad}");
         await RefusedAsync(ExitCodes.Usage, "does not exist", "rollout", "wait", "shop", "--revision", "999999999");
         await QsAsync("rollout", "wait", "shop");
