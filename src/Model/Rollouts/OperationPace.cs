@@ -1,28 +1,51 @@
+using System.Text.Json.Serialization;
+
 namespace Quicksilver.Model;
 
-/// <summary>
-/// How many answers an operation gets in a minute. Each figure is the less favourable one of the last hour and of the latest requests, so
-/// that neither a burst nor a refusal that has only just begun is blamed on the next change.
-/// </summary>
-/// <param name="Others">The answers that were not successful: failures, client errors and redirects.</param>
-/// <param name="SteadySuccesses">The successes of an operation that has had some in nearly every minute, and otherwise 0.</param>
+/// <summary>How many answers of each kind an operation gets in a minute. An earlier burst raises none of these figures.</summary>
 [GenerateSerializer, Immutable, Alias("qs.OperationPace")]
-internal sealed record OperationPace(
-    [property: Id(0)] double Successes, [property: Id(1)] double Others, [property: Id(2)] double SteadySuccesses)
+internal sealed record OperationPace
 {
     private const double Max = 1e12;
 
-    public static OperationPace None { get; } = new(0, 0, 0);
+    public static OperationPace None { get; } = new();
+
+    [Id(0), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public double Successes { get; init; }
+
+    [Id(1), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public double Redirects { get; init; }
+
+    /// <summary>Failures and client errors, in the calmest part of the hour.</summary>
+    [Id(2), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public double Errors { get; init; }
+
+    /// <summary>Failures, client errors and redirects of the last minutes.</summary>
+    [Id(3), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public double Lately { get; init; }
+
+    /// <summary>The successes and redirects of an operation that is still being called, and otherwise 0.</summary>
+    [Id(4), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public double Active { get; init; }
+
+    /// <summary>As <see cref="Active"/>, but only if the operation has had some in nearly every minute.</summary>
+    [Id(5), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public double Steady { get; init; }
 
     /// <summary>Null if no pace is known, as with nodes of version 0.6.</summary>
     public static OperationPace? Sum(IEnumerable<OperationPace?> paces) => paces.OfType<OperationPace>().Aggregate(
-        (OperationPace?)null,
-        (sum, one) => sum is null
-            ? one
-            : new(sum.Successes + one.Successes, sum.Others + one.Others, sum.SteadySuccesses + one.SteadySuccesses));
+        (OperationPace?)null, (sum, one) => sum is null ? one : sum.Combine(one, static (first, second) => first + second));
+
+    public double All() => Successes + Redirects + Errors;
 
     /// <summary>For figures from another process, and for the state, in which more digits would only take room.</summary>
-    public OperationPace Bounded() => new(Bound(Successes), Bound(Others), Bound(SteadySuccesses));
+    public OperationPace Bounded() =>
+        Combine(this, static (perMinute, _) => double.IsNaN(perMinute) ? 0 : Math.Round(Math.Clamp(perMinute, 0, Max), 2));
 
-    private static double Bound(double perMinute) => double.IsNaN(perMinute) ? 0 : Math.Round(Math.Clamp(perMinute, 0, Max), 2);
+    private OperationPace Combine(OperationPace other, Func<double, double, double> combine) => new()
+    {
+        Successes = combine(Successes, other.Successes), Redirects = combine(Redirects, other.Redirects),
+        Errors = combine(Errors, other.Errors), Lately = combine(Lately, other.Lately),
+        Active = combine(Active, other.Active), Steady = combine(Steady, other.Steady),
+    };
 }

@@ -25,6 +25,9 @@ internal readonly record struct RequestCount(
 
     public long Successes() => Math.Max(0, Total - Failed - ClientErrors - Redirects);
 
+    /// <summary>The successes together with the redirects, with which a form says that it has succeeded.</summary>
+    public long Accepted() => Math.Max(0, Total - Failed - ClientErrors);
+
     public long Unsuccessful() => Total - Successes();
 
     /// <summary>For a count from another process.</summary>

@@ -296,6 +296,10 @@ internal sealed record RolloutState
     [JsonIgnore]
     public RolloutDoubt? OpenDoubt => Doubts?.FirstOrDefault(one => !one.HasPassed);
 
+    /// <summary>True if a ring has passed with a doubt about the same operation.</summary>
+    public bool HasPassedWith(RolloutDoubt doubt) =>
+        Doubts?.Any(old => old.HasPassed && old.IsAbout(doubt.Application, doubt.Operation)) == true;
+
     /// <summary>True while new copies are filled.</summary>
     [JsonIgnore]
     public bool IsGrowing => Phase == RolloutPhase.Preparing && Plan!.Rings.Count > FormerRings;

@@ -12,24 +12,12 @@ internal sealed class OperationHistory
 
     private const int MinRequestsOfPeriod = 5;
 
-    /// <summary>The latest pace is that of at least this many requests.</summary>
-    private const int RequestsOfPace = 20;
-
-    /// <summary>The share of all minutes in which a steady operation has a success.</summary>
-    private const double SteadyShare = 0.9;
-
-    /// <summary>An operation has become idle if this many successes are overdue.</summary>
-    private const int MaxMissedSuccesses = 5;
-
-    /// <summary>A success is overdue only if a report should have carried it by now.</summary>
-    private const int ReportSeconds = 15;
-
     /// <summary>Only the minutes that had requests, the oldest first.</summary>
     private readonly List<(long Minute, RequestCount Requests)> _minutes = [];
 
     private RequestCount _counted;
     private long _countedAt;
-    private double _succeededAt;
+    private double _acceptedAt;
 
     /// <summary>The first minute of the running change, with its requests from before the change. Null without a change.</summary>
     private (long Minute, RequestCount Before)? _changed;
@@ -42,7 +30,6 @@ internal sealed class OperationHistory
         var minute = MinuteOf(now);
         _counted += requests;
         _countedAt = minute;
-        _succeededAt = requests.Successes() > 0 ? now : _succeededAt;
         if (!time.Counts(now))
         {
             return;
@@ -58,6 +45,7 @@ internal sealed class OperationHistory
             _changed ??= _minutes[^1];
         }
 
+        _acceptedAt = requests.Accepted() > 0 ? now : _acceptedAt;
         _minutes[^1] = (minute, _minutes[^1].Requests + requests);
     }
 
@@ -83,29 +71,8 @@ internal sealed class OperationHistory
         return minute - _countedAt <= KeptMinutes;
     }
 
-    public OperationPace FindPace(double now, CountedTime time)
-    {
-        // A shorter time would make a single report look like a high pace.
-        double MinutesSince(long start) => Math.Max(0.5, time.MinutesSince(60.0 * start, now));
-
-        // The latest period begins with the previous minute, or as early as it must to have enough requests.
-        var minute = MinuteOf(now);
-        var first = _minutes.Count;
-        var latest = default(RequestCount);
-        while (first > 0 && (latest.Total < RequestsOfPace || _minutes[first - 1].Minute >= minute - 1))
-        {
-            latest += _minutes[--first].Requests;
-        }
-
-        var hourMinutes = MinutesSince(minute - KeptMinutes);
-        var latestMinutes = latest.Total < RequestsOfPace ? hourMinutes : MinutesSince(_minutes[first].Minute);
-        var hour = Sum(0, _minutes.Count);
-        var successes = Math.Min(hour.Successes() / hourMinutes, latest.Successes() / latestMinutes);
-        var others = Math.Max(hour.Unsuccessful() / hourMinutes, latest.Unsuccessful() / latestMinutes);
-        var isSteady = _minutes.Count(one => one.Requests.Successes() > 0) >= (SteadyShare * hourMinutes) - 1
-            && (now - _succeededAt - ReportSeconds) * successes / 60 < MaxMissedSuccesses;
-        return new(successes, others, isSteady ? successes : 0);
-    }
+    public OperationPace FindPace(double now, CountedTime time) =>
+        new PaceEstimate(_minutes, time, now).Find(_acceptedAt, MinuteOf(now) - KeptMinutes);
 
     /// <summary>
     /// One outage must not make failures look usual. Outages that recur are usual. An outage that goes on says

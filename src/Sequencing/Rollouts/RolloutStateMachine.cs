@@ -255,6 +255,7 @@ internal sealed class RolloutStateMachine(string name)
         state = state with { Operations = null, RingsWithoutRequests = withoutRequests, Doubts = doubts };
         if (ring > state.Plan!.Rings.Count)
         {
+            _census.ForgetPaces();
             var restarts = Rewrites.Keep(state, ChangeOf(facts).Rewritten);
             return state with { Phase = RolloutPhase.Finishing, Waiting = null, Restarts = restarts, Operations = GateOf(facts).DescribeOperations() };
         }
@@ -301,6 +302,7 @@ internal sealed class RolloutStateMachine(string name)
     {
         var (state, bytes) = (facts.State, 0);
         (_writes, _readyAt, _correctedAt) = (null, null, null);
+        _census.KeepPaces(facts);
         var gate = state.Ring > 0 && _gate?.Step == state.Steps[^1] ? _gate : null;
         var kept = Merge(gate?.Keep(isRepeated) ?? [], state.Baselines.Where(one => one.IsKept).Select(one => one with { Paces = null }));
         return state with

@@ -4,7 +4,10 @@ using static Quicksilver.Sequencing.BakeTimes;
 namespace Quicksilver.Sequencing;
 
 /// <summary>Compares the answers that an operation or an application gets in a ring with their pace before the change.</summary>
-internal sealed class AnswerTrend(OperationPace pace, RequestSeries withChange, RequestSeries elsewhere)
+/// <param name="usual">The successes and the other answers of a minute.</param>
+/// <param name="successesOf">Says which answers count as successes.</param>
+internal sealed class AnswerTrend(
+    (double Successes, double Others) usual, Func<RequestCount, long> successesOf, RequestSeries withChange, RequestSeries elsewhere)
 {
     /// <summary>The highest probability that chance alone makes so few successes, for all operations of an application together.</summary>
     private const double FalseAlarmRate = 0.01;
@@ -12,19 +15,12 @@ internal sealed class AnswerTrend(OperationPace pace, RequestSeries withChange, 
     /// <summary>A period is long enough if it should have had this many successes.</summary>
     private const int EnoughSuccesses = 40;
 
-    /// <summary>An operation that should have had this many successes has not lost them by chance.</summary>
-    private const int MinVanishedSuccesses = 20;
-
-    /// <summary>A collapse that began later than the change must last this long, as a rise of failures must.</summary>
-    private const long LateCollapseMilliseconds = 3 * Minute;
-
     private long? _collapsedSince;
 
-    public OperationPace Pace => pace;
+    /// <summary>The share of successes before the change.</summary>
+    public double UsualShare => usual.Successes / (usual.Successes + usual.Others);
 
-    public RequestSeries WithChange => withChange;
-
-    public RequestSeries Elsewhere => elsewhere;
+    public long SuccessesOf(RequestCount count) => successesOf(count);
 
     /// <summary>
     /// Returns the start of a period up to now in which successes have collapsed and other answers have taken their place, or null.
@@ -61,24 +57,13 @@ internal sealed class AnswerTrend(OperationPace pace, RequestSeries withChange, 
             && (beganWithChange || times.Now - since >= LateCollapseMilliseconds);
     }
 
-    /// <summary>True if steady successes have all but stopped since the change.</summary>
-    public bool HasVanished(BakeTimes times)
-    {
-        var expected = pace.SteadySuccesses * times.Minutes;
-        return times.Minutes >= 1 && expected >= MinVanishedSuccesses && 10 * withChange.All.Total < expected;
-    }
-
-    /// <summary>How many more answers than usual were not successful in a period.</summary>
-    public double AddedOthers(long start, long end) => CountOf(start, end).Unsuccessful() - (pace.Others * (end - start) / Minute);
-
     /// <summary>True if regions without the change have had at least half the ring's rise of answers that were not successful.</summary>
     public bool IsShared(long start)
     {
-        static double ShareOf(RequestCount count) => (double)count.Unsuccessful() / Math.Max(1, count.Total);
+        double RiseOf(RequestCount count) => UsualShare - ((double)successesOf(count) / Math.Max(1, count.Total));
 
-        var usual = pace.Others == 0 ? 0 : pace.Others / (pace.Others + pace.Successes);
         var others = elsewhere.Since(start);
-        return others.Unsuccessful() > 0 && 2 * (ShareOf(others) - usual) >= ShareOf(withChange.Since(start)) - usual;
+        return others.Total > successesOf(others) && 2 * RiseOf(others) >= RiseOf(withChange.Since(start));
     }
 
     /// <summary>
@@ -89,8 +74,8 @@ internal sealed class AnswerTrend(OperationPace pace, RequestSeries withChange, 
     {
         var count = CountOf(start, end);
         var expected = ExpectedIn(start, end);
-        var successes = count.Successes();
-        if (!IsMostlyLost(start, end) || 2.0 * successes * (pace.Successes + pace.Others) >= count.Total * pace.Successes)
+        var successes = successesOf(count);
+        if (!IsMostlyLost(start, end) || 2.0 * successes >= count.Total * UsualShare)
         {
             return false;
         }
@@ -98,19 +83,20 @@ internal sealed class AnswerTrend(OperationPace pace, RequestSeries withChange, 
         // The logarithm of the likelihood ratio between the counted pace and half the usual one, for arrivals of a Poisson process.
         var half = expected / 2;
         var evidence = half - successes + (successes == 0 ? 0 : successes * Math.Log(successes / half));
-        return evidence > Math.Log(tests / FalseAlarmRate) && 4 * AddedOthers(start, end) >= expected - successes;
+        var addedOthers = count.Total - successes - (usual.Others * (end - start) / Minute);
+        return evidence > Math.Log(tests / FalseAlarmRate) && 4 * addedOthers >= expected - successes;
     }
 
-    private bool IsMostlyLost(long start, long end) => 2 * CountOf(start, end).Successes() < ExpectedIn(start, end);
+    private bool IsMostlyLost(long start, long end) => 2 * successesOf(CountOf(start, end)) < ExpectedIn(start, end);
 
-    private double ExpectedIn(long start, long end) => pace.Successes * (end - start) / Minute;
+    private double ExpectedIn(long start, long end) => usual.Successes * (end - start) / Minute;
 
     private RequestCount CountOf(long start, long end) => withChange.Between(start, end + 1);
 
     /// <summary>The start of the latest period that has at least a duration, and is long enough for the operation.</summary>
     private long StartOf(long duration, BakeTimes times)
     {
-        var enough = Math.Min(times.Now - times.Watched, EnoughSuccesses * Minute / Math.Max(0.01, pace.Successes));
+        var enough = Math.Min(times.Now - times.Watched, EnoughSuccesses * Minute / Math.Max(0.01, usual.Successes));
         return Math.Max(times.Watched, times.Now - Math.Max(duration, (long)enough));
     }
 }

@@ -4,7 +4,8 @@ using static Quicksilver.Sequencing.BakeTimes;
 namespace Quicksilver.Sequencing;
 
 /// <param name="HasLasted">True for a collapse with which a strict plan takes the change back.</param>
-internal sealed record AnswerFinding(RolloutDoubt Doubt, bool HasLasted = false);
+/// <param name="MayLast">True for a collapse that needs no person, because it either ends or takes the change back.</param>
+internal sealed record AnswerFinding(RolloutDoubt Doubt, bool HasLasted = false, bool MayLast = false);
 
 /// <summary>
 /// Finds the harm to one application in one ring that <see cref="OperationJudge"/> does not act on: answers that are not failures in the
@@ -28,14 +29,11 @@ internal sealed class ApplicationAnswers
     /// <summary>An application that should have had this many successes has not become idle by chance.</summary>
     private const int MinSuccessesOfSilence = 50;
 
-    /// <summary>The counts of an application with many operations take turns in the reports, so a short gap proves nothing.</summary>
-    private const int MinutesOfVanishing = 3;
-
     private readonly int _ring;
     private readonly string _name;
     private readonly bool _knowsAllOperations;
-    private readonly AnswerTrend _all;
-    private readonly Dictionary<string, AnswerTrend> _trends;
+    private readonly OperationAnswers _all;
+    private readonly Dictionary<string, OperationAnswers> _operations;
     private readonly Dictionary<string, OperationJudge> _judges = [];
 
     public ApplicationAnswers(int ring, string name, List<ApplicationBaseline> baselines)
@@ -43,13 +41,13 @@ internal sealed class ApplicationAnswers
         _ring = ring;
         _name = name;
         _knowsAllOperations = baselines.Count > 0 && baselines.TrueForAll(one => one.HasAllPaces || one.Requests is null);
-        _trends = baselines.SelectMany(one => one.Paces ?? []).GroupBy(pair => pair.Key, pair => pair.Value)
-            .ToDictionary(all => all.Key, all => new AnswerTrend(OperationPace.Sum(all)!, new(), new()));
-
-        // If successes come and go, those that are missing may have nothing to do with the errors of another operation.
-        var pace = _trends.Remove("", out var whole) ? whole.Pace : OperationPace.None;
-        _all = new(pace with { Successes = pace.SteadySuccesses }, new(), new());
+        _operations = baselines.SelectMany(one => one.Paces ?? []).GroupBy(pair => pair.Key, pair => pair.Value)
+            .ToDictionary(all => all.Key, all => new OperationAnswers(all.Key, OperationPace.Sum(all)!, new(), new()));
+        _all = _operations.Remove("", out var whole) ? whole : new("", OperationPace.None, new(), new());
     }
+
+    /// <summary>What a strict plan should wait for at the end of its bake, or null.</summary>
+    public string? Awaited { get; private set; }
 
     /// <summary>The requests of all named operations with the change.</summary>
     public RequestCount All => _all.WithChange.All;
@@ -59,15 +57,17 @@ internal sealed class ApplicationAnswers
     {
         var series = operation.Length == 0 ? _all.WithChange : _judges.GetValueOrDefault(operation)?.WithChange;
         var latest = series?.Since(series.Extend(times.Now - Minute, MinRefusals)) ?? default;
-        return latest.Successes() > latest.Unsuccessful();
+        var pace = _operations.GetValueOrDefault(operation)?.Pace ?? _all.Pace;
+        return 2 * (pace.Redirects > pace.Successes ? latest.Accepted() : latest.Successes()) > latest.Total;
     }
 
     public void Add(OperationJudge judge)
     {
         _judges[judge.Name] = judge;
-        if (_trends.TryGetValue(judge.Name, out var trend))
+        if (judge.Name.Length > 0)
         {
-            _trends[judge.Name] = new(trend.Pace, judge.WithChange, judge.Elsewhere);
+            var pace = _operations.GetValueOrDefault(judge.Name)?.Pace ?? OperationPace.None;
+            _operations[judge.Name] = new(judge.Name, pace, judge.WithChange, judge.Elsewhere);
         }
     }
 
@@ -79,74 +79,80 @@ internal sealed class ApplicationAnswers
     public List<AnswerFinding> Judge(BakeTimes times, bool isBaking)
     {
         var findings = new List<AnswerFinding>();
-        foreach (var operation in _trends.Keys.Union(_judges.Keys).Where(name => name.Length > 0))
+        var vanished = new VanishedOperations(_operations.Values, times);
+        foreach (var operation in _operations.Values)
         {
-            var trend = _trends.GetValueOrDefault(operation);
-            var finding = trend is null ? null : FindCollapse(operation, trend, times);
-            finding ??= trend is not null && isBaking ? FindVanishing(operation, trend, times) : null;
-            finding ??= _judges.TryGetValue(operation, out var judge) ? FindFailing(judge, trend, times, isBaking) : null;
+            var finding = FindCollapse(operation, times);
+            finding ??= isBaking && vanished.Find(operation) is { } lost ? Describe(operation, lost, times) : null;
+            finding ??= _judges.TryGetValue(operation.Name, out var judge) ? FindFailing(judge, operation.Pace, times, isBaking) : null;
             if (finding is not null)
             {
                 findings.Add(finding);
             }
         }
 
+        // If successes come and go, those that are missing may have nothing to do with the errors of another operation.
+        var whole = FindCollapse(_all, times);
+        var isReplaced = _all.Pace.Active > 0 && new Replacement(_all, times.Watched, _all.Pace.Active / 2, times).IsClear();
+        if (_all.Pace.Steady == 0 && !isReplaced)
+        {
+            whole = null;
+        }
+
         // All requests together are named only where no single operation tells as much.
-        var whole = FindCollapse("", _all, times) ?? (isBaking ? FindSilence(times) : null);
+        whole ??= isBaking ? FindSilence(times) : null;
         if (whole is not null && !findings.Exists(one => one.Doubt.Kind == DoubtKind.Collapsed && (one.HasLasted || !whole.HasLasted)))
         {
             findings.Add(whole);
         }
 
+        var isTooEarly = isBaking && times.Now >= times.End && _operations.Values.Append(_all).Any(vanished.IsTooEarlyFor);
+        Awaited = isTooEarly ? $"enough answers of application {_name} to judge the change" : null;
         return findings;
     }
 
-    private AnswerFinding? FindCollapse(string operation, AnswerTrend trend, BakeTimes times)
+    private AnswerFinding? FindCollapse(OperationAnswers operation, BakeTimes times) =>
+        operation.Trends.Select(trend => FindCollapse(operation, trend, times)).OfType<AnswerFinding>().MaxBy(one => one.HasLasted);
+
+    private AnswerFinding? FindCollapse(OperationAnswers operation, AnswerTrend trend, BakeTimes times)
     {
-        if (trend.FindCollapse(times, _trends.Count + 1) is not { } start)
+        if (trend.FindCollapse(times, _operations.Count + 1) is not { } start)
         {
             return null;
         }
 
-        var count = trend.WithChange.Since(start);
-        var usual = 100 * trend.Pace.Successes / (trend.Pace.Successes + trend.Pace.Others);
+        var count = operation.WithChange.Since(start);
+        var successes = trend.SuccessesOf(count);
         var shared = trend.IsShared(start) ? ", as they have in regions without the change" : "";
-        var text = $"successful answers{Of(operation)} have collapsed in ring {_ring}{shared}: {count.Successes()} of {count.Total} "
-            + $"requests succeeded, and {usual:0} % before the change; {DescribeOthers(count)}";
+        var others = DescribeOthers(successes > count.Successes() ? count with { Redirects = 0 } : count);
+        var text = $"successful answers{Of(operation.Name)} have collapsed in ring {_ring}{shared}: {successes} of {count.Total} "
+            + $"requests succeeded, and {100 * trend.UsualShare:0} % before the change; {others}";
 
         // Where failures have taken the place of successes, their own rules tell an outage from a bad change.
-        var isLeftToFailures = _judges.GetValueOrDefault(operation)?.Verdict > OperationVerdict.Usual && 2 * count.Failed > count.Total;
-        return Found(DoubtKind.Collapsed, operation, text) with { HasLasted = trend.HasLasted(times) && !isLeftToFailures };
+        var verdict = _judges.GetValueOrDefault(operation.Name)?.Verdict;
+        var isLeftToFailures = verdict > OperationVerdict.Usual && 2 * count.Failed > count.Total;
+        return Found(DoubtKind.Collapsed, operation.Name, text) with
+        {
+            HasLasted = trend.HasLasted(times) && !isLeftToFailures, MayLast = shared.Length == 0,
+        };
     }
 
-    /// <summary>The requests of a route that was deleted get their 404 from another operation.</summary>
-    private AnswerFinding? FindVanishing(string operation, AnswerTrend trend, BakeTimes times)
+    private AnswerFinding Describe(OperationAnswers operation, VanishedOperation lost, BakeTimes times)
     {
-        if (!trend.HasVanished(times) || _all.IsShared(times.Watched))
+        var text = $"successful answers{Of(operation.Name)} have collapsed in ring {_ring}: it had "
+            + $"{operation.WithChange.Since(lost.Since).Total} requests in place of about {lost.Expected:0}, "
+            + $"and of the requests to {lost.Receiver.Name}, {DescribeOthers(lost.Receiver.WithChange.Since(lost.Since))}";
+        var duration = lost.Since - times.Changed < Minute ? Minute : LateCollapseMilliseconds;
+        return Found(DoubtKind.Collapsed, operation.Name, text) with
         {
-            return null;
-        }
-
-        // A route that was renamed has its successes under a new name.
-        var moved = _judges.Values.Where(one => one.Name.Length > 0 && !_trends.ContainsKey(one.Name))
-            .Sum(one => one.WithChange.All.Successes());
-        var expected = trend.Pace.SteadySuccesses * times.Minutes;
-        var isReplaced = 2 * _all.AddedOthers(times.Watched, times.Now) >= expected
-            && times.Thirds.All(third => _all.AddedOthers(third.Start, third.End) >= expected / 12);
-        if (!isReplaced || 2 * moved >= expected)
-        {
-            return null;
-        }
-
-        var text = $"successful answers{Of(operation)} have collapsed in ring {_ring}: it had {trend.WithChange.All.Total} requests "
-            + $"in place of about {expected:0}, and of all requests, {DescribeOthers(All)}";
-        return Found(DoubtKind.Collapsed, operation, text) with { HasLasted = times.Minutes >= MinutesOfVanishing };
+            HasLasted = lost.IsProven && times.Now - lost.Since >= duration, MayLast = lost.IsProven,
+        };
     }
 
     /// <summary>Callers may have left for a reason of their own, so only a person can decide.</summary>
     private AnswerFinding? FindSilence(BakeTimes times)
     {
-        var expected = _all.Pace.SteadySuccesses * times.Minutes;
+        var expected = _all.Pace.Steady * times.Minutes;
         var counted = Math.Max(All.Total, _judges.GetValueOrDefault("")?.WithChange.All.Total ?? 0);
         if (times.Minutes < 1 || expected < MinSuccessesOfSilence || 10 * counted >= expected)
         {
@@ -157,41 +163,42 @@ internal sealed class ApplicationAnswers
         return Found(DoubtKind.Collapsed, "", text);
     }
 
-    private AnswerFinding? FindFailing(OperationJudge judge, AnswerTrend? trend, BakeTimes times, bool isBaking)
+    private AnswerFinding? FindFailing(OperationJudge judge, OperationPace pace, BakeTimes times, bool isBaking)
     {
         var count = judge.WithChange.All;
         if (count.FailureRate() >= NearlyAll)
         {
             var isNew = FailureRise.IsSuspect(count, judge.Baseline, TestsOfFailing) && judge.Baseline.FailureRate() < 0.5;
-            var isSurge = count.Failed >= MinFailuresOfSurge && count.Failed >= Surge * trend?.Pace.Others * times.Minutes;
+            var isSurge = count.Failed >= MinFailuresOfSurge && pace != OperationPace.None
+                && count.Failed >= Surge * Math.Max(pace.Errors, pace.Lately) * times.Minutes;
             var text = $"{count.Failed} of {count.Total} requests to {judge.Name} failed in ring {_ring}";
             return isNew || isSurge ? Found(DoubtKind.Failing, judge.Name, text) : null;
         }
 
-        return isBaking && IsNewlyRefused(judge, trend, times)
+        return isBaking && IsNewlyRefused(judge, pace, times)
             ? Found(DoubtKind.Failing, judge.Name, $"no request to {judge.Name} succeeded in ring {_ring}: {DescribeOthers(count)}")
             : null;
     }
 
     /// <summary>For an operation that is new, or has too few requests to show a collapse.</summary>
-    private bool IsNewlyRefused(OperationJudge judge, AnswerTrend? trend, BakeTimes times)
+    private bool IsNewlyRefused(OperationJudge judge, OperationPace pace, BakeTimes times)
     {
         var count = judge.WithChange.All;
-        var isSteady = times.Thirds.All(third => judge.WithChange.Between(third.Start, third.End + 1).ClientErrors > 0);
-        var isShared = judge.Elsewhere.All.ClientErrors > judge.Elsewhere.All.Successes();
-        if (count.Successes() > 0 || count.ClientErrors < Math.Max(MinRefusals, count.Redirects) || !isSteady || isShared)
+        var goesOn = times.Thirds.Count(third => judge.WithChange.Between(third.Start, third.End + 1).ClientErrors > 0) >= 2;
+        var isShared = judge.Elsewhere.All.ClientErrors > judge.Elsewhere.All.Accepted();
+        if (count.Successes() > 0 || count.ClientErrors < Math.Max(MinRefusals, Surge * count.Redirects) || !goesOn || isShared)
         {
             return false;
         }
 
-        if (trend is not { Pace: { } pace } || pace == OperationPace.None)
+        if (pace == OperationPace.None)
         {
-            // Bots ask for paths without a route, and they do not begin with the change.
-            var beganWithChange = judge.WithChange.Between(times.Watched, times.Watched + Minute).Total > 0;
-            return _knowsAllOperations && judge.Name != RequestCounter.Others && beganWithChange;
+            // Bots ask for paths without a route.
+            return _knowsAllOperations && judge.Name != RequestCounter.Others;
         }
 
-        return pace.Successes > pace.Others && count.Total < Surge * Math.Max(1, pace.Successes * times.Minutes);
+        var accepted = pace.Successes + pace.Redirects;
+        return accepted > pace.Errors && count.Total < Surge * Math.Max(1, accepted * times.Minutes);
     }
 
     private AnswerFinding Found(DoubtKind kind, string operation, string text) =>

@@ -15,12 +15,32 @@ internal sealed class RingCensus(string name)
     private const int MaxOperationBytes = 24 * 1024;
 
     /// <summary>The room for their paces, and about how many bytes a pace takes beside its name.</summary>
-    private const int MaxPaceBytes = 24 * 1024, BytesOfPace = 64;
+    private const int MaxPaceBytes = 24 * 1024, BytesOfPace = 96;
+
+    private const long MaxAgeOfPaces = 3_600_000;
 
     private const int MaxUntested = 10;
 
     /// <summary>The last report of each region that had all its readers.</summary>
     private readonly Dictionary<string, RegionEvidence> _known = [];
+
+    /// <summary>The baselines of the change that was last taken back, until the reports of its rings no longer show that change.</summary>
+    private (List<ApplicationBaseline> Baselines, long Until) _takenBack = ([], 0);
+
+    /// <summary>To be called when a change is taken back. The next attempt may begin before the nodes have dropped its minutes.</summary>
+    public void KeepPaces(RolloutFacts facts)
+    {
+        var steps = facts.State.Steps;
+        bool IsRecent(ApplicationBaseline one) => one.Ring <= steps.Count && facts.Now - steps[one.Ring - 1].Began < MaxAgeOfPaces;
+
+        if (steps.Count > 0)
+        {
+            _takenBack = ([.. facts.State.Baselines.Where(one => one.Paces is not null && IsRecent(one))], facts.Now + MaxAge);
+        }
+    }
+
+    /// <summary>To be called when a change has passed all rings. Its minutes count.</summary>
+    public void ForgetPaces() => _takenBack = ([], 0);
 
     public void Observe(RolloutFacts facts)
     {
@@ -73,10 +93,12 @@ internal sealed class RingCensus(string name)
                 var reported = OperationsOf(facts, baseline);
                 var totals = OperationTotals.Merge(reported.SelectMany(one => one.Operations)).ToList();
                 var paces = PacesOf(OperationPace.Sum(reported.Select(one => one.Pace)), totals, MaxPaceBytes / counting);
+                var earlier = _takenBack.Baselines.Find(one => facts.Now < _takenBack.Until && one.Ring == ring
+                    && one.Name == baseline.Name && one.Prefixes.SequenceEqual(baseline.Prefixes));
                 yield return baseline with
                 {
-                    Operations = BaselinesOf(totals, MaxOperationBytes / counting), Paces = paces,
-                    HasAllPaces = paces?.Count > totals.Count && reported.TrueForAll(one => one.IsComplete),
+                    Operations = BaselinesOf(totals, MaxOperationBytes / counting), Paces = earlier?.Paces ?? paces,
+                    HasAllPaces = earlier?.HasAllPaces ?? (paces?.Count > totals.Count && reported.TrueForAll(one => one.IsComplete)),
                 };
             }
         }
@@ -102,7 +124,7 @@ internal sealed class RingCensus(string name)
             return null;
         }
 
-        var paces = totals.Where(one => one.Pace is not null).OrderByDescending(one => one.Pace!.Successes + one.Pace.Others)
+        var paces = totals.Where(one => one.Pace is not null).OrderByDescending(one => one.Pace!.All() + one.Pace.Lately)
             .TakeWhile(one => (room -= one.Name.Length + BytesOfPace) >= 0).ToDictionary(one => one.Name, one => one.Pace!.Bounded());
         paces[""] = all.Bounded();
         return paces;

@@ -55,7 +55,7 @@ internal sealed class RolloutGate(string name, RolloutState state, Func<string[]
     public IReadOnlyList<RolloutDoubt> AwaitedDoubts { get; set; } = state.Doubts ?? [];
 
     private IEnumerable<AnswerFinding> Findings => _rings.SelectMany(ring => ring.Requests.Findings)
-        .Where(one => state.Doubts?.Any(old => old.HasPassed && old.IsAbout(one.Doubt.Application, one.Doubt.Operation)) != true);
+        .Where(one => !state.HasPassedWith(one.Doubt));
 
     /// <summary>The operations that do worst; null if no request was counted.</summary>
     public List<OperationEvidence>? DescribeOperations()

@@ -8,6 +8,9 @@ internal readonly record struct BakeTimes(long Changed, long Watched, long End, 
 {
     public const long Minute = 60_000;
 
+    /// <summary>A collapse that began later than the change must last this long, as a rise of failures must.</summary>
+    public const long LateCollapseMilliseconds = 3 * Minute;
+
     /// <summary>For how long this leader has counted.</summary>
     public double Minutes => (double)(Now - Watched) / Minute;
 

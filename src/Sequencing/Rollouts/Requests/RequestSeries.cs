@@ -15,8 +15,12 @@ internal sealed class RequestSeries
 
     public RequestCount All { get; private set; }
 
+    /// <summary>When the last request was counted that was <see cref="RequestCount.Accepted"/>; null if none was.</summary>
+    public long? AcceptedAt { get; private set; }
+
     public void Add(long now, RequestCount requests)
     {
+        AcceptedAt = requests.Accepted() > 0 ? now : AcceptedAt;
         if (_slices.Count == 0 || now - _slices[^1].At >= SliceMilliseconds)
         {
             _slices.Add((now, All));

@@ -17,6 +17,7 @@ internal sealed class RingRequests
     private readonly RingStep _step;
     private readonly bool _isCurrent;
     private readonly long _bake;
+    private readonly RolloutState _state;
     private readonly ILookup<string, ApplicationBaseline> _baselines;
     private readonly RequestFeed _own;
     private readonly RequestFeed _stable;
@@ -35,6 +36,7 @@ internal sealed class RingRequests
             application.Length > 0 && plan.Counts(application, principal) && isChanged(prefixes);
 
         _ring = ring;
+        _state = state;
         _step = state.Steps[ring - 1];
         _isCurrent = ring == state.Ring;
         _bake = (long)plan.BakeOf(ring).TotalMilliseconds;
@@ -102,6 +104,7 @@ internal sealed class RingRequests
         var isExtended = now >= end && now < end + times.Extension;
         Failure = worst?.Verdict == OperationVerdict.Broken ? worst.Describe() : null;
         Doubt = worst?.Verdict > OperationVerdict.Suspect || isExtended ? worst?.DescribeDoubt() : null;
+        Doubt ??= isExtended && _isCurrent && _state.Plan!.IsStrict == true ? FindAwaitedAnswers() : null;
     }
 
     /// <summary>The operations that have had requests, the worst first.</summary>
@@ -130,6 +133,15 @@ internal sealed class RingRequests
     {
         var all = judge.WithChange.All;
         return (judge.Verdict, judge.Verdict == OperationVerdict.Usual ? 0 : all.Failed, judge.AddedClientErrors > all.Total / 10.0, all.Total);
+    }
+
+    /// <summary>A bake that ends before a collapse can be judged is extended.</summary>
+    private string? FindAwaitedAnswers()
+    {
+        var collapse = _findings.Find(one => one.MayLast && !_state.HasPassedWith(one.Doubt))?.Doubt;
+        return collapse is null
+            ? _answers.Values.Select(one => one.Awaited).FirstOrDefault(awaited => awaited is not null)
+            : $"the successful answers of application {collapse.Application} to recover";
     }
 
     private void Count(RegionEvidence region, long now)

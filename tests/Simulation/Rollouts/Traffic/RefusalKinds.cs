@@ -19,6 +19,39 @@ internal static class RefusalKinds
         Bad("a quota runs out after a while", (_, at, usual) => at.SinceChange > 200 ? usual with { ClientErrors = 1 } : usual),
         new("one route is deleted", true, random => Unrouted(random, name => name == Checkout)),
         new("all routes are deleted", true, random => Unrouted(random, _ => true)),
+        new("a route is deleted from a cache", true, random => Unrouted(random, name => name == Checkout, after: random.Next(60, 200))),
+        new("a route is deleted after a scan", true, random =>
+        {
+            var (from, perSecond) = (random.Next(-3_000, -600), Math.Pow(100, random.NextDouble()));
+            return WithOthers(Unrouted(random, name => name == Checkout), at => at.IsWithin(from, 300) ? perSecond : 0);
+        }),
+        new("a route is deleted, and other regions have many bots", true, random =>
+            WithOthers(Unrouted(random, name => name == Checkout), at => at.Region == 1 ? 0.01 : 10)),
+        new("a new route is deleted", true, random =>
+        {
+            var from = -random.Next(300, 1_800);
+            return Unrouted(random, name => name == Checkout, (name, at, usual) => name == Checkout && at.Seconds < from ? new(0) : usual);
+        }),
+        new("all routes are deleted after a pause", true, random =>
+        {
+            var (from, seconds) = (random.Next(-4_000, -2_100), random.Next(600, 1_800));
+            return Unrouted(random, _ => true, (_, at, usual) => at.IsWithin(from, seconds) ? new(0) : usual);
+        }),
+        new("a route is deleted after an outage", true, random =>
+        {
+            var from = -random.Next(600, 3_000);
+            return Unrouted(random, name => name == Checkout, (_, at, usual) => at.IsWithin(from, 180) ? usual with { Failing = 1 } : usual);
+        }),
+        Bad("a form that redirects is forbidden", (name, at, usual) =>
+            name == Checkout ? usual with { ClientErrors = at.HasChange ? 1 : 0, Redirects = at.HasChange ? 0 : 0.95 } : usual),
+        new("a route is forbidden after an attack on it", true, random =>
+        {
+            var from = -random.Next(400, 3_000);
+            Service Serve(Moment at, Service usual) => at.IsWithin(from, 300)
+                ? new(20 * usual.PerSecond) { ClientErrors = 0.95 }
+                : usual with { ClientErrors = at.HasChange ? 1 : 0 };
+            return Shop(random, (name, at, usual) => name == Checkout ? Serve(at, usual) : usual);
+        }),
 
         Good("the first ring is idle", _ => (_, at, usual) => at.Region == 1 ? new(0) : usual),
         Good("the first ring becomes idle", random =>
@@ -45,6 +78,12 @@ internal static class RefusalKinds
             var before = old with { Serve = at => at.HasChange ? new(0) : old.Serve(at) };
             var after = new Route("POST /pay", at => at.HasChange ? old.Serve(at) : new(0));
             return shop with { Routes = [before, after, .. shop.Routes.Skip(1)] };
+        }),
+        Good("the change retires a route", _ => (name, at, usual) => name == Checkout && at.HasChange ? new(0) : usual),
+        new("a poller ends among bots", false, random =>
+        {
+            var end = random.Next(-600, 900);
+            return WithBots(random, Shop(random, (name, at, usual) => name == Checkout && at.Seconds > end ? new(0) : usual));
         }),
         Good("sign-ins fail everywhere for a while", random =>
         {
@@ -74,14 +113,16 @@ internal static class RefusalKinds
         TrafficKinds.Shop(random, 0.1, serve);
 
     /// <summary>With the change, the requests of some routes match none, and get a 404.</summary>
-    private static TrafficScenario Unrouted(Random random, Func<string, bool> isDeleted)
+    /// <param name="after">The seconds until the change takes effect.</param>
+    private static TrafficScenario Unrouted(
+        Random random, Func<string, bool> isDeleted, Func<string, Moment, Service, Service>? serve = null, int after = 0)
     {
-        var shop = Shop(random, (_, _, usual) => usual);
+        var shop = Shop(random, serve ?? ((_, _, usual) => usual));
         var deleted = shop.Routes.Where(route => isDeleted(route.Name)).ToList();
-        var others = new Route(
-            RequestCounter.Others, at => new(at.HasChange ? deleted.Sum(route => route.Serve(at).PerSecond) : 0) { ClientErrors = 1 });
-        var gone = deleted.Select(route => route with { Serve = at => at.HasChange ? new(0) : route.Serve(at) });
-        return shop with { Routes = [.. gone, .. shop.Routes.Except(deleted), others] };
+        var gone = deleted.Select(route => route with { Serve = at => at.SinceChange >= after ? new(0) : route.Serve(at) });
+        return WithOthers(
+            shop with { Routes = [.. gone, .. shop.Routes.Except(deleted)] },
+            at => at.SinceChange >= after ? deleted.Sum(route => route.Serve(at).PerSecond) : 0);
     }
 
     /// <summary>A few bots always call, and a scanner visits the first region at some time.</summary>
@@ -89,10 +130,12 @@ internal static class RefusalKinds
     {
         var (steady, scanning) = (random.NextDouble(), Math.Pow(100, random.NextDouble()));
         var (from, seconds) = (random.Next(-600, 600), random.Next(60, 1_800));
-        var bots = new Route(
-            RequestCounter.Others, at => new(steady + (at.Region == 1 && at.IsWithin(from, seconds) ? scanning : 0)) { ClientErrors = 1 });
-        return scenario with { Routes = [.. scenario.Routes, bots] };
+        return WithOthers(scenario, at => steady + (at.Region == 1 && at.IsWithin(from, seconds) ? scanning : 0));
     }
+
+    /// <summary>Adds requests that match no route.</summary>
+    private static TrafficScenario WithOthers(TrafficScenario scenario, Func<Moment, double> perSecond) =>
+        scenario with { Routes = [.. scenario.Routes, new(RequestCounter.Others, at => new(perSecond(at)) { ClientErrors = 1 })] };
 
     /// <summary>The route has from one request in an hour to one in a second.</summary>
     private static TrafficScenario WithRareRoute(Random random, Service service)

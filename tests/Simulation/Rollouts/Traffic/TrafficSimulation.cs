@@ -10,6 +10,7 @@ internal sealed class TrafficSimulation : TimeProvider
     private const int Old = 1;
     private const int Changed = 2;
     private const int Corrected = 3;
+    private const int Replaced = 4;
 
     /// <summary>A ring that has waited this many milliseconds for a decision needs a person.</summary>
     private const long PatienceOfPerson = 600_000;
@@ -54,16 +55,13 @@ internal sealed class TrafficSimulation : TimeProvider
     public override long GetTimestamp() => _now;
 
     /// <summary>Stages the keyspace, lets the history pass, and rolls the change out.</summary>
-    public TrafficSimulation Run()
-    {
-        var plan = new RolloutPlan(_regions.ConvertAll(one => one.Region.Name), _scenario.Bake) { IsStrict = _scenario.IsStrict };
-        Order(new(OrderKind.Set) { Plan = plan });
-        while (_now < _writtenAt)
-        {
-            Step(10_000);
-        }
+    public TrafficSimulation Run() => Prepare().Repeat();
 
-        return Repeat();
+    /// <summary>As <see cref="Run"/>, but a writer replaces the change during its bake by another value with the same effect.</summary>
+    public TrafficSimulation RunReplaced(TimeSpan after)
+    {
+        Prepare()._hub.Write(Key, Replaced);
+        return Pass(after).Repeat();
     }
 
     /// <summary>Writes the change, and goes on until its rollout has ended or has long waited for a person.</summary>
@@ -87,6 +85,18 @@ internal sealed class TrafficSimulation : TimeProvider
     public TrafficSimulation ChangeLeader()
     {
         _hub.ChangeLeader();
+        return this;
+    }
+
+    private TrafficSimulation Prepare()
+    {
+        var plan = new RolloutPlan(_regions.ConvertAll(one => one.Region.Name), _scenario.Bake) { IsStrict = _scenario.IsStrict };
+        Order(new(OrderKind.Set) { Plan = plan });
+        while (_now < _writtenAt)
+        {
+            Step(10_000);
+        }
+
         return this;
     }
 
@@ -131,7 +141,7 @@ internal sealed class TrafficSimulation : TimeProvider
         foreach (var (region, instances) in _regions)
         {
             region.Replicate(_now, _hub);
-            if (region.Rows.GetValueOrDefault(Key) == Changed)
+            if (region.Rows.GetValueOrDefault(Key) is Changed or Replaced)
             {
                 _changedAt.TryAdd(region.Ring, _now);
                 _reachedRings = Math.Max(_reachedRings, region.Ring);
