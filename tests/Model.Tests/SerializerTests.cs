@@ -144,7 +144,7 @@ public sealed class SerializerTests : IDisposable
         new ApplicationOperations("shop.ring1", "shop", "web", ["shop/"], [new("GET /", new(9, 2), new(5, 1), new(3, 1))], true),
         new ApplicationOperations("shop.ring1", "shop", "web", [], [new("GET /", default, default, default) { Pace = new() }], true)
         {
-            Pace = new(6, 5, 4),
+            Pace = new() { Successes = 6 },
         },
         new AccessEnd("shop", DateTimeOffset.UnixEpoch, true), new RequestCount(9, 2, 1),
         new Problem(HealthLevel.Attention, "lags", null, null, null, null) { StopsWrites = true }, default(NodeSample) with { LagRevisions = 1 },
