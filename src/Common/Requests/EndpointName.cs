@@ -26,7 +26,7 @@ internal sealed record EndpointName(string Name, EndpointKind Kind = EndpointKin
         var displayName = $"{endpoint}";
         var template = AspNetCoreMembers.FindRoute(metadata);
         var path = template is null ? null : $"/{template.TrimStart('/')}";
-        if (path is not null && IsProbe(path))
+        if (path is not null && (IsProbe(path) || displayName == "Health checks"))
         {
             return new(path, EndpointKind.Probe);
         }

@@ -147,14 +147,17 @@ internal sealed class SettingsMap(Dictionary<string, (string? Value, Row? Row)> 
         .. before._settings.Where(pair => !_settings.ContainsKey(pair.Key)).Select(pair => new SettingChange(pair.Key, null, pair.Value.Row)),
     ];
 
-    /// <summary>The rows that have changed a setting, if only by no longer hiding the value of an earlier layer.</summary>
+    /// <summary>The rows that have changed a setting, if only by no longer hiding the value of an earlier layer, and the hidden rows.</summary>
     public IEnumerable<TrackedChange> Track(Row[] changed, SettingsMap before)
     {
         var changes = ChangesSince(before);
         var paths = changes
             .SelectMany(change => new[] { change.Row, before._settings.GetValueOrDefault(change.Path).Row }, (change, row) => (change, row))
             .ToLookup(one => one.row?.Key, one => one.change.Path);
-        return changed.Where(row => paths.Contains(row.Key)).Select(row =>
+
+        // A row that a later layer hides wholly has no setting, so nothing can use it.
+        var visible = _settings.Values.Select(one => one.Row?.Key).ToHashSet();
+        return changed.Where(row => paths.Contains(row.Key) || !visible.Contains(row.Key)).Select(row =>
         {
             // An array also removes the elements of an earlier layer, which belong to another key.
             var arrays = (row.Parsed as Parsed)?.Json?.Arrays ?? Enumerable.Empty<string>();

@@ -166,6 +166,10 @@ public sealed class UnusedKeyTests(SharedCluster shared)
 
         await ring.PushAsync(("all/Value", "3"), ("all/Same.json", null));
         Assert.Equal("all/Value all/Once/Size", await UnusedAsync(ring));
+
+        // The key eu/Layer hides this one.
+        await ring.PushAsync(("all/Layer", "9"));
+        Assert.Contains("all/Layer", await UnusedAsync(ring), StringComparison.Ordinal);
     }
 
     [Fact]
