@@ -63,14 +63,14 @@ internal sealed class RequestCounter(TimeProvider time, Random random)
     /// Operations with new failures come first. The counts of the others wait for a later report, so no rate is distorted. They take
     /// turns at random, because instances that have started together would otherwise hold back the same successes.
     /// </remarks>
-    [SuppressMessage("Security", "CA5394", Justification = "The order of counts is no secret.")]
     public (RequestFigures All, OperationFigures[] Added) Read()
     {
         CountHanging();
         var all = _operations.Values.Select(operation => (Counter: operation, Now: operation.Read()))
             .OrderBy(one => one.Now.Name, StringComparer.Ordinal).ToList();
         var chosen = all.Where(one => one.Now.Total > one.Counter.Reported.Total)
-            .OrderByDescending(one => one.Now.Failed - one.Counter.Reported.Failed + random.NextDouble()).Take(MaxReported).ToList();
+            .OrderByDescending(one => one.Now.Failed - one.Counter.Reported.Failed + TurnOf(one.Now.Name))
+            .Take(MaxReported).ToList();
         var added = new List<OperationFigures>();
         foreach (var (counter, now) in chosen)
         {
@@ -83,6 +83,10 @@ internal sealed class RequestCounter(TimeProvider time, Random random)
 
         return (_window.Read(all.Sum(one => one.Now.Total), all.Sum(one => one.Now.Failed)), [.. added]);
     }
+
+    /// <summary>Requests without a route do not wait for their turn, because the moment of their rise shows a deleted route.</summary>
+    [SuppressMessage("Security", "CA5394", Justification = "The order of counts is no secret.")]
+    private double TurnOf(string operation) => random.NextDouble() + (operation == Others ? 1 : 0);
 
     private void CountHanging()
     {

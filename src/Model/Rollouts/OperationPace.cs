@@ -32,9 +32,13 @@ internal sealed record OperationPace
     [Id(5), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public double Steady { get; init; }
 
+    /// <summary>The seconds for which no report may have a request of the operation, although its callers are still there.</summary>
+    [Id(6), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public double Pause { get; init; }
+
     /// <summary>Null if no pace is known, as with nodes of version 0.6.</summary>
     public static OperationPace? Sum(IEnumerable<OperationPace?> paces) => paces.OfType<OperationPace>().Aggregate(
-        (OperationPace?)null, (sum, one) => sum is null ? one : sum.Combine(one, static (first, second) => first + second));
+        (OperationPace?)null, (sum, one) => sum is null ? one : sum.Add(one));
 
     public double All() => Successes + Redirects + Errors;
 
@@ -42,10 +46,14 @@ internal sealed record OperationPace
     public OperationPace Bounded() =>
         Combine(this, static (perMinute, _) => double.IsNaN(perMinute) ? 0 : Math.Round(Math.Clamp(perMinute, 0, Max), 2));
 
+    /// <summary>The pauses are those of the busier node, since the requests of the other node only shorten them.</summary>
+    private OperationPace Add(OperationPace other) =>
+        Combine(other, static (first, second) => first + second) with { Pause = All() >= other.All() ? Pause : other.Pause };
+
     private OperationPace Combine(OperationPace other, Func<double, double, double> combine) => new()
     {
         Successes = combine(Successes, other.Successes), Redirects = combine(Redirects, other.Redirects),
         Errors = combine(Errors, other.Errors), Lately = combine(Lately, other.Lately),
-        Active = combine(Active, other.Active), Steady = combine(Steady, other.Steady),
+        Active = combine(Active, other.Active), Steady = combine(Steady, other.Steady), Pause = combine(Pause, other.Pause),
     };
 }

@@ -12,8 +12,13 @@ internal sealed class OperationHistory
 
     private const int MinRequestsOfPeriod = 5;
 
+    /// <summary>An operation without requests for this long may have been switched off.</summary>
+    private const double IdleSeconds = 60;
+
     /// <summary>Only the minutes that had requests, the oldest first.</summary>
     private readonly List<(long Minute, RequestCount Requests)> _minutes = [];
+
+    private readonly RequestPauses _pauses = new();
 
     private RequestCount _counted;
     private long _countedAt;
@@ -45,6 +50,7 @@ internal sealed class OperationHistory
             _changed ??= _minutes[^1];
         }
 
+        _pauses.Add(now, time);
         _acceptedAt = requests.Accepted() > 0 ? now : _acceptedAt;
         _minutes[^1] = (minute, _minutes[^1].Requests + requests);
     }
@@ -71,26 +77,55 @@ internal sealed class OperationHistory
         return minute - _countedAt <= KeptMinutes;
     }
 
-    public OperationPace FindPace(double now, CountedTime time) =>
-        new PaceEstimate(_minutes, time, now).Find(_acceptedAt, MinuteOf(now) - KeptMinutes);
+    /// <param name="turn">The seconds that an operation may have to wait for room in a report.</param>
+    public OperationPace FindPace(double now, CountedTime time, double turn = 0)
+    {
+        var pause = Math.Max(_pauses.Limit, _pauses.IsKnown ? 0 : turn);
+        var pace = new PaceEstimate(_minutes, time, now).Find(_acceptedAt, pause, MinuteOf(now) - KeptMinutes);
+        return HasStopped(now, time) ? pace with { Errors = 0 } : pace;
+    }
 
     /// <summary>
     /// One outage must not make failures look usual. Outages that recur are usual. An outage that goes on says
-    /// more about the present than its last minutes do.
+    /// more about the present than its last minutes do. One that has ended with the requests, as at a kill switch, does not go on.
     /// </summary>
-    public OperationTotals Describe(string name)
+    public OperationTotals Describe(string name, double now, CountedTime time)
     {
         var hour = Sum(0, _minutes.Count);
-        var (first, end) = FindWorstOutage(hour);
-        var outage = Sum(first, end);
-        var rest = hour - outage;
-        if (outage.Failed <= rest.Failed || !FailureRise.IsClear(outage, rest))
+        var hasStopped = HasStopped(now, time);
+        if (FindOutage(hour) is not var (first, end))
         {
-            return new(name, _counted, hour, FindLatest());
+            return hasStopped && 10 * hour.Failed >= hour.Total
+                ? new(name, _counted, default, default)
+                : new(name, _counted, hour, hasStopped ? default : FindLatest());
         }
 
+        var outage = Sum(first, end);
         var goesOn = end - first > LatestPeriods && !FailureRise.IsSuspect(outage, Sum(Math.Min(end, _minutes.Count - 2), _minutes.Count));
-        return new(name, _counted, rest, goesOn ? Sum(first, _minutes.Count) : FindLatest());
+        var latest = goesOn ? Sum(first, _minutes.Count) : FindLatest();
+        return new(name, _counted, hour - outage, hasStopped ? default : latest);
+    }
+
+    private bool HasStopped(double now, CountedTime time) =>
+        _pauses.IsKnown && _pauses.PresentPause(now, time) > Math.Max(IdleSeconds, _pauses.Limit);
+
+    private (int First, int End)? FindOutage(RequestCount hour)
+    {
+        bool IsOutage((int First, int End) run) =>
+            Sum(run.First, run.End) is var outage && outage.Failed > (hour - outage).Failed && FailureRise.IsClear(outage, hour - outage);
+
+        // An outage that fills most of the hour is not far above the average. It counts if it has had no break, and is over.
+        var run = FindWorstRun(tolerated: hour.FailureRate() / 2);
+        var rate = Sum(run.First, run.End).FailureRate();
+        var calm = _minutes.Take(run.First..run.End).Count(one => 3 * one.Requests.FailureRate() < rate);
+        if (run.End < _minutes.Count - 1 && 10 * calm <= run.End - run.First && IsOutage(run))
+        {
+            return run;
+        }
+
+        // Any other outage has at least twice the average odds of a failure.
+        run = FindWorstRun(tolerated: 2 * hour.FailureRate() / (1 + hour.FailureRate()));
+        return IsOutage(run) ? run : null;
     }
 
     private RequestCount Sum(int first, int end)
@@ -104,10 +139,9 @@ internal sealed class OperationHistory
         return sum;
     }
 
-    /// <summary>The run of minutes with the most failures above twice the average odds.</summary>
-    private (int First, int End) FindWorstOutage(RequestCount hour)
+    /// <summary>The run of minutes with the most failures above a rate.</summary>
+    private (int First, int End) FindWorstRun(double tolerated)
     {
-        var tolerated = 2 * hour.FailureRate() / (1 + hour.FailureRate());
         var worst = (First: 0, End: 0, Excess: 0.0);
         var run = worst;
         for (var i = 0; i < _minutes.Count; i++)

@@ -21,6 +21,9 @@ internal sealed class OperationTable(TimeProvider time)
     /// <summary>An application without requests is forgotten when it has not reported for this long.</summary>
     private const double IdleSeconds = 300;
 
+    /// <summary>Operations are chosen at random, so one of them can wait for nine times its fair number of reports.</summary>
+    private const double SecondsOfTurn = 90;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<Source, Application> _applications = [];
     private readonly long _began = time.GetTimestamp();
@@ -33,6 +36,9 @@ internal sealed class OperationTable(TimeProvider time)
     {
         /// <summary>All operations together, which can be steady although no single one is.</summary>
         public OperationHistory Whole { get; } = new();
+
+        /// <summary>When a report last had no room for further operations.</summary>
+        public double? FullAt { get; set; }
     }
 
     public bool IsEmpty => Volatile.Read(ref _operations) == 0;
@@ -58,6 +64,7 @@ internal sealed class OperationTable(TimeProvider time)
                 }
             }
 
+            application.FullAt = added.Length >= RequestCounter.MaxReported ? now : application.FullAt;
             foreach (var (name, requests) in added.Take(RequestCounter.MaxReported).Where(one => one.Requests.Total > 0))
             {
                 var history = FindHistory(application.Operations, ReportCheck.Clean(name, ReaderReport.MaxNameLength));
@@ -78,11 +85,13 @@ internal sealed class OperationTable(TimeProvider time)
 
     private static ApplicationOperations Describe(Source source, Application application, double now)
     {
+        var time = application.Time;
+        var turn = now - application.FullAt < IdleSeconds ? SecondsOfTurn * application.Operations.Count / RequestCounter.MaxReported : 0;
         var operations = application.Operations
-            .Select(one => one.Value.Describe(one.Key) with { Pace = one.Value.FindPace(now, application.Time) });
+            .Select(one => one.Value.Describe(one.Key, now, time) with { Pace = one.Value.FindPace(now, time, turn) });
         return new(source.Keyspace, source.Name, source.Principal, application.Prefixes, [.. operations], IsComplete: true)
         {
-            Pace = application.Whole.FindPace(now, application.Time),
+            Pace = application.Whole.FindPace(now, time),
         };
     }
 

@@ -21,8 +21,9 @@ internal readonly struct PaceEstimate(List<(long Minute, RequestCount Requests)>
     private const int PartsOfHour = 4;
 
     /// <param name="acceptedAt">When the operation last accepted a request.</param>
+    /// <param name="pause">See <see cref="OperationPace.Pause"/>.</param>
     /// <param name="hourBegan">The first minute that is kept.</param>
-    public OperationPace Find(double acceptedAt, long hourBegan)
+    public OperationPace Find(double acceptedAt, double pause, long hourBegan)
     {
         if (minutes.Count == 0)
         {
@@ -40,13 +41,14 @@ internal readonly struct PaceEstimate(List<(long Minute, RequestCount Requests)>
 
         var successes = Math.Min(hour.Successes() / hourMinutes, latest.Successes() / latestMinutes);
         var redirects = Math.Min(hour.Redirects / hourMinutes, latest.Redirects / latestMinutes);
-        var isActive = (time.MinutesSince(acceptedAt, now) - ReportMinutes) * (successes + redirects) < MaxOverdue;
+        var idle = time.MinutesSince(acceptedAt, now);
+        var isActive = 60 * idle < pause || (idle - ReportMinutes) * (successes + redirects) < MaxOverdue;
         var isSteady = minutes.Count(one => one.Requests.Accepted() > 0) >= (SteadyShare * MinutesSince(hourBegan)) - 1;
         var active = isActive ? successes + redirects : 0;
         return new()
         {
             Successes = successes, Redirects = redirects, Errors = Math.Min(ErrorsOf(latest) / latestMinutes, FindCalmestErrors()),
-            Lately = FindLately(hourBegan), Active = active, Steady = isSteady ? active : 0,
+            Lately = FindLately(hourBegan), Active = active, Steady = isSteady ? active : 0, Pause = Math.Round(pause),
         };
     }
 

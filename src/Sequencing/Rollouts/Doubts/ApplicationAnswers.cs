@@ -55,6 +55,11 @@ internal sealed class ApplicationAnswers
     /// <summary>True if most of the latest requests of an operation have succeeded.</summary>
     public bool HasRecovered(string operation, BakeTimes times)
     {
+        if (operation.Length == 0 && FindManyRefused() is not null)
+        {
+            return false;
+        }
+
         var series = operation.Length == 0 ? _all.WithChange : _judges.GetValueOrDefault(operation)?.WithChange;
         var latest = series?.Since(series.Extend(times.Now - Minute, MinRefusals)) ?? default;
         var pace = _operations.GetValueOrDefault(operation)?.Pace ?? _all.Pace;
@@ -101,6 +106,7 @@ internal sealed class ApplicationAnswers
 
         // All requests together are named only where no single operation tells as much.
         whole ??= isBaking ? FindSilence(times) : null;
+        whole ??= isBaking && findings.Count == 0 ? FindManyRefused() : null;
         if (whole is not null && !findings.Exists(one => one.Doubt.Kind == DoubtKind.Collapsed && (one.HasLasted || !whole.HasLasted)))
         {
             findings.Add(whole);
@@ -163,6 +169,15 @@ internal sealed class ApplicationAnswers
         return Found(DoubtKind.Collapsed, "", text);
     }
 
+    /// <summary>For a quiet application, whose static files or probes have more requests than all its pages.</summary>
+    private AnswerFinding? FindManyRefused()
+    {
+        var called = _operations.Values.Where(one => one.WithChange.All.Total > 0 && one.Pace.Successes > one.Pace.Errors).ToList();
+        var refused = called.FindAll(one => one.WithChange.All.ClientErrors == one.WithChange.All.Total);
+        var text = $"all requests to {refused.Count} of {called.Count} operations got a client error in ring {_ring}";
+        return refused.Count >= MinRefusals && 3 * refused.Count >= 2 * called.Count ? Found(DoubtKind.Failing, "", text) : null;
+    }
+
     private AnswerFinding? FindFailing(OperationJudge judge, OperationPace pace, BakeTimes times, bool isBaking)
     {
         var count = judge.WithChange.All;
@@ -183,22 +198,26 @@ internal sealed class ApplicationAnswers
     /// <summary>For an operation that is new, or has too few requests to show a collapse.</summary>
     private bool IsNewlyRefused(OperationJudge judge, OperationPace pace, BakeTimes times)
     {
-        var count = judge.WithChange.All;
-        var goesOn = times.Thirds.Count(third => judge.WithChange.Between(third.Start, third.End + 1).ClientErrors > 0) >= 2;
-        var isShared = judge.Elsewhere.All.ClientErrors > judge.Elsewhere.All.Accepted();
-        if (count.Successes() > 0 || count.ClientErrors < Math.Max(MinRefusals, Surge * count.Redirects) || !goesOn || isShared)
+        // The redirects of a page that used to answer send its callers away, as to a page for signing in.
+        var countsRedirects = pace.Successes > Surge * pace.Redirects;
+        long RefusalsOf(RequestCount count) => count.ClientErrors + (countsRedirects ? count.Redirects : 0);
+
+        var all = judge.WithChange.All;
+        var goesOn = times.Thirds.Count(third => RefusalsOf(judge.WithChange.Between(third.Start, third.End + 1)) > 0) >= 2;
+        var elsewhere = RefusalsOf(judge.Elsewhere.All);
+        var isShared = 2 * elsewhere > judge.Elsewhere.All.Total && Surge * elsewhere > all.Total;
+        if (all.Successes() > 0 || RefusalsOf(all) < Math.Max(MinRefusals, NearlyAll * (all.Total - all.Failed)) || !goesOn || isShared)
         {
             return false;
         }
 
-        if (pace == OperationPace.None)
+        // Bots ask for paths without a route.
+        if (judge.Name == RequestCounter.Others || (pace == OperationPace.None && !_knowsAllOperations))
         {
-            // Bots ask for paths without a route.
-            return _knowsAllOperations && judge.Name != RequestCounter.Others;
+            return false;
         }
 
-        var accepted = pace.Successes + pace.Redirects;
-        return accepted > pace.Errors && count.Total < Surge * Math.Max(1, accepted * times.Minutes);
+        return pace.Successes + pace.Redirects > pace.Errors || all.Total >= Surge * Math.Max(pace.Errors, pace.Lately) * times.Minutes;
     }
 
     private AnswerFinding Found(DoubtKind kind, string operation, string text) =>

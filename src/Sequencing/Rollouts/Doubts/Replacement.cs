@@ -23,12 +23,16 @@ internal readonly struct Replacement(OperationAnswers receiver, long since, doub
     /// <summary>How many more answers than usual were not successful.</summary>
     public double Added => AddedIn(since, times.Now);
 
+    /// <summary>For how many milliseconds the answers of a busy receiver may wait for a report, and then arrive in a lump.</summary>
+    private double Lag => receiver.Pace.Lately > 0 ? Math.Min(LatelyMilliseconds, 1_000 * receiver.Pace.Pause / 3) : 0;
+
     private double Expected => lost * (times.Now - since) / Minute;
 
     /// <summary>True if those answers began at that moment, go on, and are neither chance nor a drift of the traffic.</summary>
     public bool IsClear()
     {
-        var onset = Math.Min(times.Now, since + Math.Max(3 * ReportMilliseconds, (long)(RequestsOfOnset * Minute / lost)));
+        var duration = Math.Max(Math.Max(3 * ReportMilliseconds, 2 * Lag), RequestsOfOnset * Minute / lost);
+        var onset = Math.Min(times.Now, since + (long)duration);
         return 2 * Added >= Expected && Added > Noise() && HasQuarter(since, onset)
             && HasQuarter(times.Now - Math.Max(ReportMilliseconds, (times.Now - since) / 3), times.Now);
     }
@@ -39,11 +43,12 @@ internal readonly struct Replacement(OperationAnswers receiver, long since, doub
 
     private bool HasQuarter(long start, long end) => 4 * AddedIn(start, end) >= lost * (end - start) / Minute;
 
-    /// <summary>Three standard deviations of the count and of its estimate, or a drift by a quarter.</summary>
+    /// <summary>Three standard deviations of the count and of its estimate, or a drift by a quarter and one lump.</summary>
     private double Noise()
     {
         var usual = UsualIn(since, times.Now);
-        return Math.Max(usual / 4, 3 * Math.Sqrt(usual * (1 + ((double)(times.Now - since) / LatelyMilliseconds))));
+        var lump = usual * Lag / (times.Now - since);
+        return Math.Max((usual / 4) + lump, 3 * Math.Sqrt(usual * (1 + ((double)(times.Now - since) / LatelyMilliseconds))));
     }
 
     private double AddedIn(long start, long end) => CountOf(start, end).Unsuccessful() - UsualIn(start, end);
@@ -57,8 +62,8 @@ internal readonly struct Replacement(OperationAnswers receiver, long since, doub
             : receiver.Pace.Lately;
 
         // The errors of an operation that mostly succeeds grow with its traffic.
-        var successes = receiver.Pace.Successes;
-        var byTraffic = successes > perMinute ? CountOf(start, end).Successes() * perMinute / successes : 0;
+        var (successes, others) = (receiver.Pace.Successes, Math.Max(perMinute, receiver.Pace.Errors + receiver.Pace.Redirects));
+        var byTraffic = successes > others ? CountOf(start, end).Successes() * others / successes : 0;
         return Math.Max(byTraffic, perMinute * (end - start) / Minute);
     }
 

@@ -39,7 +39,7 @@ internal sealed class VanishedOperations(IReadOnlyCollection<OperationAnswers> o
         var since = isWithChange ? times.Watched : (operation.WithChange.AcceptedAt ?? times.Now) + 1;
         var pace = isWithChange ? operation.Pace.Active : operation.Pace.Successes + operation.Pace.Redirects;
         var expected = pace * (times.Now - since) / Minute;
-        if (expected < EnoughRequests || times.Now - since < ShortestSilence
+        if (expected < EnoughRequests || times.Now - since < Math.Max(ShortestSilence, 1_000 * operation.Pace.Pause)
             || 10 * operation.WithChange.Since(since).Total >= expected)
         {
             return null;

@@ -24,6 +24,8 @@ public sealed class BaselineTests
         }
     }
 
+    public static MatrixTheoryData<bool, int, int> Incidents => new([false, true], [5, 20, 45, 70], [3, 25]);
+
     [Theory]
     [MemberData(nameof(SecondAttempts))]
     public void The_second_attempt_stops_where_the_first_did(bool isRefused, int minutesBetween, int bakeMinutes)
@@ -52,6 +54,21 @@ public sealed class BaselineTests
         Service Serve(Moment at) => new(at.HasChange ? 1 : 0.1 * Convert.ToInt32(at.IsWithin(-300, secondsOfTrying))) { Failing = 1 };
 
         Assert.All(Enumerable.Range(1, 5), seed => Assert.True(new TrafficSimulation(seed, _ => Shop(Serve)).Run().HasStoppedInFirstRing));
+    }
+
+    /// <summary>The page fails, a kill switch hides it or makes it work, and the change turns the flag on again.</summary>
+    [Theory]
+    [MemberData(nameof(Incidents))]
+    public void An_incident_that_a_kill_switch_has_ended_excuses_no_second_one(bool isHidden, int minutesBroken, int minutesOff)
+    {
+        Service Serve(Moment at)
+        {
+            var isBroken = at.HasChange || at.IsWithin(-60 * (minutesBroken + minutesOff), 60 * minutesBroken);
+            var isOff = !isBroken && at.Seconds > -60 * minutesOff;
+            return isHidden ? new(isOff ? 0 : 0.5) { Failing = isBroken ? 1 : 0 } : new(2) { Failing = isBroken ? 0.25 : 0.001 };
+        }
+
+        Assert.True(new TrafficSimulation(1, _ => Shop(Serve) with { History = TimeSpan.FromHours(1) }).Run().HasStoppedInFirstRing);
     }
 
     [Fact]

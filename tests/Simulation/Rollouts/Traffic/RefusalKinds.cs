@@ -85,6 +85,13 @@ internal static class RefusalKinds
             var end = random.Next(-600, 900);
             return WithBots(random, Shop(random, (name, at, usual) => name == Checkout && at.Seconds > end ? new(0) : usual));
         }),
+        new("more routes are busy than a report can carry", false, random =>
+        {
+            var pages = Enumerable.Range(1, random.Next(60, 250)).Select(i => new Route($"GET /page{i}", _ => new(0.2 + (5.0 / i))));
+            var search = new Route("GET /search", _ => new(3) { ClientErrors = 0.3 });
+            var history = TimeSpan.FromMinutes(random.Next(1, 20));
+            return WithOthers(new([.. pages, search]) { Instances = random.Next(1, 3), History = history }, _ => 1);
+        }),
         Good("sign-ins fail everywhere for a while", random =>
         {
             var (from, seconds) = (random.Next(-100, 500), random.Next(30, 400));

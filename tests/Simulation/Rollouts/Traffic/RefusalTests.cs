@@ -45,12 +45,33 @@ public sealed class RefusalTests
         Assert.True(new TrafficSimulation(1, _ => Shop(routes, TimeSpan.FromMinutes(5))).Run().State is { AwaitsDecision: true, Ring: 1 });
     }
 
-    [Fact]
-    public void A_new_page_that_refuses_everybody_waits_for_a_person_although_its_visitors_come_late()
+    [Theory]
+    [InlineData(0, 0, 90)]
+    [InlineData(0.01, 0, 0)]
+    [InlineData(0.01, 1, 0)]
+    public void A_launch_that_refuses_everybody_waits_for_a_person(double perSecondBefore, double refusedBefore, int firstVisitor)
     {
-        Route[] routes = [new("GET /new", at => new(at.SinceChange > 90 ? 1 : 0) { ClientErrors = 1 }), new("GET /", _ => new(5))];
+        Service Serve(Moment at) =>
+            at.SinceChange > firstVisitor ? new(1) { ClientErrors = 1 } : new(perSecondBefore) { ClientErrors = refusedBefore };
+        var scenario = Shop([new("GET /new", Serve), new("GET /", _ => new(5))], TimeSpan.FromMinutes(5));
 
-        Assert.True(new TrafficSimulation(1, _ => Shop(routes, TimeSpan.FromMinutes(5))).Run().State is { AwaitsDecision: true, Ring: 1 });
+        var run = new TrafficSimulation(1, _ => scenario with { History = TimeSpan.FromMinutes(30) }).Run();
+
+        Assert.True(run.State is { AwaitsDecision: true, Ring: 1 });
+    }
+
+    [Theory]
+    [InlineData(true, 0.007, "GET /login")]
+    [InlineData(false, 0.002, "GET static assets")]
+    public void Quiet_pages_that_turn_everybody_away_stop_although_another_route_answers(bool redirect, double perSecond, string other)
+    {
+        var refused = redirect ? new Service(perSecond) { Redirects = 1 } : new Service(perSecond) { ClientErrors = 1 };
+        var pages = Enumerable.Range(0, 30).Select(i => new Route($"GET /page{i}", at => at.HasChange ? refused : new(perSecond)));
+        var scenario = Shop([.. pages, new(other, at => new(at.HasChange || !redirect ? 0.2 : 0.005))], TimeSpan.FromMinutes(10));
+
+        var run = new TrafficSimulation(1, _ => scenario with { History = TimeSpan.FromMinutes(30) }).Run();
+
+        Assert.True(run.HasStoppedInFirstRing || run.State is { AwaitsDecision: true, Ring: 1 });
     }
 
     private static void AssertStopped(string refusal, TimeSpan bake, Func<TrafficSimulation, TrafficSimulation> act) => Assert.All(
