@@ -44,7 +44,7 @@ public sealed class EndpointOperationTests
             _ => { }, app => app.MapGet("/{status}", (int status) => Results.StatusCode(status)),
             ["GET /302", "GET /308", "GET /304", "GET /204"], ["GET /{status} 4 0 0 2"]),
         ["health checks"] = new(
-            builder => builder.Services.AddHealthChecks(), app => app.MapHealthChecks("/hc"),
+            services => services.AddHealthChecks(), app => app.MapHealthChecks("/hc"),
             ["GET /hc", "GET /a"], ["other requests 1 0 1"]),
         ["fallback"] = new(_ => { }, app => app.MapFallback(() => ""), ["GET /a", "GET /b/c"], ["GET /{*path:nonfile} 2 0 0"]),
         ["fallback to an action"] = new(
