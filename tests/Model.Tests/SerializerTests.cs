@@ -140,6 +140,7 @@ public sealed class SerializerTests : IDisposable
         },
         new UnusedKey("sale", 7), Reader with { Unused = [new("sale", 7)] }, Application with { Unused = [new("sale")] },
         new OperationCount("GET /", new(9, 2, 1, 3)), new OperationTotals("GET /", new(9, 2), new(5, 1), new(3, 1)),
+        new OperationTotals("GET /", default, default, default) { Pace = new() { Successes = 3 } },
         new OperationPace { Successes = 6, Redirects = 5, Errors = 4, Lately = 3, Active = 2, Steady = 1, Pause = 30 },
         new ApplicationOperations("shop.ring1", "shop", "web", ["shop/"], [new("GET /", new(9, 2), new(5, 1), new(3, 1))], true),
         new ApplicationOperations("shop.ring1", "shop", "web", [], [new("GET /", default, default, default) { Pace = new() }], true)
